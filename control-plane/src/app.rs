@@ -22,10 +22,10 @@ use crate::server::{self, Certificate, Readiness};
 use crate::startup::{self, Configured, known_keys};
 use anyhow::{Context, bail};
 use futures_util::future::LocalBoxFuture;
-use hyperverge_control_base::keys::{self, Absent};
-use hyperverge_control_base::one_host::OneHost;
+use hyperverge_control_base::keys::{self, OnMissingKey};
+use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_base::roles::{Role, Roles};
-use hyperverge_control_base::settings::{Bound, with_port};
+use hyperverge_control_base::settings::{BoundAddresses, with_port};
 use hyperverge_control_gateway::ingest::{self, IngestHandle};
 use hyperverge_control_gateway::link::{Gateway, Submit, bind};
 use hyperverge_control_scheduler::{Process, presence, upkeep};
@@ -55,7 +55,7 @@ pub fn serve(
 
         let opened = database::open(configured.settings.database.url.expose(), &stop).await;
         let Some(store) = opened.context("database.url")? else { return Ok(()) };
-        store.follow_login(database::url_source(configured.source.clone()));
+        store.set_credentials_source(database::url_source(configured.source.clone()));
 
         let mut app = App::start(configured, store, &roles, hangups).await?;
         let mut tasks = Tasks::new(stop.clone());
@@ -66,7 +66,7 @@ pub fn serve(
         stop.cancel();
         let finished = tokio::time::timeout(limits::SHUTDOWN, async {
             tasks.all_end().await;
-            if roles.has(Role::Scheduler)
+            if roles.contains(Role::Scheduler)
                 && let Err(error) = release_leases(&app.shared).await
             {
                 warn!(%error, "the next process must wait until the leases of this one end");
@@ -113,14 +113,14 @@ impl App {
     ) -> anyhow::Result<Self> {
         let Configured { source, settings, sources, certificate, roots } = configured;
         let absent = match known_keys::are_known(&store).await? {
-            true => Absent::Refuse,
-            false => Absent::Make,
+            true => OnMissingKey::Fail,
+            false => OnMissingKey::Create,
         };
-        let keys = keys::open(&settings, roles.signs_assignments(), absent)?;
+        let keys = keys::load(&settings, roles.signs_assignments(), absent)?;
         let keys = known_keys::after_rotation(&store, &settings, keys).await?;
         known_keys::require_known(&store, &keys).await?;
 
-        let sealed = sealing::seal_stored(&store, &keys).await?;
+        let sealed = sealing::migrate_plaintext_secrets(&store, &keys).await?;
         if sealed > 0 {
             info!(rows = sealed, "stored secrets are encrypted");
         }
@@ -129,7 +129,7 @@ impl App {
         if has_upkeep {
             upkeep::begin(&store).await;
         }
-        let lacks_console = roles.has(Role::Api) && CONSOLE.is_empty();
+        let lacks_console = roles.contains(Role::Api) && CONSOLE.is_empty();
         if let Some(advice) = startup::advice_on_build(lacks_console, !has_upkeep) {
             info!("{advice}");
         }
@@ -142,7 +142,7 @@ impl App {
             TcpListener::bind(&listen).await.with_context(|| format!("server.listen: {listen}"))?;
         let server = listener.local_addr().context("server.listen")?;
 
-        let link = match roles.has(Role::Gateway) {
+        let link = match roles.contains(Role::Gateway) {
             true => Some(bind(&settings.link.listen, &keys)?),
             false => None,
         };
@@ -151,17 +151,17 @@ impl App {
             info!(%address, "the link listens");
         }
 
-        let bound = Bound { server, link: link_address };
+        let bound = BoundAddresses { server, link: link_address };
         let readiness = Arc::new(Readiness::new(roles));
-        let live = bound.complete(settings.clone(), &sources);
+        let live = bound.apply_to(settings.clone(), &sources);
         let shared = Arc::new(Shared::new(store, keys, live));
         shared.change_roots(roots.with_host_store());
         collector::start(&shared);
-        shared.metrics.describe_process(&roles.words());
+        shared.metrics.describe_process(&roles.names());
 
         info!(
             address = %server,
-            roles = roles.words().join(","),
+            roles = roles.names().join(","),
             version = env!("CARGO_PKG_VERSION"),
             "listening"
         );
@@ -175,13 +175,13 @@ impl App {
         let process = Process { shared: shared.clone(), roles: roles.clone(), has_upkeep, stop };
         tasks.spawn_periodic(&process, None);
 
-        if roles.has(Role::Api) {
+        if roles.contains(Role::Api) {
             // Record the API's downtime before any heartbeat monitor is evaluated. Errors are
             // ignored here because the periodic task logs them.
             presence::round(shared, shared.run).await.ok();
         }
         tasks.spawn_periodic(&process, Some(Role::Api));
-        if let Some(host) = OneHost::of(&shared.settings()).filter(|_| roles.has(Role::Api)) {
+        if let Some(host) = SingleHostSetup::detect(&shared.settings()).filter(|_| roles.contains(Role::Api)) {
             one_host::invite_owner(shared, &host).await?;
             tasks.spawn("setup", one_host::enrol_agent(shared.clone(), host, tasks.stop.clone()));
         }
@@ -207,7 +207,7 @@ impl App {
             (self.readiness.clone(), shared.store.clone(), tasks.stop.clone());
         tasks.spawn("health", async move { readiness.stuck.watch(&store, stop).await });
 
-        if roles.has(Role::Notifier) {
+        if roles.contains(Role::Notifier) {
             let delivering = notify::run(shared.clone(), tasks.stop.clone());
             tasks.spawn("delivery", async {
                 if let Err(error) = delivering.await {

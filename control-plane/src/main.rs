@@ -138,7 +138,7 @@ fn main() -> ExitCode {
 }
 
 fn complain(error: &anyhow::Error) -> ExitCode {
-    let text = format!("hyperverge-control-plane: {}", telemetry::chain(error.as_ref()));
+    let text = format!("hyperverge-control-plane: {}", telemetry::error_chain(error.as_ref()));
     hyperverge_logging::print_exit_message(std::io::stderr(), &text);
     ExitCode::FAILURE
 }
@@ -188,7 +188,7 @@ async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     let configured = startup::examine(source.source()?, &roles).map_err(|error| {
         let check =
             "`hyperverge-control-plane check-config` checks the configuration without a start";
-        anyhow::anyhow!("{}\n{check}", telemetry::chain(&error))
+        anyhow::anyhow!("{}\n{check}", telemetry::error_chain(&error))
     })?;
 
     let _logging = telemetry::install(&configured.settings.log)?;
@@ -230,7 +230,7 @@ async fn check_config(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<(
 async fn healthcheck(source: &SettingsArgs) -> anyhow::Result<()> {
     // Ignore errors in other settings, since they don't affect the running process. Don't resolve
     // secrets either, because the probe must work while a secret manager is unreachable.
-    let server = source.source()?.read(&|_, _| Ok(String::new()))?.settings.server;
+    let server = source.source()?.load(&|_, _| Ok(String::new()))?.settings.server;
     let listen = server.listen.parse().context("server.listen")?;
     Ok(server::probe(listen, !server.tls_cert.is_empty()).await?)
 }

@@ -28,10 +28,10 @@ pub async fn recover(
     let user = lock(&mut tx, email).await?;
     access::change_password(&mut tx, &user, &password_hash, None).await?;
     second_factors::remove(&mut tx, user.organisation, user.id).await?;
-    let is_suspended = users::present_role(&mut tx, user.organisation, user.id).await?.is_none();
-    audit::about_person(
+    let is_suspended = users::active_role(&mut tx, user.organisation, user.id).await?.is_none();
+    audit::record_user_action(
         &mut tx,
-        &Author::host(user.organisation),
+        &Author::host_command(user.organisation),
         "recovered",
         &user,
         Diff::default(),
@@ -67,7 +67,7 @@ pub async fn link(
     let has_provider = methods::has_provider(&mut tx, &settings.oidc, user.organisation).await?;
     ensure!(has_provider, "`[oidc]` names no provider for the organisation of {}", user.email);
 
-    let author = Author::host(user.organisation);
+    let author = Author::host_command(user.organisation);
     let linked = oidc::link_subject(&mut tx, &settings.oidc, &author, &user, subject).await?;
     let Some(mail) = linked.map_err(|problem| anyhow!("{problem}"))? else { return Ok(Vec::new()) };
     tx.commit().await?;
@@ -77,7 +77,7 @@ pub async fn link(
 /// Looks up a user by email address, and locks their organisation.
 async fn lock(tx: &mut Tx, email: &str) -> Result<User> {
     let email = email::normalise(email).map_err(|problem| anyhow!("{problem}"))?;
-    let found = users::by_email(tx, &email).await?;
+    let found = users::find_by_email(tx, &email).await?;
     let (user, _) = found.with_context(|| format!("no account has the address {email}"))?;
     organisations::lock(tx, user.organisation).await?;
     Ok(user)

@@ -6,7 +6,7 @@
 use crate::limits::CERTIFICATE_LOOK;
 use crate::server::Certificate;
 use crate::startup;
-use hyperverge_control_base::settings::{Bound, Settings, Source, postgres_urls};
+use hyperverge_control_base::settings::{BoundAddresses, Settings, ConfigLoader, postgres_urls};
 use hyperverge_control_base::telemetry;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_logging::{error, info, warn};
@@ -25,11 +25,11 @@ type Acceptor = watch::Sender<Option<TlsAcceptor>>;
 /// Applies configuration changes to the running process.
 #[derive(Debug)]
 pub struct Reload {
-    pub source: Source,
+    pub source: ConfigLoader,
     /// The settings as loaded, before the bound addresses are filled in.
     pub settings: Settings,
     pub certificate: Option<Certificate>,
-    pub bound: Bound,
+    pub bound: BoundAddresses,
     pub hangups: Signal,
 }
 
@@ -60,7 +60,7 @@ impl Reload {
                 info!("{RENEWED}");
             }
             Some(Err(error)) => {
-                let error = telemetry::chain(&error);
+                let error = telemetry::error_chain(&error);
                 warn!(error, "the renewed certificate is not usable; the old one stays");
             }
         }
@@ -89,7 +89,7 @@ impl Reload {
         }
 
         shared.change_roots(new.roots.with_host_store());
-        shared.change_settings(self.bound.complete(settings.clone(), &new.sources));
+        shared.change_settings(self.bound.apply_to(settings.clone(), &new.sources));
         self.settings = settings;
         info!(changed, "the configuration was read again");
         if !waiting.is_empty() {
@@ -103,7 +103,7 @@ fn at_run_time(old: &Settings, mut new: Settings) -> Settings {
     new.server.listen.clone_from(&old.server.listen);
     new.link.listen.clone_from(&old.link.listen);
     // New database credentials don't require a restart, because the store reloads them on demand.
-    let [before, after] = [old, &new].map(|it| postgres_urls::servers(it.database.url.expose()));
+    let [before, after] = [old, &new].map(|it| postgres_urls::parse_servers(it.database.url.expose()));
     let is_same =
         before.ok().zip(after.ok()).is_some_and(|(a, b)| postgres_urls::are_same_databases(&a, &b));
     if old.sqlite_file().is_some() || !is_same {

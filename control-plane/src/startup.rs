@@ -13,8 +13,8 @@ pub use missing_parts::advice_on_build;
 use crate::server::{Certificate, TlsError};
 use hyperverge_control_base::keys::KeyFileError;
 use hyperverge_control_base::roles::{Role, Roles};
-use hyperverge_control_base::settings::{LoadError, Loaded, Settings, Source, Sources};
-use hyperverge_control_base::telemetry::chain;
+use hyperverge_control_base::settings::{LoadError, LoadedSettings, Settings, ConfigLoader, SettingSources};
+use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_trust::{CaFileError, Roots};
 use sqlx::sqlite::SqliteConnectOptions;
 use std::net::{IpAddr, SocketAddr, TcpListener};
@@ -41,16 +41,16 @@ pub enum StartupError {
     Key(#[from] KeyFileError),
     #[error("{origin}: {rule}")]
     Machine { place: String, rule: String },
-    #[error("{}", .0.iter().map(|one| chain(one)).collect::<Vec<_>>().join("\n"))]
+    #[error("{}", .0.iter().map(|one| error_chain(one)).collect::<Vec<_>>().join("\n"))]
     Several(Vec<Self>),
 }
 
 /// A configuration that has been loaded and validated.
 #[derive(Debug)]
 pub struct Configured {
-    pub source: Source,
+    pub source: ConfigLoader,
     pub settings: Settings,
-    pub sources: Sources,
+    pub sources: SettingSources,
     pub certificate: Option<Certificate>,
     /// The built-in CA certificates, plus any from `[tls] ca_file`.
     pub roots: Roots,
@@ -60,7 +60,7 @@ pub struct Configured {
 ///
 /// # Errors
 /// Returns all problems found, each with the origin of the setting.
-pub fn configure(source: Source) -> Result<Configured, StartupError> {
+pub fn configure(source: ConfigLoader) -> Result<Configured, StartupError> {
     judge(source, |_, _| Vec::new())
 }
 
@@ -69,17 +69,17 @@ pub fn configure(source: Source) -> Result<Configured, StartupError> {
 ///
 /// # Errors
 /// Returns all problems found, each with the origin of the setting.
-pub fn examine(mut source: Source, roles: &Roles) -> Result<Configured, StartupError> {
-    roles.choose_port(&mut source.environment);
+pub fn examine(mut source: ConfigLoader, roles: &Roles) -> Result<Configured, StartupError> {
+    roles.apply_port_override(&mut source.environment);
     judge(source, |settings, sources| {
         let mut problems = key_files::judge(settings, roles.signs_assignments());
         let mut addresses = vec![("server.listen", &settings.server.listen)];
-        if roles.has(Role::Gateway) {
+        if roles.contains(Role::Gateway) {
             addresses.push(("link.listen", &settings.link.listen));
         }
         problems.extend(addresses.into_iter().filter_map(|(key, listen)| {
             let rule = format!("{key} {listen}: {}", unknown_address(listen)?);
-            Some(StartupError::Machine { place: sources.of(key).to_owned(), rule })
+            Some(StartupError::Machine { place: sources.location(key).to_owned(), rule })
         }));
         problems.extend(missing_folder(settings, sources));
         problems
@@ -87,19 +87,19 @@ pub fn examine(mut source: Source, roles: &Roles) -> Result<Configured, StartupE
 }
 
 fn judge(
-    source: Source,
-    more: impl FnOnce(&Settings, &Sources) -> Vec<StartupError>,
+    source: ConfigLoader,
+    more: impl FnOnce(&Settings, &SettingSources) -> Vec<StartupError>,
 ) -> Result<Configured, StartupError> {
-    let Loaded { settings, sources, problems } =
+    let LoadedSettings { settings, sources, errors: problems } =
         hyperverge_control_services::secrets::read_settings(&source)?;
     let mut problems: Vec<_> = problems.into_iter().map(StartupError::from).collect();
     let certificate = Certificate::load(&settings.server).unwrap_or_else(|source| {
-        let place = sources.of("server.tls_cert").to_owned();
+        let place = sources.location("server.tls_cert").to_owned();
         problems.push(StartupError::Tls { place, source });
         None
     });
     let roots = Roots::default().with_file(&settings.tls.ca_file).unwrap_or_else(|source| {
-        let place = sources.of("tls.ca_file").to_owned();
+        let place = sources.location("tls.ca_file").to_owned();
         problems.push(StartupError::CaFile { place, source });
         Roots::default()
     });
@@ -120,7 +120,7 @@ fn unknown_address(listen: &str) -> Option<std::io::Error> {
 
 /// Checks that an explicitly configured SQLite directory exists, since SQLite only creates the
 /// file. The default directory is created by the packages.
-fn missing_folder(settings: &Settings, sources: &Sources) -> Option<StartupError> {
+fn missing_folder(settings: &Settings, sources: &SettingSources) -> Option<StartupError> {
     if !sources.is_set("database.url") {
         return None;
     }
@@ -128,7 +128,7 @@ fn missing_folder(settings: &Settings, sources: &Sources) -> Option<StartupError
     let options: SqliteConnectOptions = url.strip_prefix("sqlite:").and(url.parse().ok())?;
     let folder = options.get_filename().parent().filter(|path| *path != Path::new(""))?;
     (!folder.is_dir()).then(|| StartupError::Machine {
-        place: sources.of("database.url").to_owned(),
+        place: sources.location("database.url").to_owned(),
         rule: format!(
             "database.url must name a file in a folder that exists, not in {}",
             folder.display()

@@ -7,16 +7,16 @@ use embed::{embed, list};
 use std::path::PathBuf;
 use std::{env, io};
 
-const MIGRATIONS: &str = "../../migrations";
+const MIGRATIONS_DIR: &str = "../../migrations";
 
 fn main() -> io::Result<()> {
-    let package = PathBuf::from(env::var("CARGO_MANIFEST_DIR").map_err(io::Error::other)?);
-    println!("cargo::rerun-if-changed={MIGRATIONS}");
+    let manifest_dir = PathBuf::from(env::var("CARGO_MANIFEST_DIR").map_err(io::Error::other)?);
+    println!("cargo::rerun-if-changed={MIGRATIONS_DIR}");
     for dialect in ["sqlite", "postgres"] {
-        let folder = package.join(MIGRATIONS).join(dialect);
-        let mut files = list(&folder)?;
+        let dir = manifest_dir.join(MIGRATIONS_DIR).join(dialect);
+        let mut files = list(&dir)?;
         files.retain(|file| file.extension().is_some_and(|extension| extension == "sql"));
-        embed(dialect, "include_str", &folder, &files)?;
+        embed(dialect, "include_str", &dir, &files)?;
     }
     Ok(())
 }

@@ -56,7 +56,7 @@ impl FromRequestParts<Api> for Caller {
 
         let mut tx = api.shared.store.read().await?;
         let standing =
-            login_sessions::standing(&mut tx, claims.org, claims.sub, claims.sid).await?;
+            login_sessions::validate_session(&mut tx, claims.org, claims.sub, claims.sid).await?;
         match standing {
             Some((role, generation)) if generation == claims.generation => {
                 let (organisation, user, family) = (claims.org, claims.sub, Some(claims.sid));
@@ -74,20 +74,20 @@ async fn program(api: &Api, token: &str, network: Network) -> Result<Caller, Pro
 
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let found = api_tokens::by_hash(&mut tx, hash, now).await?;
+    let found = api_tokens::find_by_hash(&mut tx, hash, now).await?;
     drop(tx);
 
     let (organisation, token) = found.ok_or_else(refused)?;
-    let role = token.present_role().ok_or_else(|| {
+    let role = token.effective_role().ok_or_else(|| {
         Problem::unauthenticated("the person of this API token is suspended or was removed; an admin can take the token over")
     })?;
 
     // Don't make a read request wait for a busy database writer. A later request will record the
     // token's use instead.
-    if api_tokens::is_news(&token, now)
+    if api_tokens::should_update_last_used(&token, now)
         && let Ok(Ok(mut tx)) = tokio::time::timeout(TOKEN_USE_WAIT, api.shared.store.begin()).await
     {
-        api_tokens::used(&mut tx, organisation, token.id, now).await?;
+        api_tokens::update_last_used(&mut tx, organisation, token.id, now).await?;
         tx.commit().await?;
     }
     Ok(Caller {

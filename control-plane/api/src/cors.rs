@@ -13,7 +13,7 @@ use http::header::{
     LOCATION, ORIGIN, RETRY_AFTER,
 };
 use http::{HeaderMap, HeaderValue, Method};
-use hyperverge_control_base::settings::{ServerSettings, origin};
+use hyperverge_control_base::settings::{ServerSettings, parse_origin};
 use tower::{Layer, ServiceExt};
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
@@ -50,7 +50,7 @@ impl Origins {
         }
         // Parse errors can be ignored, because the entries were validated when the settings were
         // loaded.
-        let origins = settings.cors_origins.iter().filter_map(|entry| origin(entry).ok());
+        let origins = settings.cors_origins.iter().filter_map(|entry| parse_origin(entry).ok());
         Self::These(origins.filter_map(|origin| HeaderValue::try_from(origin).ok()).collect())
     }
 

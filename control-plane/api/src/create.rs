@@ -18,7 +18,7 @@ use hyperverge_control_core::audit::{Auditable, Diff};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::audit::{self, AuditEvent};
 use hyperverge_control_store::{Tx, idempotency};
 use serde::Serialize;
 use serde_json::Value;
@@ -111,10 +111,10 @@ impl Create {
         let json = serde_json::to_string(body).map_err(Problem::internal)?;
         if let Some(key) = &self.request.key {
             let place = sealed_answer_place(self.caller.organisation, key);
-            let sealed = api.shared.keys.seal(place.as_bytes(), json.as_bytes());
+            let sealed = api.shared.keys.encrypt(place.as_bytes(), json.as_bytes());
             let status = StatusCode::CREATED.as_u16();
             let text = STANDARD.encode(sealed);
-            idempotency::settle(&mut self.tx, self.caller.organisation, key, status, &text).await?;
+            idempotency::store_response(&mut self.tx, self.caller.organisation, key, status, &text).await?;
         }
 
         self.tx.commit().await?;
@@ -135,7 +135,7 @@ async fn record(
     let names = ["name", "comment", "region", "text", "reason", "title"].map(text);
     let name = names.iter().find(|name| !name.is_empty()).cloned().unwrap_or_default();
 
-    let act = Act {
+    let act = AuditEvent {
         action: "created",
         kind: kind.strip_suffix('s').unwrap_or(kind),
         id: text("id"),
@@ -163,7 +163,7 @@ async fn replay(
 
     let sealed = STANDARD.decode(&answered.body).map_err(Problem::internal)?;
     let place = sealed_answer_place(caller.organisation, key);
-    let json = api.shared.keys.open_sealed(place.as_bytes(), &sealed).map_err(Problem::internal)?;
+    let json = api.shared.keys.decrypt(place.as_bytes(), &sealed).map_err(Problem::internal)?;
     let json = String::from_utf8(json).map_err(Problem::internal)?;
 
     let mut response = created(&request.path, json);

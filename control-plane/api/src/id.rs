@@ -19,7 +19,7 @@ pub(super) const NAMED: [(&str, &str, &Names); 10] = [
     ("/report-schedules/", "report schedule", &names::REPORT_SCHEDULES),
     ("/regions/", "region", &names::REGIONS),
     ("/secrets/", "secret", &names::SECRETS),
-    ("/people/", "person", &names::PEOPLE),
+    ("/people/", "person", &names::USERS),
 ];
 
 /// Extractor for the `{id}` path segment. A valid UUID is always treated as an ID, and anything
@@ -43,7 +43,7 @@ impl<I: ids::Id> FromRequestParts<Api> for Id<I> {
         };
 
         let organisation = Caller::from_request_parts(parts, api).await?.organisation;
-        let id = names.id(&mut api.shared.store.read().await?, organisation, &text).await?;
+        let id = names.find_id(&mut api.shared.store.read().await?, organisation, &text).await?;
         id.map(Self).ok_or_else(|| Problem::not_found(noun))
     }
 }

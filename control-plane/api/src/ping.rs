@@ -56,7 +56,7 @@ async fn take(
 
     // Look up the key in a read transaction, so that unknown keys never block writers.
     let mut read = api.shared.store.read().await?;
-    let found = heartbeats::by_key(&mut read, key).await?;
+    let found = heartbeats::find_by_key(&mut read, key).await?;
     let job @ (organisation_id, monitor_id) = found.ok_or_else(|| Problem::not_found("job"))?;
     let (at, log) = (read.now().await?, redact_log(&log, key));
     drop(read);
@@ -65,16 +65,16 @@ async fn take(
     let spooled = |report| SpooledReport { organisation_id, monitor_id, report };
     let mut tx = match api.shared.store.job_spool() {
         None => api.shared.store.begin().await?,
-        Some(spool) if spool.has(monitor_id).await? => {
+        Some(spool) if spool.has_reports_for(monitor_id).await? => {
             return defer(&api, &spool, spooled(report)).await;
         }
         Some(spool) => tokio::select! {
-            () = api.bulk_writes.block_others() => return defer(&api, &spool, spooled(report)).await,
+            () = api.bulk_writes.wait_for_bulk_writer() => return defer(&api, &spool, spooled(report)).await,
             tx = api.shared.store.begin() => tx?,
         },
     };
 
-    let wait = api.shared.settings().correlator.group_wait_ms();
+    let wait = api.shared.settings().correlator.group_wait();
     let summary = add_report(&mut tx, job, &report, wait).await?;
     let summary = summary.ok_or_else(|| Problem::not_found("job"))?;
     tx.commit().await?;

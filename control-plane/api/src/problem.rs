@@ -262,7 +262,7 @@ impl IntoResponse for Problem {
 
 impl From<StoreError> for Problem {
     fn from(error: StoreError) -> Self {
-        let problem = if let StoreError::Nul = error {
+        let problem = if let StoreError::NulCharacter = error {
             return Self::field("", "a text must not contain the character U+0000");
         } else if error.is_transient() {
             Self::unavailable("another change happened at the same time; try again")
@@ -290,7 +290,7 @@ mod tests {
 
     #[test]
     fn a_database_that_is_away_is_no_internal_error_and_is_not_described() {
-        let away = StoreError::NoServer("10.0.0.5:5432: Connection refused".into());
+        let away = StoreError::NoWritableServer("10.0.0.5:5432: Connection refused".into());
         let problem = Problem::from(away);
         assert_eq!(problem.status, StatusCode::SERVICE_UNAVAILABLE);
         let body = serde_json::to_string(&problem.body("r-1")).expect("serialises");

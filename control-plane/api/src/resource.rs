@@ -17,7 +17,7 @@ use hyperverge_control_core::audit::{Auditable, Diff};
 use hyperverge_control_core::ids::Id as _;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::audit::{self, AuditEvent, Changes};
 use hyperverge_control_store::{Record, StoreError, Table, Tx, Value, sources};
 use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::problem::FieldProblem;
@@ -39,7 +39,7 @@ impl Context<'_> {
         kind: &str,
         rows: &[R],
     ) -> Result<BTreeMap<R::Id, String>, StoreError> {
-        sources::owners(self.tx, self.caller.organisation, kind, rows.iter().map(R::id).collect())
+        sources::load_source_names(self.tx, self.caller.organisation, kind, rows.iter().map(R::id).collect())
             .await
     }
 }
@@ -245,7 +245,7 @@ pub(super) async fn save<V: View>(
     before: V::Row,
     mut row: V::Row,
 ) -> Result<(V::Row, Changes), Problem> {
-    row.revise(at.now);
+    row.bump_revision(at.now);
     let caller = at.caller;
     V::TABLE.update(at.tx, caller.organisation, &row).await.map_err(name_taken::<V>)?;
     V::follow(at, Some(&before), &row).await?;
@@ -286,7 +286,7 @@ pub(super) async fn record(
         ["name", "comment", "reason", "title"].into_iter().map(text).find(|it| !it.is_empty());
     let name = name.unwrap_or_default();
     let kind = kind.replace(' ', "-");
-    audit::record(tx, caller, Act { action, kind: &kind, id: text("id").to_owned(), name, changes })
+    audit::record(tx, caller, AuditEvent { action, kind: &kind, id: text("id").to_owned(), name, changes })
         .await
 }
 

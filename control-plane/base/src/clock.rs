@@ -25,14 +25,14 @@ pub fn new_id<I: Id>() -> I {
 ///
 /// Only use this for times that external systems read, such as those in tokens, certificates and
 /// emails.
-pub fn wall_ms() -> Timestamp {
-    let since = wall().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    Timestamp::UNIX_EPOCH + TimeDelta::from_std(since)
+pub fn wall() -> Timestamp {
+    let since_epoch = system_time().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+    Timestamp::UNIX_EPOCH + TimeDelta::from_std(since_epoch)
 }
 
 /// Returns the wall-clock time at full precision, for tracing spans.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
-pub fn wall() -> SystemTime {
+pub fn system_time() -> SystemTime {
     SystemTime::now()
 }
 

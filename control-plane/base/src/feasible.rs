@@ -18,16 +18,16 @@ use rustls_pki_types::pem::PemObject;
 
 /// Returns a validation error for each unusable value in `spec`, ignoring values that are unchanged
 /// from `stored`.
-pub fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldProblem> {
-    let tls = |spec: &MonitorSpec| (spec.tls.certificate.clone(), spec.tls.key.clone());
-    let mut found = heartbeat::validate_schedule(spec);
-    let is_named = spec.tls.key.as_deref().is_some_and(is_reference);
-    if !is_named && stored.is_none_or(|stored| tls(stored) != tls(spec)) {
-        found.extend(key_problems(spec));
+pub fn validate(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldProblem> {
+    let client_identity = |spec: &MonitorSpec| (spec.tls.certificate.clone(), spec.tls.key.clone());
+    let mut errors = heartbeat::validate_schedule(spec);
+    let is_secret_reference = spec.tls.key.as_deref().is_some_and(is_reference);
+    if !is_secret_reference && stored.is_none_or(|stored| client_identity(stored) != client_identity(spec)) {
+        errors.extend(validate_tls_key(spec));
     }
 
     if stored.is_none_or(|stored| stored.tls.ca != spec.tls.ca) {
-        found.extend(authorities(&spec.tls));
+        errors.extend(validate_ca_certificates(&spec.tls));
     }
 
     for (index, source) in spec.assert.iter().enumerate().take(MAX_ASSERTIONS) {
@@ -38,22 +38,22 @@ pub fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldPr
         let expression = Expression::parse(source, spec.kind).ok();
         let rule = expression.and_then(|expression| expression.find_type_mismatch());
         let field = format!("assert[{index}]");
-        found.extend(rule.map(|rule| FieldProblem::new(field, rule.to_string())));
+        errors.extend(rule.map(|rule| FieldProblem::new(field, rule.to_string())));
     }
-    found
+    errors
 }
 
 /// Checks that `tls.key` matches `tls.certificate`. The other TLS settings are validated elsewhere.
-pub fn key_problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
-    own_certificate(&spec.tls).into_iter().collect()
+pub fn validate_tls_key(spec: &MonitorSpec) -> Vec<FieldProblem> {
+    validate_client_certificate(&spec.tls).into_iter().collect()
 }
 
-fn own_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
+fn validate_client_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
     let (certificate, key) = (tls.certificate.as_ref()?, tls.key.as_ref()?);
     let chain = parse_certificates(certificate.as_bytes())?;
-    let usable = "must be an unencrypted key of RSA, ECDSA (P-256, P-384) or Ed25519";
+    let unsupported_key_message = "must be an unencrypted key of RSA, ECDSA (P-256, P-384) or Ed25519";
     let Ok(key) = PrivateKeyDer::from_pem_slice(key.as_bytes()) else {
-        return Some(FieldProblem::new("tls.key", usable));
+        return Some(FieldProblem::new("tls.key", unsupported_key_message));
     };
 
     match CertifiedKey::from_der(chain, key, &default_provider()) {
@@ -64,15 +64,15 @@ fn own_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
         Err(Error::InvalidCertificate(_)) => {
             Some(FieldProblem::new("tls.certificate", "must be certificates, your own one first"))
         }
-        Err(_) => Some(FieldProblem::new("tls.key", usable)),
+        Err(_) => Some(FieldProblem::new("tls.key", unsupported_key_message)),
     }
 }
 
-fn authorities(tls: &TlsOptions) -> Option<FieldProblem> {
+fn validate_ca_certificates(tls: &TlsOptions) -> Option<FieldProblem> {
     match Roots::default().with_pem(tls.ca.as_ref()?.as_bytes()) {
         Err(PemError::InvalidCa { number, .. }) => {
-            let rule = format!("must hold authorities only; certificate {number} cannot be one");
-            Some(FieldProblem::new("tls.ca", rule))
+            let message = format!("must hold authorities only; certificate {number} cannot be one");
+            Some(FieldProblem::new("tls.ca", message))
         }
         // The number of certificates is validated elsewhere.
         Err(PemError::InvalidCount) | Ok(_) => None,

@@ -30,40 +30,40 @@ pub mod seal;
 mod signing;
 mod texts;
 
-pub use files::{Absent, KeyFileError, examine, open, read};
-pub use kind::{KeyKind, Seed, hexadecimal_lines};
+pub use files::{OnMissingKey, KeyFileError, load_fingerprints, load, read_seeds};
+pub use kind::{KeyKind, Seed, encode_hex_keys};
 pub use known::{Fingerprints, KeyState, KnownKey, UnknownWord};
-pub use next::NextKey;
-pub use seal::SealError;
+pub use next::StagedWrappingKey;
+pub use seal::DecryptError;
 pub use signing::TokenKeys;
-pub use texts::{KeyFile, KeyTexts};
+pub use texts::{KeyFile, EncodedKeys};
 
 use rand::{CryptoRng, RngExt};
-use ring::Ring;
+use ring::KeyRing;
 use std::sync::Arc;
 use tokio::sync::watch;
 
 /// A shared handle to this process's keys. A key rotation is visible to all clones.
 #[derive(Clone)]
-pub struct Keys(watch::Sender<Arc<Rings>>);
+pub struct Keys(watch::Sender<Arc<KeyRings>>);
 
 #[derive(Clone, PartialEq, Eq)]
-struct Rings([Ring; 4]);
+struct KeyRings([KeyRing; 4]);
 
-impl std::ops::Index<KeyKind> for Rings {
-    type Output = Ring;
-    fn index(&self, kind: KeyKind) -> &Ring {
+impl std::ops::Index<KeyKind> for KeyRings {
+    type Output = KeyRing;
+    fn index(&self, kind: KeyKind) -> &KeyRing {
         &self.0[kind as usize]
     }
 }
 
 /// A subscription to key changes.
 #[derive(Debug)]
-pub struct KeyChanges(watch::Receiver<Arc<Rings>>);
+pub struct KeyChanges(watch::Receiver<Arc<KeyRings>>);
 
 impl KeyChanges {
     /// Waits until the keys change.
-    pub async fn next(&mut self) {
+    pub async fn changed(&mut self) {
         if self.0.changed().await.is_err() {
             std::future::pending::<()>().await;
         }
@@ -71,23 +71,23 @@ impl KeyChanges {
 }
 
 impl Keys {
-    fn new(rings: [Ring; 4]) -> Self {
-        Self(watch::Sender::new(Arc::new(Rings(rings))))
+    fn new(rings: [KeyRing; 4]) -> Self {
+        Self(watch::Sender::new(Arc::new(KeyRings(rings))))
     }
 
     /// Creates new keys. Tests use this with a seeded generator.
     pub fn generate(rng: &mut impl CryptoRng) -> Self {
-        Self::new(KeyKind::ALL.map(|kind| Ring::of(kind, &[rng.random()])))
+        Self::new(KeyKind::ALL.map(|kind| KeyRing::from_seeds(kind, &[rng.random()])))
     }
 
-    fn rings(&self) -> Arc<Rings> {
+    fn rings(&self) -> Arc<KeyRings> {
         self.0.borrow().clone()
     }
 
     /// Returns a copy in which the keys of one kind are replaced by `current` and `additional`.
-    pub fn with(&self, kind: KeyKind, first: Seed, more: &[Seed]) -> Self {
+    pub fn with_keys(&self, kind: KeyKind, current: Seed, additional: &[Seed]) -> Self {
         let mut rings = self.rings().0.clone();
-        rings[kind as usize] = Ring::of(kind, &[&[first], more].concat());
+        rings[kind as usize] = KeyRing::from_seeds(kind, &[&[current], additional].concat());
         Self::new(rings)
     }
 
@@ -95,16 +95,16 @@ impl Keys {
     /// keys from `extra`. Unlisted keys are dropped.
     ///
     /// If a required key is unavailable, returns that key as the error and changes nothing.
-    pub fn arrange<'k>(
+    pub fn reconcile<'k>(
         &self,
-        more: Option<&Self>,
+        extra: Option<&Self>,
         known: &'k [KnownKey],
     ) -> Result<(), &'k KnownKey> {
-        let (mut rings, more) = (Rings::clone(&self.rings()), more.map(Self::rings));
+        let (mut rings, extra) = (KeyRings::clone(&self.rings()), extra.map(Self::rings));
         for kind in KeyKind::ALL {
-            let of_kind = known.iter().filter(|key| key.kind == kind);
+            let known_keys = known.iter().filter(|key| key.kind == kind);
             rings.0[kind as usize] =
-                rings[kind].arranged(more.as_ref().map(|it| &it[kind]), of_kind)?;
+                rings[kind].reconcile(extra.as_ref().map(|extra_rings| &extra_rings[kind]), known_keys)?;
         }
 
         if rings != *self.rings() {
@@ -114,33 +114,33 @@ impl Keys {
     }
 
     /// Subscribes to key changes.
-    pub fn changes(&self) -> KeyChanges {
+    pub fn subscribe(&self) -> KeyChanges {
         KeyChanges(self.0.subscribe())
     }
 
     /// Returns the fingerprint of the current key of the given kind.
-    pub fn current(&self, kind: KeyKind) -> String {
+    pub fn current_fingerprint(&self, kind: KeyKind) -> String {
         self.rings()[kind].current().fingerprint.clone()
     }
 
     /// Returns the fingerprints of the current key and of any old keys that are not yet retired.
-    pub fn active(&self, kind: KeyKind) -> Fingerprints {
+    pub fn active_fingerprints(&self, kind: KeyKind) -> Fingerprints {
         self.rings()[kind].active().iter().map(|key| &key.fingerprint).collect()
     }
 
     /// Returns the fingerprints of all loaded keys.
-    pub fn held(&self) -> Fingerprints {
+    pub fn all_fingerprints(&self) -> Fingerprints {
         self.rings().0.iter().flat_map(|ring| &ring.keys).map(|key| &key.fingerprint).collect()
     }
 }
 
 impl std::fmt::Debug for Keys {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Keys").field(&self.held()).finish()
+        f.debug_tuple("Keys").field(&self.all_fingerprints()).finish()
     }
 }
 
-impl std::fmt::Debug for Rings {
+impl std::fmt::Debug for KeyRings {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_list().entries(self.0.iter().map(|ring| &ring.current().fingerprint)).finish()
     }

@@ -4,11 +4,11 @@
 //! dependent crate. Limits that operators can adjust belong in the `[limits]` settings instead.
 
 /// Maximum number of entries in `server.cors_origins`.
-pub const CORS_ORIGINS: usize = 64;
+pub const MAX_CORS_ORIGINS: usize = 64;
 /// Maximum number of networks in `server.trusted_proxies`.
-pub const TRUSTED_PROXIES: usize = 256;
+pub const MAX_TRUSTED_PROXIES: usize = 256;
 /// Maximum number of entries in `server.page_hosts`.
-pub const PAGE_HOSTS: usize = 1_000;
+pub const MAX_PAGE_HOSTS: usize = 1_000;
 
 /// Maximum number of entries in `[secrets] allow`.
-pub const SECRET_GRANTS: usize = 10_000;
+pub const MAX_SECRET_GRANTS: usize = 10_000;

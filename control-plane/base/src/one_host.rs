@@ -12,7 +12,7 @@
 //! | `complete` | Empty | After the token is written |
 
 use crate::clock;
-use crate::settings::{Settings, origin};
+use crate::settings::{Settings, parse_origin};
 use rand::RngExt;
 use sha2::{Digest, Sha256};
 use std::fs;
@@ -21,86 +21,86 @@ use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 
-const CODE: &str = "code";
-const ADDRESS: &str = "address";
-const PUBLIC_URL: &str = "public-url";
-const AGENT_TOKEN: &str = "agent-token";
-const COMPLETE: &str = "complete";
+const SETUP_CODE_FILE: &str = "code";
+const SETUP_URL_FILE: &str = "address";
+const PUBLIC_URL_FILE: &str = "public-url";
+const AGENT_TOKEN_FILE: &str = "agent-token";
+const COMPLETE_MARKER_FILE: &str = "complete";
 
 /// The setup directory of a single-host installation.
 #[derive(Debug, Clone)]
-pub struct OneHost {
-    folder: PathBuf,
+pub struct SingleHostSetup {
+    dir: PathBuf,
 }
 
-impl OneHost {
+impl SingleHostSetup {
     /// Returns the setup directory, or `None` if this is not a single-host installation.
-    pub fn of(settings: &Settings) -> Option<Self> {
-        let folder = settings.data_dir().join("one-host");
-        folder.is_dir().then_some(Self { folder })
+    pub fn detect(settings: &Settings) -> Option<Self> {
+        let dir = settings.data_dir().join("one-host");
+        dir.is_dir().then_some(Self { dir })
     }
 
     /// Returns the path of the file that contains the setup URL.
-    pub fn address_file(&self) -> PathBuf {
-        self.folder.join(ADDRESS)
+    pub fn setup_url_path(&self) -> PathBuf {
+        self.dir.join(SETUP_URL_FILE)
     }
 
     /// Writes the URL for the first registration. The setup code is reused across restarts.
-    pub fn invite_owner(&self, public_url: &str) -> io::Result<()> {
+    pub fn write_setup_url(&self, public_url: &str) -> io::Result<()> {
         let code =
-            self.read(CODE).unwrap_or_else(|| hex::encode(clock::rng().random::<[u8; 16]>()));
-        self.remove(COMPLETE)?;
-        self.write(CODE, &code)?;
-        self.write(ADDRESS, &format!("{}/#setup={code}", public_url.trim_end_matches('/')))
+            self.read(SETUP_CODE_FILE).unwrap_or_else(|| hex::encode(clock::rng().random::<[u8; 16]>()));
+        self.remove(COMPLETE_MARKER_FILE)?;
+        self.write(SETUP_CODE_FILE, &code)?;
+        self.write(SETUP_URL_FILE, &format!("{}/#setup={code}", public_url.trim_end_matches('/')))
     }
 
     /// Returns `true` if `input` matches the setup code. Digests are compared so that timing
     /// reveals nothing about the code.
-    pub fn is_code(&self, typed: &str) -> bool {
-        let typed = Sha256::digest(typed.trim().to_ascii_lowercase());
-        self.read(CODE).is_some_and(|code| Sha256::digest(code) == typed)
+    pub fn verify_setup_code(&self, input: &str) -> bool {
+        let input_digest = Sha256::digest(input.trim().to_ascii_lowercase());
+        self.read(SETUP_CODE_FILE).is_some_and(|code| Sha256::digest(code) == input_digest)
     }
 
     /// Returns the saved default for `server.public_url`, if any.
     pub fn public_url(&self) -> Option<String> {
-        origin(&self.read(PUBLIC_URL)?).ok()
+        parse_origin(&self.read(PUBLIC_URL_FILE)?).ok()
     }
 
-    pub fn keep_public_url(&self, url: &str) -> io::Result<()> {
-        self.write(PUBLIC_URL, url)
+    pub fn save_public_url(&self, url: &str) -> io::Result<()> {
+        self.write(PUBLIC_URL_FILE, url)
     }
 
     /// Returns `true` once the local agent has been issued an enrolment token.
     pub fn is_complete(&self) -> bool {
-        self.folder.join(COMPLETE).exists()
+        self.dir.join(COMPLETE_MARKER_FILE).exists()
     }
 
     /// Completes setup by invalidating the setup code and writing the local agent's enrolment
     /// token.
     pub fn complete(&self, agent_token: &str) -> io::Result<()> {
-        self.remove(ADDRESS)?;
-        self.remove(CODE)?;
-        self.write(AGENT_TOKEN, agent_token)?;
-        self.write(COMPLETE, "")
+        self.remove(SETUP_URL_FILE)?;
+        self.remove(SETUP_CODE_FILE)?;
+        self.write(AGENT_TOKEN_FILE, agent_token)?;
+        self.write(COMPLETE_MARKER_FILE, "")
     }
 
     fn read(&self, name: &str) -> Option<String> {
-        let text = fs::read_to_string(self.folder.join(name)).ok()?;
+        let text = fs::read_to_string(self.dir.join(name)).ok()?;
         Some(text.trim().to_owned()).filter(|text| !text.is_empty())
     }
 
     /// Writes a file atomically, because other processes read it as soon as it appears.
     fn write(&self, name: &str, line: &str) -> io::Result<()> {
-        let draft = self.folder.join(format!(".{name}"));
+        let temp_path = self.dir.join(format!(".{name}"));
         let mut options = fs::OpenOptions::new();
-        let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
+        let mut file = options.write(true).create(true).truncate(true).mode(0o600).open(&temp_path)?;
         writeln!(file, "{line}")?;
         file.sync_all()?;
-        fs::rename(draft, self.folder.join(name))
+        fs::rename(temp_path, self.dir.join(name))
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
-        match fs::remove_file(self.folder.join(name)) {
+        match fs::remove_file(self.dir.join(name)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(()),
         }
@@ -110,7 +110,7 @@ impl OneHost {
 /// Returns the local IP address that this host uses for outbound traffic.
 ///
 /// Connecting a UDP socket only consults the routing table, so no packets are sent.
-pub(crate) fn host_address() -> Option<IpAddr> {
+pub(crate) fn outbound_ip() -> Option<IpAddr> {
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
     socket.connect((Ipv4Addr::new(203, 0, 113, 1), 9)).ok()?;
     Some(socket.local_addr().ok()?.ip())

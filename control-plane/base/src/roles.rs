@@ -42,7 +42,7 @@ impl Role {
     /// Returns the environment variable that sets the port for a process that runs only this role.
     ///
     /// It overrides `PORT`, so that all roles can share one environment.
-    fn port_variable(self) -> &'static str {
+    fn port_env_var(self) -> &'static str {
         match self {
             Self::Api | Self::Gateway => "PORT",
             Self::Scheduler => "SCHEDULER_PORT",
@@ -57,20 +57,20 @@ pub struct Roles(BTreeSet<Role>);
 
 impl Roles {
     /// Creates a set of roles. An empty list enables all roles.
-    pub fn new(named: &[Role]) -> Self {
-        let named: BTreeSet<_> = named.iter().copied().collect();
-        if named.is_empty() { Self(Role::ALL.into()) } else { Self(named) }
+    pub fn new(roles: &[Role]) -> Self {
+        let roles: BTreeSet<_> = roles.iter().copied().collect();
+        if roles.is_empty() { Self(Role::ALL.into()) } else { Self(roles) }
     }
 
     /// Returns `true` if this process runs `role`.
-    pub fn has(&self, role: Role) -> bool {
+    pub fn contains(&self, role: Role) -> bool {
         self.0.contains(&role)
     }
 
     /// Returns `true` if this process signs assignments, and therefore needs the private assignment
     /// key.
     pub fn signs_assignments(&self) -> bool {
-        self.has(Role::Scheduler)
+        self.contains(Role::Scheduler)
     }
 
     /// Returns the TCP port to use if none is configured. The API's port takes precedence if that
@@ -80,16 +80,16 @@ impl Roles {
     }
 
     /// Overwrites `PORT` in `environment` with the role-specific port variable, if that is set.
-    pub fn choose_port(&self, environment: &mut Vec<(String, String)>) {
+    pub fn apply_port_override(&self, environment: &mut Vec<(String, String)>) {
         let role = self.0.first().copied().unwrap_or(Role::Api);
-        let own = environment.iter().find(|(name, _)| name == role.port_variable());
-        let Some((_, port)) = own.cloned() else { return };
+        let role_port = environment.iter().find(|(name, _)| name == role.port_env_var());
+        let Some((_, port)) = role_port.cloned() else { return };
         environment.retain(|(name, _)| name != "PORT");
         environment.push(("PORT".to_owned(), port));
     }
 
     /// Returns the names of the enabled roles, in a stable order.
-    pub fn words(&self) -> Vec<&'static str> {
+    pub fn names(&self) -> Vec<&'static str> {
         self.0.iter().map(|role| role.as_str()).collect()
     }
 }
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_alone_has_its_own_port() {
+    fn default_port_depends_on_role() {
         assert_eq!(Roles::new(&[]).default_port(), 4000);
         assert_eq!(Roles::new(&[Role::Scheduler]).default_port(), 4002);
         assert_eq!(Roles::new(&[Role::Notifier]).default_port(), 4003);
@@ -108,15 +108,15 @@ mod tests {
     }
 
     #[test]
-    fn services_with_one_environment_have_ports_of_their_own() {
+    fn role_specific_port_variable_overrides_port() {
         let shared = [("PORT", "1"), ("SCHEDULER_PORT", "2"), ("NOTIFIER_PORT", "3")];
-        let port = |roles: &[Role]| {
+        let port_for = |roles: &[Role]| {
             let mut environment = shared.map(|(name, port)| (name.into(), port.into())).to_vec();
-            Roles::new(roles).choose_port(&mut environment);
+            Roles::new(roles).apply_port_override(&mut environment);
             environment.into_iter().find(|(name, _)| name == "PORT").map(|(_, port)| port)
         };
-        assert_eq!(port(&[]).as_deref(), Some("1"));
-        assert_eq!(port(&[Role::Scheduler]).as_deref(), Some("2"));
-        assert_eq!(port(&[Role::Notifier]).as_deref(), Some("3"));
+        assert_eq!(port_for(&[]).as_deref(), Some("1"));
+        assert_eq!(port_for(&[Role::Scheduler]).as_deref(), Some("2"));
+        assert_eq!(port_for(&[Role::Notifier]).as_deref(), Some("3"));
     }
 }

@@ -23,16 +23,16 @@ mod secrets;
 pub mod smtp_url;
 
 pub use args::SettingsArgs;
-pub use bound::Bound;
-pub use check::SettingProblem;
+pub use bound::BoundAddresses;
+pub use check::InvalidSetting;
 pub use egress::{EgressSettings, InvalidProxyUrl};
 pub use error::LoadError;
 pub use load::with_port;
-pub use load::{Loaded, Source, Sources, process_environment};
+pub use load::{LoadedSettings, ConfigLoader, SettingSources, process_environment};
 pub use mail::{MailSettings, OauthSettings};
 pub use managed::ReadSecret;
 pub use oidc::OidcSettings;
-pub use origin::{OriginError, origin};
+pub use origin::{OriginError, parse_origin};
 pub use secret::Secret;
 pub use secrets::SecretsSettings;
 
@@ -224,7 +224,7 @@ impl Default for CertificateSettings {
 
 impl CertificateSettings {
     /// Returns `true` if certificate expiry warnings are enabled.
-    pub fn warns(&self, is_upgraded: bool) -> bool {
+    pub fn warnings_enabled(&self, is_upgraded: bool) -> bool {
         self.warn && (self.is_set || !is_upgraded)
     }
 }
@@ -284,13 +284,13 @@ impl Default for ServerSettings {
 impl ServerSettings {
     /// Returns `true` if a status page may use `host` as its custom domain.
     pub fn allows_page_host(&self, host: &str) -> bool {
-        let is_it = |entry: &String| entry.trim().trim_end_matches('.').eq_ignore_ascii_case(host);
-        self.page_hosts.is_empty() || self.page_hosts.iter().any(is_it)
+        let matches_host = |entry: &String| entry.trim().trim_end_matches('.').eq_ignore_ascii_case(host);
+        self.page_hosts.is_empty() || self.page_hosts.iter().any(matches_host)
     }
 
     /// Returns the page as it is served to visitors, with its custom domain removed if that domain
     /// is not allowed.
-    pub fn served(&self, page: &StatusPage) -> StatusPage {
+    pub fn effective_page(&self, page: &StatusPage) -> StatusPage {
         let host = page.host.clone().filter(|host| self.allows_page_host(host));
         StatusPage { host, ..page.clone() }
     }
@@ -323,7 +323,7 @@ impl Default for RetentionSettings {
 
 impl CorrelatorSettings {
     /// Returns how long a notification waits to be grouped.
-    pub fn group_wait_ms(&self) -> TimeDelta {
+    pub fn group_wait(&self) -> TimeDelta {
         TimeDelta::from_std(self.group_wait.0)
     }
 }
@@ -377,7 +377,7 @@ impl Settings {
     }
 
     /// Returns the `host:port` addresses advertised in enrolment tokens and to connected agents.
-    pub fn advertised(&self) -> Vec<String> {
+    pub fn advertised_addresses(&self) -> Vec<String> {
         if !self.link.advertise.is_empty() {
             return self.link.advertise.clone();
         }
@@ -396,7 +396,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_lie_beside_the_sqlite_file() {
+    fn keys_dir_defaults_to_sqlite_directory() {
         let mut settings = Settings::default();
         assert_eq!(settings.keys_dir(), Path::new("/var/lib/hyperverge/keys"));
         settings.database.url = Secret::new("sqlite:///srv/hv/cp.db?mode=rwc");
@@ -408,12 +408,12 @@ mod tests {
     }
 
     #[test]
-    fn tokens_point_at_the_public_host_unless_told_otherwise() {
+    fn advertised_address_defaults_to_public_url_host() {
         let mut settings = Settings::default();
         settings.server.public_url = "https://[2001:db8::1]/x".into();
         settings.link.listen = "[::]:5000".into();
-        assert_eq!(settings.advertised(), ["[2001:db8::1]:5000"]);
+        assert_eq!(settings.advertised_addresses(), ["[2001:db8::1]:5000"]);
         settings.link.advertise = vec!["cp.example.com:4433".into()];
-        assert_eq!(settings.advertised(), ["cp.example.com:4433"]);
+        assert_eq!(settings.advertised_addresses(), ["cp.example.com:4433"]);
     }
 }

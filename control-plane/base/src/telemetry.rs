@@ -20,7 +20,7 @@ pub fn install(settings: &LogSettings) -> Result<LoggingGuard, LoggingError> {
 
 /// Formats an error and its sources on one line, skipping sources that the message already
 /// includes.
-pub fn chain(error: &dyn std::error::Error) -> String {
+pub fn error_chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut source = error.source();
     while let Some(inner) = source {
@@ -39,10 +39,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cause_is_shown_once() {
+    fn error_chain_omits_repeated_causes() {
         let error = anyhow::anyhow!("no such host").context("no connection").context("mail");
-        assert_eq!(chain(error.as_ref()), "mail: no connection: no such host");
+        assert_eq!(error_chain(error.as_ref()), "mail: no connection: no such host");
         let error = anyhow::anyhow!("no such host").context("mail: no such host");
-        assert_eq!(chain(error.as_ref()), "mail: no such host");
+        assert_eq!(error_chain(error.as_ref()), "mail: no such host");
     }
 }

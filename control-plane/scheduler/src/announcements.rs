@@ -15,7 +15,7 @@ use hyperverge_control_store::{Record, StoreError, Tx, monitors, status_subscrib
 
 /// Reconciles each status page's announcements with its maintenance windows.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
-    let pages = announcements::pages(&mut shared.store.read().await?).await?;
+    let pages = announcements::list_pages(&mut shared.store.read().await?).await?;
     for (organisation_id, stored) in pages {
         let key = PageKey { organisation_id, page_id: stored.id };
         if due(&mut shared.store.read().await?, key, &stored).await?.is_empty() {
@@ -42,15 +42,15 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
 async fn due(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Vec<AnnouncementChange>, StoreError> {
     let (organisation, now) = (key.organisation_id, tx.now().await?);
     let ahead = now..now + MAX_LEAD_TIME;
-    let windows = announcements::windows(tx, organisation, now).await?.into_iter();
+    let windows = announcements::list_recurring_windows(tx, organisation, now).await?.into_iter();
     let windows: Vec<RecurringWindow> =
-        windows.map(|it| RecurringWindow { occurrence_times: it.times(&ahead), suppression: it.suppression }).collect();
+        windows.map(|it| RecurringWindow { occurrence_times: it.occurrences(&ahead), suppression: it.suppression }).collect();
 
-    let ids = monitors::ids_of(tx, organisation, Vec::from_iter(stored.page.monitor_names())).await?;
-    let specs = monitors::newest_specs(tx, organisation, ids.into_values().collect()).await?;
+    let ids = monitors::ids_by_name(tx, organisation, Vec::from_iter(stored.page.monitor_names())).await?;
+    let specs = monitors::latest_specs(tx, organisation, ids.into_values().collect()).await?;
     let labels = specs.into_values().map(|spec| (spec.name, spec.labels)).collect();
 
-    let announced = announcements::of_page(tx, key).await?;
+    let announced = announcements::list_for_page(tx, key).await?;
     Ok(plan_changes(&stored.page, &labels, &windows, &announced, now))
 }
 
@@ -59,10 +59,10 @@ async fn apply(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Result<()
     match step {
         AnnouncementChange::Announce(one) => announce(tx, key, &one, now).await,
         AnnouncementChange::Revise(one) => {
-            let id = announcements::revise(tx, key, &one).await?;
+            let id = announcements::update(tx, key, &one).await?;
             let Some(mut row) = post(tx, key, id).await? else { return Ok(()) };
             row.post.title = one.title; row.post.components = one.components;
-            row.revise(now);
+            row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
         AnnouncementChange::Reschedule(time, one) => {
@@ -70,12 +70,12 @@ async fn apply(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Result<()
             let is_open = |row: &StoredPost| row.post.ended_at(now).is_none();
             // If the post is no longer open, the next run announces the new time in a new post.
             let Some(mut row) = post(tx, key, id).await?.filter(is_open) else { return Ok(()) };
-            announcements::add(tx, key, &one, row.post.id).await?;
+            announcements::insert(tx, key, &one, row.post.id).await?;
             if let Some(at) = one.reschedule(&mut row.post, now) {
                 let about = (key.page_id, row.post.id);
-                status_subscribers::tell(tx, organisation, about, at, now).await?;
+                status_subscribers::enqueue_update(tx, organisation, about, at, now).await?;
             }
-            row.revise(now);
+            row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
         AnnouncementChange::Withdraw(time) => {
@@ -83,9 +83,9 @@ async fn apply(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Result<()
             let Some(mut row) = post(tx, key, id).await? else { return Ok(()) };
             let Some(update) = withdrawal_update(&row.post, now) else { return Ok(()) };
             let about = (key.page_id, row.post.id);
-            status_subscribers::tell(tx, organisation, about, update.at, now).await?;
+            status_subscribers::enqueue_update(tx, organisation, about, update.at, now).await?;
             row.post.updates.push(update);
-            row.revise(now);
+            row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
         // Delete routine posts. A page shows a limited number of posts, so nightly maintenance
@@ -108,7 +108,7 @@ async fn announce(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let (PageKey { organisation_id, page_id }, id) = (key, clock::new_id());
-    announcements::add(tx, key, one, id).await?;
+    announcements::insert(tx, key, one, id).await?;
     let post = one.to_post(id, now);
     let row = StoredPost {
         page_id,
@@ -119,7 +119,7 @@ async fn announce(
         updated_at: now,
     };
     STATUS_POSTS.insert(tx, organisation_id, &row).await?;
-    status_subscribers::tell(tx, organisation_id, (page_id, id), now, now).await
+    status_subscribers::enqueue_update(tx, organisation_id, (page_id, id), now, now).await
 }
 
 /// Locks and returns an announcement's post, or `None` if it has been deleted.
@@ -128,5 +128,5 @@ async fn post(
     key: PageKey,
     id: Option<StatusPostId>,
 ) -> Result<Option<StoredPost>, StoreError> {
-    STATUS_POSTS.lock_some(tx, key.organisation_id, id).await
+    STATUS_POSTS.lock_optional(tx, key.organisation_id, id).await
 }

@@ -18,14 +18,14 @@ const NAME: &str = "control-plane";
 pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.read().await?;
-    let size = size::size(&mut tx, settings.sqlite_file().as_deref()).await?;
+    let size = size::measure(&mut tx, settings.sqlite_file().as_deref()).await?;
     drop(tx);
     shared.metrics.database_bytes.set(size.database_bytes);
 
     let retention = &settings.retention;
     let (results, uptime) = (retention.results_days.into(), retention.uptime_days.into());
-    let days = size.measured.forecast(results, uptime).days_until_full;
-    notify(shared, holder, &size.measured, days).await
+    let days = size.usage.forecast(results, uptime).days_until_full;
+    notify(shared, holder, &size.usage, days).await
 }
 
 async fn notify(
@@ -38,7 +38,7 @@ async fn notify(
     if CAPACITY.lease(&mut tx, holder).await?.is_none() {
         return Ok(());
     }
-    let Some(organisation) = organisations::first(&mut tx).await? else { return Ok(()) };
+    let Some(organisation) = organisations::primary_id(&mut tx).await? else { return Ok(()) };
 
     let (kind, now) = (SubjectKind::Database, tx.now().await?);
     let subject = Subject { kind, id: NAME.to_owned(), name: NAME.to_owned() };
@@ -46,7 +46,7 @@ async fn notify(
     let evidence =
         json!({ "bytes_a_day": measured.bytes_per_day(), "free_bytes": measured.free_bytes });
     let (change, _) =
-        incidents::follow(&mut tx, organisation, &subject, condition, evidence, now).await?;
+        incidents::apply_condition(&mut tx, organisation, &subject, condition, evidence, now).await?;
     tx.commit().await?;
 
     if let Some(change) = change {

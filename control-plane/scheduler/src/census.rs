@@ -21,7 +21,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
 
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    shared.metrics.results_behind_seconds.set(states::lag(&mut tx, None, now).await?.as_secs());
+    shared.metrics.results_behind_seconds.set(states::max_result_lag(&mut tx, None, now).await?.as_secs());
     Ok(())
 }
 

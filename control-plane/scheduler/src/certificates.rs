@@ -38,7 +38,7 @@ impl Worker for Cursor {
 /// notification.
 pub async fn round(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
-    let page = certificates::watched(&mut tx, *cursor, PAGE).await?;
+    let page = certificates::list_tracked(&mut tx, *cursor, PAGE).await?;
     drop(tx);
     *cursor = page.get(PAGE as usize - 1).copied().unwrap_or_default();
 
@@ -77,7 +77,7 @@ async fn write(
     states::lock(&mut tx, organisation_id, ids.clone()).await?;
     let (mut summary, mut changes) = (EvaluationSummary::default(), Vec::new());
     for one in decide(&mut tx, shared, organisation_id, ids).await? {
-        certificates::set_warned(&mut tx, (organisation_id, one.monitor_id), one.warned).await?;
+        certificates::set_warnings(&mut tx, (organisation_id, one.monitor_id), one.warned).await?;
         changes.extend(one.incident.inspect(|it| summary.note(&it.subject.name, &it.change)));
     }
 
@@ -94,19 +94,19 @@ async fn decide(
     ids: Vec<MonitorId>,
 ) -> Result<Vec<MonitorChange>, StoreError> {
     let (settings, now, kind) = (shared.settings(), tx.now().await?, SubjectKind::Monitor);
-    let is_upgraded = upgrades::made_at(tx, upgrades::CERTIFICATE_WARNINGS).await?.is_some();
-    let is_on = settings.certificates.warns(is_upgraded);
+    let is_upgraded = upgrades::applied_at(tx, upgrades::CERTIFICATE_WARNINGS).await?.is_some();
+    let is_on = settings.certificates.warnings_enabled(is_upgraded);
 
     let subjects = ids.iter().map(MonitorId::to_string).collect();
-    let mut open = incidents::open_on(tx, organisation_id, kind, subjects, true).await?;
-    let verdicts = states::verdicts(tx, organisation_id, ids.clone()).await?;
-    let mut seen = certificates::seen(tx, organisation_id, ids.clone()).await?;
-    let specs = states::specs(tx, organisation_id, &ids).await?;
+    let mut open = incidents::load_open_by_track(tx, organisation_id, kind, subjects, true).await?;
+    let verdicts = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
+    let mut seen = certificates::load_observed(tx, organisation_id, ids.clone()).await?;
+    let specs = states::load_specs(tx, organisation_id, &ids).await?;
     let warning = open.values().filter_map(|(incident, _)| incident.monitor_id());
-    let watched = states::watched(tx, organisation_id, &Vec::from_iter(warning)).await?;
+    let watched = states::load_monitors(tx, organisation_id, &Vec::from_iter(warning)).await?;
 
     let mut changed = Vec::new();
-    for (monitor_id, warned) in certificates::warned(tx, organisation_id, ids).await? {
+    for (monitor_id, warned) in certificates::load_warnings(tx, organisation_id, ids).await? {
         let Some((_, _, spec)) = specs.iter().find(|(id, ..)| *id == monitor_id) else {
             changed.push(MonitorChange { monitor_id, warned: None, incident: None });
             continue;
@@ -123,7 +123,7 @@ async fn decide(
             warning_state: warned,
             open_incident: open.as_ref(),
             is_down: verdicts.get(&monitor_id).is_some_and(|state| state.verdict == Verdict::Down),
-            group_wait: settings.correlator.group_wait_ms(),
+            group_wait: settings.correlator.group_wait(),
         };
 
         let plan = plan(&input, now);

@@ -16,12 +16,12 @@ pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError>
 
     let now = tx.now().await?;
     let mut has_changed = false;
-    for organisation in organisations::ids(&mut tx).await? {
-        for channel in channels::all(&mut tx, organisation).await? {
+    for organisation in organisations::list_ids(&mut tx).await? {
+        for channel in channels::list_all(&mut tx, organisation).await? {
             has_changed |= evaluate_channel(&mut tx, &channel, now).await?;
         }
     }
-    let revived = deliveries::revive(&mut tx).await?;
+    let revived = deliveries::auto_replay(&mut tx).await?;
     tx.commit().await?;
 
     if revived > 0 {

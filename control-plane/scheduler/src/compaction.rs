@@ -5,7 +5,7 @@
 //! process exits between the two, the database is unchanged.
 
 use crate::limits::{
-    COMPACTED_AFTER, COMPACTED_CHECKS, COMPACTED_SERIES, COMPACTION_INTERVAL, CONVERTED_RESULTS,
+    MIN_COMPACTION_AGE, COMPACTED_CHECKS, COMPACTED_SERIES, COMPACTION_INTERVAL, CONVERTED_RESULTS,
 };
 use crate::table::COMPACTION;
 use crate::task::{Outcome, Process, Worker};
@@ -64,7 +64,7 @@ async fn redact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let Some(step) = step else { return Ok(false) };
 
     let mut tx = shared.store.begin().await?;
-    if !leases::guard(&mut tx, lease).await? {
+    if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(false);
     }
     let has_more = step.write(&mut tx).await?;
@@ -80,15 +80,15 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let due = now - TimeDelta::from_std(COMPACTION_INTERVAL);
-    let all = compaction::due(&mut tx, due, COMPACTED_SERIES).await?;
+    let all = compaction::list_due(&mut tx, due, COMPACTED_SERIES).await?;
 
     let (mut packed, mut checks) = (Vec::new(), 0);
-    let before_us = (now - TimeDelta::from_std(COMPACTED_AFTER)).to_micros();
+    let before_us = (now - TimeDelta::from_std(MIN_COMPACTION_AGE)).to_micros();
     for series in &all {
         // Give each series the full limit, because compacting it in parts would re-encode the same
         // day repeatedly.
         let one = compaction::pack(&mut tx, series, before_us, COMPACTED_CHECKS).await?;
-        checks += one.checks;
+        checks += one.check_count;
         packed.push(one);
         if checks >= COMPACTED_CHECKS {
             break;
@@ -106,14 +106,14 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let kept = |days: u32| now - i64::from(days) * DAY_MS;
 
     let mut tx = shared.store.begin().await?;
-    if !leases::guard(&mut tx, lease).await? {
+    if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(false);
     }
     let mut forgotten = 0;
     for (one, series) in packed.into_iter().zip(&all) {
         compaction::write(&mut tx, one, now).await?;
         let (results, summaries) = (kept(retention.results_days), kept(retention.uptime_days));
-        forgotten += compaction::forget(&mut tx, series, results, summaries).await?;
+        forgotten += compaction::delete_expired(&mut tx, series, results, summaries).await?;
     }
     tx.commit().await?;
 
@@ -130,7 +130,7 @@ async fn convert(
     progress: &Mutex<Progress>,
 ) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
-    let Some(packed) = compaction::pack_old(&mut tx, CONVERTED_RESULTS).await? else {
+    let Some(packed) = compaction::pack_legacy(&mut tx, CONVERTED_RESULTS).await? else {
         let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
         if progress.monitor.take().is_some() {
             let results = std::mem::take(&mut progress.converted);
@@ -140,7 +140,7 @@ async fn convert(
         return Ok(false);
     };
 
-    let (organisation_id, monitor_id, _) = packed.place;
+    let (organisation_id, monitor_id, _) = packed.series_key;
     let is_new = {
         let progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
         progress.monitor != Some(monitor_id)
@@ -156,13 +156,13 @@ async fn convert(
     };
     drop(tx);
 
-    let results = packed.results;
+    let results = packed.result_count;
     let mut tx = shared.store.begin().await?;
-    if !leases::guard(&mut tx, lease).await? {
+    if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(false);
     }
-    uptime::add_earlier(&mut tx, organisation_id, monitor_id, &earlier).await?;
-    compaction::write_old(&mut tx, packed).await?;
+    uptime::backfill(&mut tx, organisation_id, monitor_id, &earlier).await?;
+    compaction::write_legacy(&mut tx, packed).await?;
     tx.commit().await?;
 
     shared.metrics.results_converted_total.inc_by(results);
@@ -185,10 +185,10 @@ async fn earlier_verdicts(
     monitor_id: MonitorId,
 ) -> Result<Vec<VerdictChange>, StoreError> {
     let now = tx.now().await?;
-    let revisions = history::revisions(tx, organisation_id, monitor_id, now).await?;
+    let revisions = history::load_revisions(tx, organisation_id, monitor_id, now).await?;
     let Some(newest) = revisions.last() else { return Ok(Vec::new()) };
     let gap_ms = Thresholds::from_spec(&newest.spec).stale_after;
-    let watched = results::watched(tx, organisation_id, monitor_id, gap_ms).await?;
+    let watched = results::monitored_periods(tx, organisation_id, monitor_id, gap_ms).await?;
     let incidents = uptime::past_incidents(tx, organisation_id, monitor_id).await?;
     Ok(reconstruct_changes(&watched, &incidents))
 }

@@ -31,7 +31,7 @@ pub enum ConfirmationError {
 pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let orders = confirmations::unsigned(&mut tx, now, CONFIRMATION_ORDERS_SIGNED).await?;
+    let orders = confirmations::list_unsigned(&mut tx, now, CONFIRMATION_ORDERS_SIGNED).await?;
     let over = confirmations::any_expired(&mut tx, now).await?;
     let signers = signers(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
     drop(tx);
@@ -43,9 +43,9 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut signed = 0;
     for order in &orders {
         let envelope = sign(order, &signers[&order.agent_id])?;
-        signed += u64::from(confirmations::put_envelope(&mut tx, order, &envelope).await?);
+        signed += u64::from(confirmations::store_envelope(&mut tx, order, &envelope).await?);
     }
-    let expired = confirmations::expire(&mut tx, now, CONFIRMATIONS_EXPIRED).await?;
+    let expired = confirmations::close_expired(&mut tx, now, CONFIRMATIONS_EXPIRED).await?;
     tx.commit().await?;
 
     shared.metrics.burst_orders_signed_total.inc_by(signed);
@@ -70,7 +70,7 @@ pub(super) async fn signers(
     let ids: BTreeSet<String> = agent_ids.cloned().collect();
     let mut trusted = agents::trusted_keys(tx, ids.iter().cloned().collect()).await?;
     let signer = |id: String| {
-        let key = shared.keys.assignment(&trusted.remove(&id).unwrap_or_default());
+        let key = shared.keys.assignment_key(&trusted.remove(&id).unwrap_or_default());
         Ok((id, key.ok_or(ConfirmationError::NoKey)?))
     };
     ids.into_iter().map(signer).collect()

@@ -15,8 +15,8 @@ pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
     let mut tx = shared.store.begin().await?;
     // Read the spool after acquiring the write lock, so that a ping that arrived on time is stored
     // before its job is considered late.
-    let reports = spool.oldest().await?;
-    let wait = shared.settings().correlator.group_wait_ms();
+    let reports = spool.read_oldest().await?;
+    let wait = shared.settings().correlator.group_wait();
     let mut summary = EvaluationSummary::default();
     for SpooledReport { organisation_id, monitor_id, report } in &reports {
         let job = (*organisation_id, *monitor_id);

@@ -7,7 +7,7 @@ use crate::limits::{KEY_HOLDER_RENEWAL, KEYS_POLL};
 use crate::task::{Outcome, Process, Worker};
 use async_trait::async_trait;
 use hyperverge_control_base::clock;
-use hyperverge_control_base::keys::{self, Absent, KeyKind, KeyState, KnownKey};
+use hyperverge_control_base::keys::{self, OnMissingKey, KeyKind, KeyState, KnownKey};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
@@ -45,12 +45,12 @@ async fn round(
     with_assignment: bool,
     stored: &mut Stored,
 ) -> Result<(), KeyMismatch> {
-    let known = key_fingerprints::all(&mut shared.store.read().await?).await?;
+    let known = key_fingerprints::list(&mut shared.store.read().await?).await?;
     let before = holder(shared);
     let lacks_one = known.iter().any(|key| !before.held.contains(&key.fingerprint));
     // Ignore read errors, because a key file may be briefly incomplete while it is being copied.
-    let files = lacks_one.then(|| keys::open(&shared.settings(), with_assignment, Absent::Refuse));
-    let arranged = shared.keys.arrange(files.and_then(Result::ok).as_ref(), &known);
+    let files = lacks_one.then(|| keys::load(&shared.settings(), with_assignment, OnMissingKey::Fail));
+    let arranged = shared.keys.reconcile(files.and_then(Result::ok).as_ref(), &known);
 
     let after = holder(shared);
     if after != before {
@@ -58,7 +58,7 @@ async fn round(
         shared.wake.planner.notify_one();
     }
     store(shared, after, &known, stored).await?;
-    arranged.map_err(|missing| KeyMismatch::of(missing, &shared.keys))
+    arranged.map_err(|missing| KeyMismatch::for_missing_key(missing, &shared.keys))
 }
 
 async fn store(
@@ -75,9 +75,9 @@ async fn store(
     }
 
     let mut tx = shared.store.begin().await?;
-    key_holders::put(&mut tx, shared.run, &holder).await?;
+    key_holders::upsert(&mut tx, shared.run, &holder).await?;
     if has_next {
-        key_holders::promote_held(&mut tx, &holder.held).await?;
+        key_holders::promote_ready_keys(&mut tx, &holder.held).await?;
     }
     tx.commit().await?;
     *stored = Some((holder, clock::monotonic()));
@@ -88,7 +88,7 @@ fn holder(shared: &Shared) -> KeyHolder {
     let system = rustix::system::uname();
     KeyHolder {
         process: format!("{} (pid {})", system.nodename().to_string_lossy(), std::process::id()),
-        held: shared.keys.held(),
-        in_use: KeyKind::ALL.map(|kind| shared.keys.current(kind)).into_iter().collect(),
+        held: shared.keys.all_fingerprints(),
+        in_use: KeyKind::ALL.map(|kind| shared.keys.current_fingerprint(kind)).into_iter().collect(),
     }
 }

@@ -30,7 +30,7 @@ const KIND: SubjectKind = SubjectKind::Objective;
 
 /// Updates the SLOs of each organisation whose lease this process holds, continuing after errors.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
-    let organisations = objectives::organisations(&mut shared.store.read().await?).await?;
+    let organisations = objectives::organisations_to_evaluate(&mut shared.store.read().await?).await?;
     let mut outcome = Ok(());
     for organisation in organisations {
         outcome = outcome.and(update(shared, organisation).await);
@@ -58,9 +58,9 @@ async fn update(shared: &Shared, organisation: OrganisationId) -> Result<(), Sto
 
     let start = |it: &StoredObjective| it.spec.range(now).start.min(now - MAX_BURN_WINDOW);
     let since = all.iter().map(start).min().unwrap_or(now);
-    let known = pasts::known(&mut shared.store.read().await?, organisation, since).await?;
+    let known = pasts::load_known_monitors(&mut shared.store.read().await?, organisation, since).await?;
     let recipients =
-        channels::recipients(&mut shared.store.read().await?, organisation, now).await?;
+        channels::load_recipient_resolver(&mut shared.store.read().await?, organisation, now).await?;
 
     for some in all.chunks(WRITTEN) {
         let (mut found, began) = (Vec::new(), clock::monotonic());
@@ -160,5 +160,5 @@ async fn follow(
 ) -> Result<Option<IncidentId>, StoreError> {
     let subject = Subject { kind: KIND, id: id.to_string(), name: name.to_owned() };
     let (evidence, now) = (serde_json::json!({ "recorded": state }), tx.now().await?);
-    Ok(incidents::follow(tx, organisation, &subject, condition, evidence, now).await?.1)
+    Ok(incidents::apply_condition(tx, organisation, &subject, condition, evidence, now).await?.1)
 }

@@ -10,6 +10,6 @@ use hyperverge_control_store::{StoreError, presence};
 pub async fn round(shared: &Shared, run: ProcessId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    presence::hear(&mut tx, Role::Api, run, now).await?;
+    presence::record_alive(&mut tx, Role::Api, run, now).await?;
     tx.commit().await
 }

@@ -9,7 +9,7 @@ use hyperverge_control_services::notify::ReportLetter;
 use hyperverge_control_services::reports::{self, ReportRequest};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::definitions::Spec;
-use hyperverge_control_store::report_mails::{self, QueuedMail};
+use hyperverge_control_store::report_mails::{self, QueuedEmail};
 use hyperverge_control_store::{StoreError, bulk_mails, record};
 use hyperverge_logging::warn;
 use std::ops::Range;
@@ -32,9 +32,9 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
 
     loop {
         let mut tx = shared.store.begin().await?;
-        report_mails::queue_due(&mut tx, began).await?;
+        report_mails::enqueue_next_due(&mut tx, began).await?;
         let (budget, now) = (shared.settings().mail.bulk_budget(), tx.now().await?);
-        if bulk_mails::left(&mut tx, budget, now).await? == 0 {
+        if bulk_mails::remaining_budget(&mut tx, budget, now).await? == 0 {
             return tx.commit().await;
         }
 
@@ -48,7 +48,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
             tx.commit().await?;
             continue;
         }
-        bulk_mails::spend(&mut tx, budget, 1, now).await?;
+        bulk_mails::consume_budget(&mut tx, budget, 1, now).await?;
         tx.commit().await?;
 
         let result = tokio::time::timeout(REPORT_MAIL, attempt(shared, &mail, &mut last)).await;
@@ -70,14 +70,14 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         };
 
         if let Err((reason, _)) = &sent { warn!(schedule = %mail.schedule_id, why = reason, "a report was not mailed"); }
-        report_mails::finish(&mut tx, &mail, sent).await?;
+        report_mails::finish_attempt(&mut tx, &mail, sent).await?;
         tx.commit().await?;
     }
 }
 
 async fn attempt(
     shared: &Shared,
-    mail: &QueuedMail,
+    mail: &QueuedEmail,
     last: &mut LastLetter,
 ) -> anyhow::Result<AttemptResult> {
     let organisation = mail.organisation_id;

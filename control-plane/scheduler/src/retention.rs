@@ -26,18 +26,18 @@ pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError>
         return Ok(());
     }
 
-    for table in retention::TABLES {
-        let days = match table.kept {
+    for table in retention::RULES {
+        let days = match table.period {
             RetentionPeriod::Days(days) => days,
-            RetentionPeriod::AsResults => shared.settings().retention.results_days,
-            RetentionPeriod::AsUptime => shared.settings().retention.uptime_days,
-            RetentionPeriod::AsHistory => shared.settings().retention.history_days(),
+            RetentionPeriod::Results => shared.settings().retention.results_days,
+            RetentionPeriod::Uptime => shared.settings().retention.uptime_days,
+            RetentionPeriod::History => shared.settings().retention.history_days(),
         };
         let before = now - i64::from(days) * DAY_MS;
 
         for _ in 0..CHUNKS {
             let mut tx = shared.store.begin().await?;
-            let deleted = retention::forget(&mut tx, table, before, CHUNK_ROWS).await?;
+            let deleted = retention::delete_expired(&mut tx, table, before, CHUNK_ROWS).await?;
             tx.commit().await?;
             let counter = &shared.metrics.retention_rows_deleted_total;
             counter.with_label_values(&[table.name]).inc_by(deleted);

@@ -70,7 +70,7 @@ impl Task {
                 let last_success = &process.shared.metrics.task_last_success_timestamp_seconds;
                 last_success
                     .with_label_values(&[self.name])
-                    .set(clock::wall_ms().as_millis() as f64 / 1_000.0);
+                    .set(clock::wall().as_millis() as f64 / 1_000.0);
             }
             Err(error) => {
                 let cause = error.source().map(ToString::to_string);

@@ -10,7 +10,7 @@ use hyperverge_control_core::secrets::source::{SecretManagerKind, SecretSource};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::secrets::{Managers, RenewError, renew_owners};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::audit::{self, Act, Author, Diff};
+use hyperverge_control_store::audit::{self, AuditEvent, Author, Diff};
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::named_secrets::{self, SECRETS, StoredSecret};
 use hyperverge_control_store::{Record, StoreError, leases, organisations};
@@ -40,19 +40,19 @@ impl Worker for LastRefresh {
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.begin().await?;
-    let lease_ms = settings.secrets.refresh_ms() / 2;
+    let lease_ms = settings.secrets.refresh() / 2;
     if leases::acquire(&mut tx, OrganisationId::nil(), table::SECRETS.name, shared.run, lease_ms)
         .await?
         .is_none()
     {
         return Ok(());
     }
-    let organisations = organisations::ids(&mut tx).await?;
+    let organisations = organisations::list_ids(&mut tx).await?;
     tx.commit().await?;
 
     let managers = Managers::new(&settings, shared.roots());
     for organisation in organisations {
-        let secrets = named_secrets::managed(&mut shared.store.read().await?, organisation).await?;
+        let secrets = named_secrets::list_managed(&mut shared.store.read().await?, organisation).await?;
         let values =
             managers.values(organisation, secrets.iter().filter_map(source).collect()).await;
         for secret in &secrets {
@@ -94,7 +94,7 @@ async fn store(
     row.failing_since = row.failure.as_ref().and(row.failing_since.or(Some(now)));
     row.refreshed_at = value.ok().map(|_| now).or(row.refreshed_at);
     if is_new {
-        row.revise(now);
+        row.bump_revision(now);
     }
     SECRETS.update(&mut tx, organisation, &row).await?;
 
@@ -107,14 +107,14 @@ async fn store(
 
         let mut changes = Diff::default();
         changes.add_secret_change("value");
-        let act = Act {
+        let act = AuditEvent {
             action: "changed",
             kind: "secret",
             id: row.id.to_string(),
             name: &row.name,
             changes,
         };
-        audit::write(&mut tx, &Author::secret_manager(organisation), act).await?;
+        audit::record_as(&mut tx, &Author::secret_manager(organisation), act).await?;
     }
     tx.commit().await?;
 
@@ -127,7 +127,7 @@ async fn store(
 /// Opens or resolves the incident for each secret manager.
 async fn warn(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    let (secrets, now) = (named_secrets::managed(&mut tx, organisation).await?, tx.now().await?);
+    let (secrets, now) = (named_secrets::list_managed(&mut tx, organisation).await?, tx.now().await?);
     for &manager in SecretManagerKind::VARIANTS {
         let own = secrets.iter().filter(|secret| source(secret).is_some_and(|parsed| parsed.manager == manager));
         let refreshed_at = own.clone().filter_map(|it| it.refreshed_at).max();
@@ -142,9 +142,9 @@ async fn warn(shared: &Shared, organisation: OrganisationId) -> Result<(), Store
 
         let (kind, id) = (SubjectKind::Secret, <&str>::from(manager).to_owned());
         let (subject, times) =
-            (Subject { kind, name: id.clone(), id }, (shared.settings().secrets.refresh_ms(), now));
+            (Subject { kind, name: id.clone(), id }, (shared.settings().secrets.refresh(), now));
         let condition = |open: Option<&_>| condition((manager, refreshed_at), &stale, open, times);
-        incidents::follow(&mut tx, organisation, &subject, condition, json!({}), now).await?;
+        incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now).await?;
     }
 
     tx.commit().await?;

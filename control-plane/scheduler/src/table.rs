@@ -114,7 +114,7 @@ const CATCHING_UP: Pause = Pause::InLongBacklog(Rest { factor: 4, longest: secon
 /// Returns the tasks that `process` runs for `role`. With `None`, returns the tasks that run in
 /// every process.
 pub fn tasks_of(process: &Process, role: Option<Role>) -> impl Iterator<Item = &'static Task> {
-    let has_role = role.is_none_or(|role| process.roles.has(role));
+    let has_role = role.is_none_or(|role| process.roles.contains(role));
     ALL.iter().filter(move |task| has_role && task.role == role && (task.is_needed)(process))
 }
 

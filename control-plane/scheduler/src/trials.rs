@@ -19,7 +19,7 @@ use prost::Message;
 pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let orders = trials::unsigned(&mut tx, &shared.keys, now, TRIAL_ORDERS_SIGNED).await?;
+    let orders = trials::list_unsigned(&mut tx, &shared.keys, now, TRIAL_ORDERS_SIGNED).await?;
     let signers = signers(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
     drop(tx);
     if orders.is_empty() {
@@ -29,7 +29,7 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.begin().await?;
     for order in &orders {
         let envelope = sign(order, &signers[&order.agent_id])?;
-        trials::put_envelope(&mut tx, &shared.keys, order, &envelope).await?;
+        trials::store_envelope(&mut tx, &shared.keys, order, &envelope).await?;
     }
     tx.commit().await?;
     shared.wake.gateway.notify_one();

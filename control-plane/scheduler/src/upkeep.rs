@@ -8,7 +8,7 @@
 use crate::task::{Backlog, Outcome, Process, Worker};
 use async_trait::async_trait;
 use hyperverge_control_base::clock;
-use hyperverge_control_store::{Overwritten, Store};
+use hyperverge_control_store::{OverwriteProgress, Store};
 use hyperverge_logging::info;
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ pub async fn begin(store: &Store) {
 
 /// The scrubbing task, with the total page counts from its runs so far.
 #[derive(Debug, Default)]
-pub(crate) struct Progress(Overwritten);
+pub(crate) struct Progress(OverwriteProgress);
 
 #[async_trait]
 impl Worker for Progress {
@@ -43,7 +43,7 @@ impl Worker for Progress {
         self.0.pages_read += done.pages_read;
         self.0.pages_overwritten += done.pages_overwritten;
         if done.is_done && self.0.pages_read > 0 {
-            let Overwritten { pages_read, pages_overwritten, .. } = std::mem::take(&mut self.0);
+            let OverwriteProgress { pages_read, pages_overwritten, .. } = std::mem::take(&mut self.0);
             info!(
                 pages_read,
                 pages_overwritten, "removed what deleted rows left in the database file"

@@ -6,7 +6,7 @@ use crate::limits::{BACKTEST_INCIDENTS, BACKTEST_MISSED, BACKTEST_RESULTS};
 use hyperverge_control_core::backtest::{Outage, BacktestParams, Report, build_report};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_store::history::{self, Depth, Span};
+use hyperverge_control_store::history::{self, LoadOptions, MonitorSpan};
 use hyperverge_control_store::{StoreError, Tx};
 
 /// An error from running a backtest.
@@ -28,16 +28,16 @@ pub async fn backtest(
     question: BacktestParams,
 ) -> Result<Report, BacktestError> {
     let from = question.from.saturating_sub(run_up(&question));
-    let span = Span { organisation_id, monitor_id, from, until: question.until };
+    let span = MonitorSpan { organisation_id, monitor_id, from, until: question.until };
     let most = i64::try_from(BACKTEST_RESULTS).unwrap_or(i64::MAX);
-    if history::count(&mut tx, span).await? > most {
+    if history::count_results(&mut tx, span).await? > most {
         return Err(BacktestError::TooMany);
     }
 
-    let depth = Depth { results: BACKTEST_RESULTS, ranges: BACKTEST_MISSED, messages: false };
-    let (history, read) = history::read(&mut tx, span, depth).await?;
-    let asked = Span { from: question.from, ..span };
-    let sent: Vec<Outage> = history::outages(&mut tx, asked, BACKTEST_INCIDENTS).await?;
+    let depth = LoadOptions { max_results: BACKTEST_RESULTS, max_missed_ranges: BACKTEST_MISSED, include_messages: false };
+    let (history, read) = history::load_span(&mut tx, span, depth).await?;
+    let asked = MonitorSpan { from: question.from, ..span };
+    let sent: Vec<Outage> = history::load_outages(&mut tx, asked, BACKTEST_INCIDENTS).await?;
     drop(tx);
 
     let answer = tokio::task::spawn_blocking(move || build_report(&question, &history, sent, read));
@@ -46,5 +46,5 @@ pub async fn backtest(
 
 /// Returns how far before the requested range results can still affect the monitor's state.
 fn run_up(question: &BacktestParams) -> TimeDelta {
-    history::run_up(&question.proposed).max(history::run_up(&question.current))
+    history::lookback_period(&question.proposed).max(history::lookback_period(&question.current))
 }

@@ -161,7 +161,7 @@ impl Metrics {
     /// Records the process's start time, version and roles.
     pub fn describe_process(&self, roles: &[&str]) {
         self.start_timestamp_seconds
-            .set(hyperverge_control_base::clock::wall_ms().as_millis() as f64 / 1000.0);
+            .set(hyperverge_control_base::clock::wall().as_millis() as f64 / 1000.0);
         let labels = [env!("CARGO_PKG_VERSION"), &roles.join(",")];
         self.build_info.with_label_values(&labels).set(1.0);
     }

@@ -1,7 +1,7 @@
 //! Opens the database at startup, allowing for PostgreSQL starting after the control plane.
 
 use crate::limits::DATABASE_WAIT;
-use hyperverge_control_base::settings::{Loaded, Source};
+use hyperverge_control_base::settings::{LoadedSettings, ConfigLoader};
 use hyperverge_control_services::secrets::read_settings;
 use hyperverge_control_store::{Store, StoreError, UrlSource};
 use hyperverge_logging::warn;
@@ -14,7 +14,7 @@ pub(super) async fn open(url: &str, stop: &CancellationToken) -> Result<Option<S
     let mut pause = DATABASE_WAIT.0;
     loop {
         match Store::open(url).await {
-            Err(StoreError::NoServer(why)) => warn!(why, "waiting for the database"),
+            Err(StoreError::NoWritableServer(why)) => warn!(why, "waiting for the database"),
             opened => return opened.map(Some),
         }
         if stop.run_until_cancelled(tokio::time::sleep(pause)).await.is_none() {
@@ -26,10 +26,10 @@ pub(super) async fn open(url: &str, stop: &CancellationToken) -> Result<Option<S
 
 /// Returns a callback that rereads the database URL. Errors in other settings are only logged, so
 /// that they can't block a password change.
-pub(super) fn url_source(source: Source) -> UrlSource {
+pub(super) fn url_source(source: ConfigLoader) -> UrlSource {
     UrlSource(Arc::new(move || {
         let unread = |error: &_| warn!(%error, "the configuration cannot be read again");
-        let Loaded { settings, problems, .. } = read_settings(&source).inspect_err(unread).ok()?;
+        let LoadedSettings { settings, errors: problems, .. } = read_settings(&source).inspect_err(unread).ok()?;
         problems.iter().for_each(unread);
         Some(settings.database.url.expose().to_owned())
     }))

@@ -4,18 +4,18 @@
 use crate::limits::OWNER_LOOK;
 use anyhow::Context;
 use hyperverge_control_api::own_agent_token;
-use hyperverge_control_base::one_host::OneHost;
-use hyperverge_control_base::telemetry::chain;
+use hyperverge_control_base::one_host::SingleHostSetup;
+use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::organisations;
 use hyperverge_logging::{error, info};
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
-pub(super) async fn invite_owner(shared: &Shared, host: &OneHost) -> anyhow::Result<()> {
+pub(super) async fn invite_owner(shared: &Shared, host: &SingleHostSetup) -> anyhow::Result<()> {
     if !organisations::is_installed(&mut shared.store.read().await?).await? {
-        let file = host.address_file().display().to_string();
-        host.invite_owner(&shared.settings().server.public_url).context(file.clone())?;
+        let file = host.setup_url_path().display().to_string();
+        host.write_setup_url(&shared.settings().server.public_url).context(file.clone())?;
         info!(file, "to register as the owner, open the address in this file");
     }
     Ok(())
@@ -23,13 +23,13 @@ pub(super) async fn invite_owner(shared: &Shared, host: &OneHost) -> anyhow::Res
 
 /// Issues a token to the local agent once an owner exists. This polls the database, because the
 /// owner can also be created by `organisation create`.
-pub(super) async fn enrol_agent(shared: Arc<Shared>, host: OneHost, stop: CancellationToken) {
+pub(super) async fn enrol_agent(shared: Arc<Shared>, host: SingleHostSetup, stop: CancellationToken) {
     let enrolling = async {
         while !host.is_complete() {
             match own_agent_token(&shared).await {
                 Ok(Some(token)) => return host.complete(&token),
                 Ok(None) => {}
-                Err(error) => error!(error = chain(&error), "this host's agent has no token yet"),
+                Err(error) => error!(error = error_chain(&error), "this host's agent has no token yet"),
             }
             tokio::time::sleep(OWNER_LOOK).await;
         }

@@ -22,7 +22,7 @@ pub(super) fn router(
     let bulk_writes = readiness.bulk_writes.clone();
     let operations =
         server::operations(shared, readiness).merge(super::link::router(shared.clone(), entrance));
-    let router = match roles.has(Role::Api) {
+    let router = match roles.contains(Role::Api) {
         true => operations.merge(api::routes(shared.clone(), bulk_writes, CONSOLE)),
         false => operations,
     };

@@ -1,6 +1,6 @@
 //! Options and output of the `backup`, `restore` and `rotate-wrapping-key` commands.
 
-use super::{Passphrase, Unsent};
+use super::{Passphrase, UnsentMessage};
 use clap::Args;
 use hyperverge_control_base::settings::SettingsArgs;
 use hyperverge_control_services::secrets::load_settings;
@@ -128,8 +128,8 @@ pub async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<String
     Ok(text.join("\n"))
 }
 
-fn line(unsent: &Unsent) -> String {
-    let Unsent { kind, subject, to, .. } = unsent;
+fn line(unsent: &UnsentMessage) -> String {
+    let UnsentMessage { kind, subject, destination: to, .. } = unsent;
     match to {
         None => format!("{subject} {kind}: for no channel yet"),
         Some((channel, recipient)) if recipient.is_empty() => {

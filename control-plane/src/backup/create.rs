@@ -10,7 +10,7 @@ use super::keys::SealedKeys;
 use super::{BackupError, Passphrase, database_error, io_error, place, postgres};
 use crate::limits::BACKUP_SPARE_BYTES;
 use hyperverge_control_base::clock;
-use hyperverge_control_base::keys::{self, Absent, KeyKind, Keys};
+use hyperverge_control_base::keys::{self, OnMissingKey, KeyKind, Keys};
 use hyperverge_control_base::settings::Settings;
 use sqlx::Connection;
 use std::fs::{self, File, Metadata, OpenOptions, TryLockError};
@@ -34,7 +34,7 @@ pub async fn create(
     overwrite: bool,
     passphrase: &Passphrase,
 ) -> Result<Created, BackupError> {
-    let keys = keys::open(settings, true, Absent::Refuse).map_err(BackupError::KeysToSave)?;
+    let keys = keys::load(settings, true, OnMissingKey::Fail).map_err(BackupError::KeysToSave)?;
     if !overwrite && file.exists() {
         return Err(BackupError::Exists(file.to_owned()));
     }
@@ -52,10 +52,10 @@ pub async fn create(
         }
     };
 
-    let texts = keys.to_texts().ok_or(BackupError::OtherKey("assignment"))?;
+    let texts = keys.encode().ok_or(BackupError::OtherKey("assignment"))?;
     let facts = Facts {
         program_version: env!("CARGO_PKG_VERSION").into(),
-        created_at: clock::wall_ms(),
+        created_at: clock::wall(),
         holds: if dump.is_some() { Holds::Keys } else { Holds::Database },
         keys: SealedKeys::seal(&texts, passphrase),
     };

@@ -48,7 +48,7 @@ pub(super) async fn of_postgres(urls: &str) -> Result<Vec<StoredKey>, BackupErro
     let read = async {
         // Use a transaction, so that a connection pooler sends all statements to the same session.
         let mut tx = server.begin().await?;
-        sqlx::raw_sql(hyperverge_control_store::FIND_TABLES).execute(&mut *tx).await?;
+        sqlx::raw_sql(hyperverge_control_store::RESET_SEARCH_PATH).execute(&mut *tx).await?;
         let tables = sqlx::query_scalar(TABLES).persistent(false).fetch_one(&mut *tx).await?;
         let rows = match query(tables) {
             Some(sql) => sqlx::query_as(sql).persistent(false).fetch_all(&mut *tx).await?,
@@ -62,7 +62,7 @@ pub(super) async fn of_postgres(urls: &str) -> Result<Vec<StoredKey>, BackupErro
 
 /// Returns the kind of the first key that the database needs but `keys` doesn't contain.
 pub(super) fn missing(keys: &Keys, known: &[StoredKey]) -> Option<KeyKind> {
-    let held = keys.held();
+    let held = keys.all_fingerprints();
     known.iter().find(|key| !held.contains(&key.fingerprint)).map(|key| key.kind)
 }
 

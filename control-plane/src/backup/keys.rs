@@ -7,7 +7,7 @@
 use super::Passphrase;
 use argon2::{Algorithm, Argon2, Params, Version};
 use hyperverge_control_base::clock;
-use hyperverge_control_base::keys::{KeyTexts, SealError, seal};
+use hyperverge_control_base::keys::{EncodedKeys, DecryptError, seal};
 use rand::RngExt;
 
 const MEMORY_KIB: u32 = 64 * 1_024;
@@ -24,21 +24,21 @@ pub(super) struct SealedKeys {
 }
 
 impl SealedKeys {
-    pub(super) fn seal(keys: &KeyTexts, passphrase: &Passphrase) -> Self {
+    pub(super) fn seal(keys: &EncodedKeys, passphrase: &Passphrase) -> Self {
         let salt = clock::rng().random::<[u8; 16]>().to_vec();
         let plain = serde_json::to_vec(keys).expect("texts become JSON");
-        let sealed = seal::seal(&key(passphrase, &salt), PURPOSE, &plain, &mut clock::rng());
+        let sealed = seal::encrypt(&key(passphrase, &salt), PURPOSE, &plain, &mut clock::rng());
         Self { salt, sealed }
     }
 
-    /// Decrypts the keys. Returns [`SealError::Open`] if the passphrase is wrong or the data is
+    /// Decrypts the keys. Returns [`DecryptError::AuthenticationFailed`] if the passphrase is wrong or the data is
     /// corrupt.
-    pub(super) fn open(&self, passphrase: &Passphrase) -> Result<KeyTexts, SealError> {
+    pub(super) fn open(&self, passphrase: &Passphrase) -> Result<EncodedKeys, DecryptError> {
         if self.salt.len() < argon2::MIN_SALT_LEN {
-            return Err(SealError::Open);
+            return Err(DecryptError::AuthenticationFailed);
         }
-        let plain = seal::open(&key(passphrase, &self.salt), PURPOSE, &self.sealed)?;
-        serde_json::from_slice(&plain).map_err(|_| SealError::Open)
+        let plain = seal::decrypt(&key(passphrase, &self.salt), PURPOSE, &self.sealed)?;
+        serde_json::from_slice(&plain).map_err(|_| DecryptError::AuthenticationFailed)
     }
 }
 
@@ -58,11 +58,11 @@ mod tests {
 
     #[test]
     fn the_keys_open_only_with_their_passphrase() {
-        let keys = Keys::generate(&mut clock::rng()).to_texts().unwrap();
+        let keys = Keys::generate(&mut clock::rng()).encode().unwrap();
         let passphrase = Passphrase::new("correct horse battery").unwrap();
         let sealed = SealedKeys::seal(&keys, &passphrase);
         assert_eq!(sealed.open(&passphrase), Ok(keys));
         let wrong = Passphrase::new("correct horse batterz").unwrap();
-        assert_eq!(sealed.open(&wrong), Err(SealError::Open));
+        assert_eq!(sealed.open(&wrong), Err(DecryptError::AuthenticationFailed));
     }
 }

@@ -37,7 +37,7 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
 
     let mut source = Source::open(&file).await.context("database.url")?;
     ensure!(
-        source.is_of_this_version().await.context("database.url")?,
+        source.has_current_schema().await.context("database.url")?,
         "another version last used {}; start and stop this version once",
         file.display()
     );
@@ -60,7 +60,7 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
 
     require_usable(&mut target).await?;
     require_alone_at(url).await?;
-    target.begin().await.context("the new database")?;
+    target.start_copy().await.context("the new database")?;
     let rows = copy_all(&mut source, &mut target).await?;
 
     watch.require_nobody()?;
@@ -101,7 +101,7 @@ async fn copy_all(source: &mut Source, target: &mut Target) -> Result<u64> {
     for (table, checksum) in tables.iter().zip(&checksums) {
         let is_same = target.checksum(table).await? == *checksum;
         ensure!(is_same, "the copy of {} differs from its source; run this again", table.name);
-        target.prepare(table).await?;
+        target.finalise_table(table).await?;
     }
     Ok(checksums.iter().map(|checksum| checksum.rows).sum())
 }
@@ -125,7 +125,7 @@ async fn copy(
             report(&format!("{label}: {done} of {rows} rows"));
         }
     };
-    let checksum = target.copy(source, table, progress).await?;
+    let checksum = target.copy_table(source, table, progress).await?;
     report(&format!("{label}: {rows} of {rows} rows"));
     Ok(checksum)
 }

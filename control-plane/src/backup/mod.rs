@@ -44,7 +44,7 @@ pub use passphrase::{Passphrase, PassphraseError};
 pub use resealed::{Resealed, SecretKind, Unreadable};
 pub use restore::{Restored, restore};
 pub use rotate::{Rotated, rotate_wrapping_key};
-pub use settle::{Settled, Unsent, settle};
+pub use settle::{Settled, UnsentMessage, settle};
 
 use hyperverge_control_base::keys::KeyFileError;
 use hyperverge_control_store::StoreError;

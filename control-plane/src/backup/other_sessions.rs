@@ -74,7 +74,7 @@ pub(super) fn labelled(urls: &str) -> String {
         url.query_pairs_mut().append_pair("application_name", &name);
         url.into()
     };
-    postgres_urls::urls(urls).into_iter().map(label).collect::<Vec<String>>().join(",")
+    postgres_urls::server_urls(urls).into_iter().map(label).collect::<Vec<String>>().join(",")
 }
 
 async fn sessions(server: &mut PgConnection) -> Result<Option<String>, sqlx::Error> {
@@ -139,7 +139,7 @@ mod tests {
     #[test]
     fn each_server_of_a_url_gets_the_name_and_keeps_its_database() {
         let labelled = labelled("postgres://hv:pa,ss@a,b/monitoring?sslmode=require");
-        let servers = postgres_urls::servers(&labelled).expect("usable URLs");
+        let servers = postgres_urls::parse_servers(&labelled).expect("usable URLs");
         let names: Vec<_> = servers
             .iter()
             .map(|server| (server.get_host(), server.get_database(), server.get_application_name()))

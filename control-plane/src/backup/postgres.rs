@@ -28,7 +28,7 @@ fn dump_name(file: &Path) -> String {
 
 /// Returns the first URL in `urls`, with the password removed.
 fn without_password(urls: &str) -> String {
-    let first = postgres_urls::urls(urls).into_iter().next().unwrap_or_default();
+    let first = postgres_urls::server_urls(urls).into_iter().next().unwrap_or_default();
     let Ok(mut url) = Url::parse(&first) else { return "postgres://…".to_owned() };
     // Ignore the error, which only occurs for URLs that can't have a password.
     url.set_password(None).ok();
@@ -65,7 +65,7 @@ fn quoted(word: &str) -> String {
 /// Connects to the primary server, because a standby doesn't list the control planes' sessions.
 pub(super) async fn connect(urls: &str) -> Result<PgConnection, BackupError> {
     let failed = || database_error("database.url");
-    let servers = postgres_urls::servers(urls).map_err(failed())?;
+    let servers = postgres_urls::parse_servers(urls).map_err(failed())?;
     let server = writable_postgres(&servers).await;
     let server = server.map_err(|why| BackupError::Refused(format!("database.url: {why}")))?;
     PgConnection::connect_with(&server).await.map_err(failed())

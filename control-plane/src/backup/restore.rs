@@ -42,12 +42,12 @@ pub async fn restore(
 ) -> Result<Restored, BackupError> {
     let unusable = |why: &str| BackupError::Unusable { path: file.to_owned(), why: why.into() };
     let facts = Facts::read(file).await?;
-    let keys = facts.keys.open(passphrase).ok().and_then(|texts| texts.to_keys());
+    let keys = facts.keys.open(passphrase).ok().and_then(|texts| texts.decode());
     let keys = keys.ok_or_else(|| unusable("the passphrase is wrong, or the file is damaged"))?;
 
     let made_at = utc(facts.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
     let aside =
-        utc(clock::wall_ms().as_millis()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
+        utc(clock::wall().as_millis()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
     let files = key_files(settings, &keys)?;
     let place = Place { settings, file, files, replace, aside };
 
@@ -72,13 +72,13 @@ fn key_files(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, BackupErr
     let mut files = Vec::new();
     for kind in KeyKind::ALL {
         let seeds = keys.seeds(kind);
-        if !kind.is_given(&settings.keys) {
-            files.extend(KeyFile::all(kind, &seeds));
+        if !kind.is_inline(&settings.keys) {
+            files.extend(KeyFile::for_keys(kind, &seeds));
             continue;
         }
 
-        let given = keys::read(settings, kind);
-        let given = given.map_err(|error| BackupError::Refused(telemetry::chain(&error)))?;
+        let given = keys::read_seeds(settings, kind);
+        let given = given.map_err(|error| BackupError::Refused(telemetry::error_chain(&error)))?;
         // One match is enough, because the backup may contain keys that have since been retired and
         // removed from the configuration.
         if !seeds.iter().any(|seed| given.contains(seed)) {

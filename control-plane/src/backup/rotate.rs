@@ -9,7 +9,7 @@ use super::place::{give, make_parent, sqlite_file};
 use super::sealed::{Rekey, everything};
 use super::{BackupError, Resealed};
 use crate::startup::known_keys;
-use hyperverge_control_base::keys::{self, Absent, KeyKind, NextKey};
+use hyperverge_control_base::keys::{self, OnMissingKey, KeyKind, StagedWrappingKey};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::{Dialect, Store, Tx, key_fingerprints, params, sealing};
 use std::path::PathBuf;
@@ -26,7 +26,7 @@ pub struct Rotated {
 /// Generates a new wrapping key and re-encrypts all secrets with it.
 pub async fn rotate_wrapping_key(settings: &Settings) -> Result<Rotated, BackupError> {
     let refused = |error: &dyn std::error::Error| {
-        BackupError::Refused(hyperverge_control_base::telemetry::chain(error))
+        BackupError::Refused(hyperverge_control_base::telemetry::error_chain(error))
     };
 
     require_alone(settings).await?;
@@ -34,7 +34,7 @@ pub async fn rotate_wrapping_key(settings: &Settings) -> Result<Rotated, BackupE
     let watch = file.filter(|file| file.exists()).map(|file| Watch::sqlite(&file)).transpose()?;
     let store = Store::open(&labelled(settings.database.url.expose())).await?;
 
-    let keys = keys::open(settings, false, Absent::Refuse).map_err(|error| refused(&error))?;
+    let keys = keys::load(settings, false, OnMissingKey::Fail).map_err(|error| refused(&error))?;
     let keys = match settings.keys.wrapping.is_empty() {
         true => {
             known_keys::after_rotation(&store, settings, keys).await.map_err(|e| refused(&e))?
@@ -44,22 +44,22 @@ pub async fn rotate_wrapping_key(settings: &Settings) -> Result<Rotated, BackupE
         false => keys,
     };
     known_keys::require_known(&store, &keys).await.map_err(|error| refused(&error))?;
-    sealing::seal_stored(&store, &keys).await?;
+    sealing::migrate_plaintext_secrets(&store, &keys).await?;
 
     make_parent(&settings.keys_dir().join("key"))?;
-    let next = NextKey::make(settings).map_err(|error| refused(&error))?;
+    let next = StagedWrappingKey::generate(settings).map_err(|error| refused(&error))?;
     give(next.path())?;
 
     let mut tx = store.begin().await?;
     lock(&mut tx, watch.as_ref()).await?;
-    let secrets = everything(&mut tx, &Rekey { old: &keys, new: &next.within(&keys) }).await?;
+    let secrets = everything(&mut tx, &Rekey { old: &keys, new: &next.apply_to(&keys) }).await?;
     let mut rotated = Rotated { secrets, to_change: None };
     let now = tx.now().await?;
     key_fingerprints::replace(&mut tx, KeyKind::Wrapping, &next.fingerprint(), now).await?;
     tx.commit().await?;
     store.close().await;
 
-    if !next.put_in_place(settings).map_err(|error| refused(&error))? {
+    if !next.install(settings).map_err(|error| refused(&error))? {
         rotated.to_change = Some(next.path().to_owned());
     }
     Ok(rotated)

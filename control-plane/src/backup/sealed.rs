@@ -8,18 +8,18 @@ use super::{Resealed, SecretKind, Unreadable};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyperverge_control_api::create::sealed_answer_place;
-use hyperverge_control_base::keys::{Keys, SealError};
+use hyperverge_control_base::keys::{Keys, DecryptError};
 use hyperverge_control_core::ids::{Id, MonitorId, OrganisationId};
 use hyperverge_control_services::notify::{
     sealed_previous_place, sealed_secret_place, sealed_signer_place,
 };
-use hyperverge_control_store::assignments::sealed_part_place;
-use hyperverge_control_store::channel_secrets::sealed_config_place;
-use hyperverge_control_store::heartbeats::sealed_key_place;
-use hyperverge_control_store::identities::sealed_refresh_place;
-use hyperverge_control_store::named_secrets::sealed_value_place;
-use hyperverge_control_store::second_factors::sealed_factor_place;
-use hyperverge_control_store::specs::sealed_spec_place;
+use hyperverge_control_store::assignments::part_encryption_context;
+use hyperverge_control_store::channel_secrets::config_encryption_context;
+use hyperverge_control_store::heartbeats::key_encryption_context;
+use hyperverge_control_store::identities::refresh_token_encryption_context;
+use hyperverge_control_store::named_secrets::value_encryption_context;
+use hyperverge_control_store::second_factors::factor_encryption_context;
+use hyperverge_control_store::specs::spec_encryption_context;
 use hyperverge_control_store::{StoreError, Tx, params, status_subscribers};
 use uuid::Uuid;
 
@@ -30,8 +30,8 @@ pub(crate) struct Rekey<'a> {
 }
 
 impl Rekey<'_> {
-    fn turn(&self, place: &str, sealed: &[u8]) -> Result<Vec<u8>, SealError> {
-        Ok(self.new.seal(place.as_bytes(), &self.old.open_sealed(place.as_bytes(), sealed)?))
+    fn turn(&self, place: &str, sealed: &[u8]) -> Result<Vec<u8>, DecryptError> {
+        Ok(self.new.encrypt(place.as_bytes(), &self.old.decrypt(place.as_bytes(), sealed)?))
     }
 }
 
@@ -105,7 +105,7 @@ const CHANNELS: Column = Column {
         WHERE sealed_config IS NOT NULL",
     write: "UPDATE channels SET sealed_config = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_config = $4",
-    place: |organisation, id| sealed_config_place(organisation, Id::from_uuid(id)),
+    place: |organisation, id| config_encryption_context(organisation, Id::from_uuid(id)),
 };
 const MONITORS: Column = Column {
     kind: SecretKind::Monitor,
@@ -113,14 +113,14 @@ const MONITORS: Column = Column {
         WHERE sealed_spec IS NOT NULL",
     write: "UPDATE monitors SET sealed_spec = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_spec = $4",
-    place: |organisation, id| sealed_spec_place(organisation, Id::from_uuid(id)),
+    place: |organisation, id| spec_encryption_context(organisation, Id::from_uuid(id)),
 };
 const NAMED_SECRETS: Column = Column {
     kind: SecretKind::NamedSecret,
     read: "SELECT organisation_id, id, name, sealed_value AS sealed FROM secrets",
     write: "UPDATE secrets SET sealed_value = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_value = $4",
-    place: |organisation, id| sealed_value_place(organisation, Id::from_uuid(id)),
+    place: |organisation, id| value_encryption_context(organisation, Id::from_uuid(id)),
 };
 const JOBS: Column = Column {
     kind: SecretKind::Job,
@@ -129,7 +129,7 @@ const JOBS: Column = Column {
         WHERE h.sealed_key IS NOT NULL",
     write: "UPDATE heartbeats SET sealed_key = $3
         WHERE organisation_id = $1 AND monitor_id = $2 AND sealed_key = $4",
-    place: |organisation, id| sealed_key_place(organisation, Id::from_uuid(id)),
+    place: |organisation, id| key_encryption_context(organisation, Id::from_uuid(id)),
 };
 const REFRESH_TOKENS: Column = Column {
     kind: SecretKind::RefreshToken,
@@ -138,7 +138,7 @@ const REFRESH_TOKENS: Column = Column {
         WHERE i.sealed_refresh IS NOT NULL",
     write: "UPDATE identities SET sealed_refresh = $3
         WHERE organisation_id = $1 AND user_id = $2 AND sealed_refresh = $4",
-    place: |organisation, id| sealed_refresh_place(organisation, Id::from_uuid(id)),
+    place: |organisation, id| refresh_token_encryption_context(organisation, Id::from_uuid(id)),
 };
 const SECOND_FACTORS: Column = Column {
     kind: SecretKind::SecondFactor,
@@ -146,7 +146,7 @@ const SECOND_FACTORS: Column = Column {
         WHERE sealed_factor IS NOT NULL",
     write: "UPDATE users SET sealed_factor = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_factor = $4",
-    place: |organisation, id| sealed_factor_place(organisation, Id::from_uuid(id)),
+    place: |organisation, id| factor_encryption_context(organisation, Id::from_uuid(id)),
 };
 
 async fn named(
@@ -200,8 +200,8 @@ async fn subscribers(
     rekey: &Rekey<'_>,
     done: &mut Resealed,
 ) -> Result<(), StoreError> {
-    let (resealed, unreadable) = status_subscribers::seal_all(tx, rekey.new, |row| {
-        status_subscribers::address(rekey.old, row)
+    let (resealed, unreadable) = status_subscribers::reencrypt_all(tx, rekey.new, |row| {
+        status_subscribers::decrypt_address(rekey.old, row)
     })
     .await?;
     done.count += resealed;
@@ -230,7 +230,7 @@ async fn revisions(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Resul
         for row in &rows {
             after = (row.get("organisation_id")?, row.get("monitor_id")?, row.get("revision")?);
             let before: Vec<u8> = row.get("sealed_spec")?;
-            if let Ok(sealed) = rekey.turn(&sealed_spec_place(after.0, after.1), &before) {
+            if let Ok(sealed) = rekey.turn(&spec_encryption_context(after.0, after.1), &before) {
                 let values = params![after.0, after.1, after.2, sealed, before];
                 done.count += tx.execute(WRITE, values).await?;
             }
@@ -258,7 +258,7 @@ async fn parts(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<()
         for row in &rows {
             after = (row.get("organisation_id")?, row.get("agent_id")?, row.get("part")?);
             let before: Vec<u8> = row.get("sealed_payload")?;
-            let place = sealed_part_place(after.0, &after.1, after.2);
+            let place = part_encryption_context(after.0, &after.1, after.2);
             match rekey.turn(&place, &before) {
                 Ok(sealed) => {
                     let values = params![after.0, &after.1, after.2, sealed, before];

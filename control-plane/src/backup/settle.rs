@@ -28,7 +28,7 @@ use hyperverge_control_store::{
     Store, StoreError, Tx, agents, key_fingerprints, monitors, outboxes, report_mails,
 };
 
-pub use hyperverge_control_store::outboxes::Unsent;
+pub use hyperverge_control_store::outboxes::UnsentMessage;
 
 /// The error recorded on pending notifications that a restore turns into dead letters.
 const WHY: &str =
@@ -38,7 +38,7 @@ const WHY: &str =
 #[derive(Debug, Clone, Default)]
 pub struct Settled {
     /// The oldest unsent notifications, up to [`MAX_UNSENT_LISTED`].
-    pub unsent: Vec<Unsent>,
+    pub unsent: Vec<UnsentMessage>,
     /// Total number of unsent notifications.
     pub count: i64,
     /// Whether the control plane still presents an old link key, because some agents trust no other
@@ -50,19 +50,19 @@ pub struct Settled {
 pub async fn settle(store: &Store) -> Result<Settled, StoreError> {
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
-    while report_mails::queue_due(&mut tx, now).await? {}
-    let mut unsent = outboxes::waiting(&mut tx).await?;
+    while report_mails::enqueue_next_due(&mut tx, now).await? {}
+    let mut unsent = outboxes::list_pending(&mut tx).await?;
     let count = unsent.len() as i64;
     unsent.truncate(UNSENT_PRINTED as usize);
 
-    let unnotified = restored::unnotified(&mut tx).await?;
+    let unnotified = restored::list_unnotified(&mut tx).await?;
     for one in &unnotified {
-        restored::unpage(&mut tx, one, now).await?;
+        restored::reset_notification_state(&mut tx, one, now).await?;
         end(&mut tx, one, now).await?;
     }
 
-    outboxes::end_all(&mut tx, WHY, now).await?;
-    restored::forget_the_past(&mut tx, now).await?;
+    outboxes::cancel_all(&mut tx, WHY, now).await?;
+    restored::invalidate_stale_state(&mut tx, now).await?;
     let has_old_link_key = keep_old_link_key(&mut tx).await?;
     tx.commit().await?;
     Ok(Settled { unsent, count, has_old_link_key })
@@ -71,12 +71,12 @@ pub async fn settle(store: &Store) -> Result<Settled, StoreError> {
 /// Retires the old link keys, unless an agent trusts no other key. Returns `true` if an old key
 /// remains.
 async fn keep_old_link_key(tx: &mut Tx) -> Result<bool, StoreError> {
-    let (known, agents) = (key_fingerprints::all(tx).await?, agents::all_enrolled(tx).await?);
-    let mut lacked = agents.iter().flat_map(|agent| agent.trusted_keys.lacks(&known));
+    let (known, agents) = (key_fingerprints::list(tx).await?, agents::list_all_enrolled(tx).await?);
+    let mut lacked = agents.iter().flat_map(|agent| agent.trusted_keys.missing_kinds(&known));
     if lacked.any(|kind| kind == KeyKind::Link) {
         return Ok(known.iter().any(|it| it.kind == KeyKind::Link && it.state == KeyState::Old));
     }
-    key_fingerprints::forget(tx, KeyKind::Link, KeyState::Old).await.map(|()| false)
+    key_fingerprints::delete(tx, KeyKind::Link, KeyState::Old).await.map(|()| false)
 }
 
 /// Resolves an unnotified incident without sending a notification.
@@ -115,5 +115,5 @@ async fn end(
     let restored =
         |_: Option<&_>| Resolution::for_warning(summary, "a backup was restored").resolve_without_recovery(ClosureReason::BackupRestored);
     let evidence = serde_json::json!({ "ending": ClosureReason::BackupRestored });
-    incidents::follow(tx, organisation_id, &subject, restored, evidence, now).await.map(drop)
+    incidents::apply_condition(tx, organisation_id, &subject, restored, evidence, now).await.map(drop)
 }

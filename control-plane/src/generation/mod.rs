@@ -36,7 +36,7 @@ pub async fn generate(store: &Store, plan: &Path, log: Option<&Path>) -> Result<
         "this installation has results; a past can only be generated in a new one"
     );
 
-    let organisation_id = organisations::first(&mut tx).await?.context("nobody has registered")?;
+    let organisation_id = organisations::primary_id(&mut tx).await?.context("nobody has registered")?;
     let end = tx.now().await?;
     let subjects = Subject::find_all(&mut tx, organisation_id, &plan, end).await?;
     let create = |path| File::create_new(path).with_context(|| Path::display(path).to_string());

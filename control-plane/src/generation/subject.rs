@@ -39,7 +39,7 @@ impl Subject {
         end: Timestamp,
     ) -> Result<Vec<Self>> {
         let mut agents = BTreeMap::new();
-        for region in regions::names(tx, organisation_id).await? {
+        for region in regions::list_names(tx, organisation_id).await? {
             let filter = AgentFilter { states: vec![AgentState::Enrolled], region: Some(region) };
             let first = agents::list(tx, organisation_id, &filter, None, 1).await?.pop();
             agents.extend(filter.region.zip(first));
@@ -47,7 +47,7 @@ impl Subject {
 
         let mut subjects = Vec::new();
         for plan in &past.monitors {
-            let found = monitors::by_name(tx, organisation_id, &plan.name).await?;
+            let found = monitors::find_by_name(tx, organisation_id, &plan.name).await?;
             let monitor_id =
                 found.with_context(|| format!("there is no monitor {}", plan.name))?.id;
             let mut subject = Self {
@@ -56,7 +56,7 @@ impl Subject {
                 plan: plan.clone(),
                 range: past.start(end)..end,
                 recent_start: past.recent_start(end),
-                revisions: history::revisions(tx, organisation_id, monitor_id, end).await?,
+                revisions: history::load_revisions(tx, organisation_id, monitor_id, end).await?,
                 series: Vec::new(),
             };
             let added = subject.date_revisions().and_then(|()| subject.add_series(&agents));

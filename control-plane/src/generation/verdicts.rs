@@ -34,7 +34,7 @@ pub(super) async fn write(tx: &mut Tx, subject: &Subject) -> Result<()> {
     // Clear the verdict at the end of the generated range, so that only real results can mark the
     // monitor as up.
     changes.push((range.end, None));
-    let span = history::Span { organisation_id, monitor_id, from: range.start, until: range.end };
+    let span = history::MonitorSpan { organisation_id, monitor_id, from: range.start, until: range.end };
     Ok(uptime::replace(tx, organisation_id, &[(span, &changes)]).await?)
 }
 
@@ -49,11 +49,11 @@ async fn compute(
     let revision = subject.revisions.iter().rfind(|it| it.created_at <= failing.start);
     let spec = revision.context("its outage is before its creation")?.spec.clone();
 
-    let margin = history::run_up(&spec);
+    let margin = history::lookback_period(&spec);
     let range = failing.start - TimeDelta::from_millis(1)..(failing.end + margin).min(past.end);
     let read = (range.start - margin).max(past.start)..range.end;
     let mut window = Window { range, read_range: read, complete_through: past.end };
-    let mut found = record::inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
+    let mut found = record::load_inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
     let mut inputs = found.pop().unwrap_or_default();
     inputs.revisions.clone_from(&subject.revisions);
     Ok((spec, compute_history(inputs, &[(past.start, Some(Verdict::Up))], &window)))

@@ -12,7 +12,7 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
     let subject = &packed.subject;
     let Subject { organisation_id, monitor_id, ref range, .. } = *subject;
     let mut tx = store.begin().await?;
-    let known = series::of_monitor(&mut tx, organisation_id, monitor_id, None).await?;
+    let known = series::list_for_monitor(&mut tx, organisation_id, monitor_id, None).await?;
     ensure!(known.is_empty(), "it got real results meanwhile; stop the agents first");
 
     let ids = (organisation_id, monitor_id);
@@ -33,16 +33,16 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
             generated::add_assignment(&mut tx, &origin, monitor_id, period).await?;
         }
 
-        let id = series::find_or_add(&mut tx, organisation_id, monitor_id, *region_id).await?;
+        let id = series::get_or_insert(&mut tx, organisation_id, monitor_id, *region_id).await?;
         for day in checks.days {
-            segments::put(&mut tx, id, day).await?;
+            segments::upsert(&mut tx, id, day).await?;
         }
-        generated::add_rows(&mut tx, &origin, id, &checks.rows).await?;
+        generated::add_results(&mut tx, &origin, id, &checks.rows).await?;
         bands::save(&mut tx, &[(id, &checks.baseline, range.end)]).await?;
         let (region_id, region) = (*region_id, generator.region.clone());
         let series = series::Series { id, organisation_id, monitor_id, region_id, region };
         for slowdown in &checks.slowdowns {
-            slowdowns::put(&mut tx, &series, slowdown, range.end).await?;
+            slowdowns::upsert(&mut tx, &series, slowdown, range.end).await?;
         }
     }
 

@@ -3,7 +3,7 @@
 use crate::backup::fingerprints;
 use crate::limits::KEYS_CHECK;
 use anyhow::ensure;
-use hyperverge_control_base::keys::{self, KeyKind, NextKey};
+use hyperverge_control_base::keys::{self, KeyKind, StagedWrappingKey};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::telemetry;
 
@@ -14,16 +14,16 @@ pub async fn check(settings: &Settings, with_assignment: bool) -> anyhow::Result
     let unchecked = |why| Ok(Some(format!("the keys are not compared with the database: {why}")));
     let needed = match read.await {
         Ok(Ok(needed)) => needed,
-        Ok(Err(error)) => return unchecked(telemetry::chain(&error)),
+        Ok(Err(error)) => return unchecked(telemetry::error_chain(&error)),
         Err(_) => return unchecked("it does not answer".to_owned()),
     };
 
     // Include any pending wrapping key, because startup completes an interrupted
     // `rotate-wrapping-key`.
     let mut held =
-        Vec::from_iter(NextKey::find(settings).ok().flatten().map(|it| it.fingerprint()));
+        Vec::from_iter(StagedWrappingKey::find(settings).ok().flatten().map(|it| it.fingerprint()));
     for kind in KeyKind::ALL {
-        held.extend(keys::examine(settings, kind, with_assignment).unwrap_or_default());
+        held.extend(keys::load_fingerprints(settings, kind, with_assignment).unwrap_or_default());
     }
 
     let missing = needed.iter().filter(|key| !held.contains(&key.fingerprint));

@@ -17,14 +17,14 @@ pub(super) struct Dependants {
 impl Dependants {
     /// Loads the agents and tokens that lack the current key for any of `kinds`.
     pub(super) async fn of(tx: &mut Tx, kinds: &[KeyKind]) -> Result<Self, StoreError> {
-        let (known, now) = (key_fingerprints::all(tx).await?, tx.now().await?);
-        let lacks = |trusted: &Fingerprints| trusted.lacks(&known).any(|it| kinds.contains(&it));
-        let mut agents = agents::all_enrolled(tx).await?;
+        let (known, now) = (key_fingerprints::list(tx).await?, tx.now().await?);
+        let lacks = |trusted: &Fingerprints| trusted.missing_kinds(&known).any(|it| kinds.contains(&it));
+        let mut agents = agents::list_all_enrolled(tx).await?;
         agents.retain(|agent| lacks(&agent.trusted_keys));
 
         let mut tokens = Vec::new();
-        for organisation in organisations::ids(tx).await? {
-            let open = tokens::open(tx, organisation, now).await?.into_iter();
+        for organisation in organisations::list_ids(tx).await? {
+            let open = tokens::list_usable(tx, organisation, now).await?.into_iter();
             tokens.extend(open.filter(|it| lacks(&it.trusted_keys)).map(|it| (organisation, it)));
         }
         Ok(Self { agents, tokens })

@@ -8,8 +8,8 @@ use hyperverge_protocol::date::utc;
 
 pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
     let mut tx = store.read().await?;
-    let known = key_fingerprints::all(&mut tx).await?;
-    let holders = key_holders::running(&mut tx).await?;
+    let known = key_fingerprints::list(&mut tx).await?;
+    let holders = key_holders::list_running(&mut tx).await?;
 
     let mut lines = vec!["KEY         FINGERPRINT  STATE    CREATED".to_owned()];
     let mut notes = Vec::new();

@@ -104,7 +104,7 @@ fn short(fingerprint: &str) -> &str {
 /// Describes the key files of the given kind, for use in a message.
 fn file_names(settings: &Settings, kind: KeyKind) -> String {
     let public = if kind == KeyKind::Assignment { " and assignment.pub" } else { "" };
-    format!("{}{public}", settings.keys_dir().join(kind.file()).display())
+    format!("{}{public}", settings.keys_dir().join(kind.file_name()).display())
 }
 
 /// Waits briefly for all running processes to use the latest key of the given kind. Returns the
@@ -113,11 +113,11 @@ async fn wait_for_processes(store: &Store, kind: KeyKind) -> Result<Vec<String>,
     let began = clock::monotonic();
     loop {
         let mut tx = store.read().await?;
-        let known = key_fingerprints::all(&mut tx).await?;
+        let known = key_fingerprints::list(&mut tx).await?;
         let Some(newest) = known.iter().rfind(|key| key.kind == kind) else {
             return Ok(Vec::new());
         };
-        let mut late = key_holders::running(&mut tx).await?;
+        let mut late = key_holders::list_running(&mut tx).await?;
         drop(tx);
 
         late.retain(|holder| !holder.in_use.contains(&newest.fingerprint));

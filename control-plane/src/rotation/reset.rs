@@ -9,7 +9,7 @@ use crate::backup::sealed::{Rekey, everything};
 use crate::backup::{SecretKind, Unreadable};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{
-    self, KeyFile, KeyFileError, KeyKind, KeyState, Keys, KnownKey, NextKey, Seed,
+    self, KeyFile, KeyFileError, KeyKind, KeyState, Keys, KnownKey, StagedWrappingKey, Seed,
 };
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::ids::{SubscriberId, UserId};
@@ -24,7 +24,7 @@ pub(super) async fn reset(
     yes: bool,
 ) -> anyhow::Result<Vec<String>> {
     let mut tx = store.begin().await?;
-    let (known, now) = (key_fingerprints::all(&mut tx).await?, tx.now().await?);
+    let (known, now) = (key_fingerprints::list(&mut tx).await?, tx.now().await?);
     require_no_rotation(settings, &known)?;
 
     let (mut lost, mut files, mut secrets) = (Vec::new(), Vec::new(), Vec::new());
@@ -33,13 +33,13 @@ pub(super) async fn reset(
         let Some(seed) = replacement(kind, &held, &known) else { continue };
         if kind == KeyKind::Wrapping {
             let any = Keys::generate(&mut clock::rng());
-            let (old, new) = (any.with(kind, seed, &held), any.with(kind, seed, &[]));
+            let (old, new) = (any.with_keys(kind, seed, &held), any.with_keys(kind, seed, &[]));
             secrets = everything(&mut tx, &Rekey { old: &old, new: &new }).await?.unreadable;
             remove_useless(&mut tx, &secrets).await?;
         }
         key_fingerprints::replace(&mut tx, kind, &kind.fingerprint(&seed), now).await?;
-        if !kind.is_given(&settings.keys) && !held.contains(&seed) {
-            files.extend(KeyFile::all(kind, &[&held, [seed].as_slice()].concat()));
+        if !kind.is_inline(&settings.keys) && !held.contains(&seed) {
+            files.extend(KeyFile::for_keys(kind, &[&held, [seed].as_slice()].concat()));
         }
         lost.push(kind);
     }
@@ -75,7 +75,7 @@ pub(super) async fn reset(
 
 /// Reads this host's keys of the given kind, treating a missing file as empty.
 fn held(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFileError> {
-    match keys::read(settings, kind) {
+    match keys::read_seeds(settings, kind) {
         Err(KeyFileError::Missing(_)) => Ok(Vec::new()),
         read => read,
     }
@@ -84,7 +84,7 @@ fn held(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFileError> {
 /// Fails if `rotate-wrapping-key` left the current key in its pending file, in which case the key
 /// isn't lost.
 fn require_no_rotation(settings: &Settings, known: &[KnownKey]) -> anyhow::Result<()> {
-    let next = NextKey::find(settings).ok().flatten();
+    let next = StagedWrappingKey::find(settings).ok().flatten();
     match next.filter(|next| known.iter().any(|key| key.fingerprint == next.fingerprint())) {
         Some(next) => anyhow::bail!(
             "the wrapping key is in {}; put it in its place first",

@@ -5,7 +5,7 @@ use super::{file_names, in_state, short, wait_for_processes};
 use crate::backup::place::write_keys;
 use crate::backup::sealed::{Rekey, everything};
 use anyhow::{Context, bail, ensure};
-use hyperverge_control_base::keys::{self, Absent, KeyFile, KeyKind, KeyState, KnownKey};
+use hyperverge_control_base::keys::{self, OnMissingKey, KeyFile, KeyKind, KeyState, KnownKey};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
 use hyperverge_control_store::{Store, Tx};
@@ -16,12 +16,12 @@ pub(super) async fn retire(
     kind: KeyKind,
     force: bool,
 ) -> anyhow::Result<Vec<String>> {
-    let before = key_fingerprints::all(&mut store.read().await?).await?;
+    let before = key_fingerprints::list(&mut store.read().await?).await?;
     let late = wait_for_processes(store, kind).await?;
 
     let mut tx = store.begin().await?;
     key_fingerprints::lock(&mut tx).await?;
-    let known = key_fingerprints::all(&mut tx).await?;
+    let known = key_fingerprints::list(&mut tx).await?;
     let has = |state| in_state(&known, kind, state).next().is_some();
     let has_more = known.len() > before.len();
     ensure!(
@@ -36,7 +36,7 @@ pub(super) async fn retire(
     }
 
     let current = in_state(&known, kind, KeyState::Current).next().context("no current key")?;
-    let mut held = keys::read(settings, kind)?.into_iter();
+    let mut held = keys::read_seeds(settings, kind)?.into_iter();
     let seed = held.find(|seed| kind.fingerprint(seed) == current.fingerprint);
     let name = short(&current.fingerprint);
     let seed = seed.with_context(|| format!("this host lacks the {kind} key {name}"))?;
@@ -56,7 +56,7 @@ pub(super) async fn retire(
         KeyKind::Wrapping => reseal(&mut tx, settings, &known).await?,
         _ => Vec::new(),
     };
-    key_fingerprints::forget(&mut tx, kind, KeyState::Old).await?;
+    key_fingerprints::delete(&mut tx, kind, KeyState::Old).await?;
     tx.commit().await?;
 
     lines.push(format!("{name} is the only {kind} key now."));
@@ -64,11 +64,11 @@ pub(super) async fn retire(
         lines.push("These agents must enrol again, and these tokens have expired:".into());
         lines.extend(dependants.lines());
     }
-    if kind.is_given(&settings.keys) {
+    if kind.is_inline(&settings.keys) {
         lines
             .push(format!("You can remove the other lines from keys.{kind}. They have no effect."));
     } else {
-        write_keys(&settings.keys_dir(), &KeyFile::all(kind, &[seed]))?;
+        write_keys(&settings.keys_dir(), &KeyFile::for_keys(kind, &[seed]))?;
         let files = file_names(settings, kind);
         lines.push(format!("The old key is deleted from {files}. Copies of it have no effect."));
     }
@@ -82,8 +82,8 @@ async fn reseal(
     settings: &Settings,
     known: &[KnownKey],
 ) -> anyhow::Result<Vec<String>> {
-    let old = keys::open(settings, false, Absent::Refuse)?;
-    old.arrange(None, known).map_err(|missing| KeyMismatch::of(missing, &old))?;
-    let new = old.with(KeyKind::Wrapping, old.wrapping(), &[]);
+    let old = keys::load(settings, false, OnMissingKey::Fail)?;
+    old.reconcile(None, known).map_err(|missing| KeyMismatch::for_missing_key(missing, &old))?;
+    let new = old.with_keys(KeyKind::Wrapping, old.wrapping_key(), &[]);
     Ok(everything(tx, &Rekey { old: &old, new: &new }).await?.lines())
 }

@@ -4,7 +4,7 @@ use super::{file_names, short, wait_for_processes};
 use crate::backup::place::write_keys;
 use anyhow::{Context, ensure};
 use hyperverge_control_base::clock;
-use hyperverge_control_base::keys::{self, KeyFile, KeyKind, KeyState, Seed, hexadecimal_lines};
+use hyperverge_control_base::keys::{self, KeyFile, KeyKind, KeyState, Seed, encode_hex_keys};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::{Store, key_fingerprints, key_holders};
 use hyperverge_protocol::identity::MAX_KEYS_PER_KIND;
@@ -17,7 +17,7 @@ pub(super) async fn rotate(
 ) -> anyhow::Result<Vec<String>> {
     let mut tx = store.begin().await?;
     key_fingerprints::lock(&mut tx).await?;
-    let (known, held) = (key_fingerprints::all(&mut tx).await?, keys::read(settings, kind)?);
+    let (known, held) = (key_fingerprints::list(&mut tx).await?, keys::read_seeds(settings, kind)?);
 
     let mut seeds: Vec<Seed> = Vec::new();
     for key in known.iter().filter(|key| key.kind == kind && key.state != KeyState::Next) {
@@ -33,14 +33,14 @@ pub(super) async fn rotate(
     let next: Seed = clock::rng().random();
     seeds.push(next);
     let (fingerprint, now) = (kind.fingerprint(&next), tx.now().await?);
-    key_fingerprints::put_next(&mut tx, kind, &fingerprint, now).await?;
-    if kind.is_given(&settings.keys) {
+    key_fingerprints::stage_next(&mut tx, kind, &fingerprint, now).await?;
+    if kind.is_inline(&settings.keys) {
         tx.commit().await?;
         return Ok(for_the_configuration(settings, kind, &seeds));
     }
 
-    write_keys(&settings.keys_dir(), &KeyFile::all(kind, &seeds))?;
-    key_holders::promote_held(&mut tx, &[&fingerprint].into_iter().collect()).await?;
+    write_keys(&settings.keys_dir(), &KeyFile::for_keys(kind, &seeds))?;
+    key_holders::promote_ready_keys(&mut tx, &[&fingerprint].into_iter().collect()).await?;
     tx.commit().await?;
 
     let (name, files) = (short(&fingerprint), file_names(settings, kind));
@@ -67,7 +67,7 @@ fn for_the_configuration(settings: &Settings, kind: KeyKind, seeds: &[Seed]) -> 
         ),
         "The last line is the new key. It is shown only now, and used once all of them have it."
             .into(),
-        format!("\n{}\n", hexadecimal_lines(seeds)),
+        format!("\n{}\n", encode_hex_keys(seeds)),
         next_steps(kind),
     ]
 }

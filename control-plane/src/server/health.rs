@@ -43,7 +43,7 @@ impl Readiness {
     /// Creates a tracker that reports ready whenever the database is writable.
     pub fn new(roles: &Roles) -> Self {
         let (stopping, last, stuck) = (AtomicBool::new(false), Mutex::new(None), Stuck::default());
-        Self { roles: roles.words(), stopping, last, bulk_writes: Arc::default(), stuck }
+        Self { roles: roles.names(), stopping, last, bulk_writes: Arc::default(), stuck }
     }
 
     /// Makes `/ready` fail from now on, so that load balancers route traffic elsewhere.
@@ -61,11 +61,11 @@ impl Readiness {
 
         let behind_bulk = async {
             tokio::time::sleep(READY_BEHIND_BULK).await;
-            self.bulk_writes.block_others().await;
+            self.bulk_writes.wait_for_bulk_writer().await;
         };
         let written = tokio::select! {
             biased;
-            written = leases::probe(store) => Some(Ok(written)),
+            written = leases::check_writable(store) => Some(Ok(written)),
             () = behind_bulk => None,
             () = patience() => Some(Err(())),
         };
@@ -74,7 +74,7 @@ impl Readiness {
             None => last.is_none_or(|(_, writable)| writable),
             Some(Ok(Ok(()))) => true,
             Some(Ok(Err(error))) => {
-                warn!(error = telemetry::chain(&error), "the database does not accept writes");
+                warn!(error = telemetry::error_chain(&error), "the database does not accept writes");
                 false
             }
             Some(Err(())) => {
@@ -131,7 +131,7 @@ pub(super) async fn metrics(State(health): State<Health>) -> Response {
             (kind, text).into_response()
         }
         Err(error) => {
-            error!(error = telemetry::chain(&error), "metrics cannot be written");
+            error!(error = telemetry::error_chain(&error), "metrics cannot be written");
             StatusCode::INTERNAL_SERVER_ERROR.into_response()
         }
     }

@@ -37,7 +37,7 @@ impl Stuck {
     /// Attempts one write and updates `failing_since`. The process can only be marked as stuck
     /// after writes have failed for `threshold`.
     pub async fn check(&self, store: &Store, failing: &mut Option<Instant>, after: Duration) {
-        let error = match leases::probe(store).await {
+        let error = match leases::check_writable(store).await {
             Ok(()) => {
                 *failing = None;
                 return self.0.store(false, Ordering::Relaxed);
@@ -55,15 +55,15 @@ impl Stuck {
 
         let stuck = takes_writes(store).await.is_ok();
         if stuck && !self.0.swap(true, Ordering::Relaxed) {
-            let error = telemetry::chain(&error);
+            let error = telemetry::error_chain(&error);
             error!(error, "the database works, but not for this process; restart it");
         }
     }
 }
 
 async fn takes_writes(store: &Store) -> Result<(), StoreError> {
-    let anew = store.connect_anew().await?;
-    let written = leases::probe(&anew).await;
+    let anew = store.connect_fresh().await?;
+    let written = leases::check_writable(&anew).await;
     anew.close().await;
     written
 }

@@ -9,7 +9,7 @@ use hyperverge_control_base::settings::Settings;
 /// the public assignment key is needed.
 pub(super) fn judge(settings: &Settings, with_assignment: bool) -> Vec<StartupError> {
     let wrong = KeyKind::ALL.into_iter();
-    let wrong = wrong.filter_map(|kind| keys::examine(settings, kind, with_assignment).err());
+    let wrong = wrong.filter_map(|kind| keys::load_fingerprints(settings, kind, with_assignment).err());
     wrong
         .filter(|error| !matches!(error, KeyFileError::Missing(_)))
         .map(StartupError::from)

@@ -3,7 +3,7 @@
 //! A replica with different keys must not start: its tokens would be invalid, agents would reject
 //! its assignment sets, and it couldn't decrypt secrets.
 
-use hyperverge_control_base::keys::{KeyFileError, KeyKind, KeyState, Keys, NextKey};
+use hyperverge_control_base::keys::{KeyFileError, KeyKind, KeyState, Keys, StagedWrappingKey};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
 use hyperverge_control_store::{Store, StoreError};
@@ -12,7 +12,7 @@ use hyperverge_logging::{info, warn};
 /// Returns `true` if the database has any key fingerprints.
 pub async fn are_known(store: &Store) -> Result<bool, StoreError> {
     let mut tx = store.read().await?;
-    Ok(!key_fingerprints::all(&mut tx).await?.is_empty())
+    Ok(!key_fingerprints::list(&mut tx).await?.is_empty())
 }
 
 /// Records the key fingerprints on first startup. On later startups, verifies that `keys` contains
@@ -21,10 +21,10 @@ pub async fn require_known(store: &Store, keys: &Keys) -> Result<(), KeyMismatch
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     for kind in KeyKind::ALL {
-        key_fingerprints::add(&mut tx, kind, &keys.current(kind), now).await?;
+        key_fingerprints::insert_if_absent(&mut tx, kind, &keys.current_fingerprint(kind), now).await?;
     }
-    let known = key_fingerprints::all(&mut tx).await?;
-    keys.arrange(None, &known).map_err(|missing| KeyMismatch::of(missing, keys))?;
+    let known = key_fingerprints::list(&mut tx).await?;
+    keys.reconcile(None, &known).map_err(|missing| KeyMismatch::for_missing_key(missing, keys))?;
     tx.commit().await?;
     Ok(())
 }
@@ -45,20 +45,20 @@ pub async fn after_rotation(
     keys: Keys,
 ) -> Result<Keys, RotationError> {
     let mut tx = store.read().await?;
-    let mut known = key_fingerprints::all(&mut tx).await?.into_iter();
+    let mut known = key_fingerprints::list(&mut tx).await?.into_iter();
     let known = known.find(|key| (key.kind, key.state) == (KeyKind::Wrapping, KeyState::Current));
     let known = known.map(|key| key.fingerprint);
     drop(tx);
 
     // Avoid touching the key directory unless necessary, as it may be unreadable when all keys come
     // from the environment.
-    if known.as_ref().is_none_or(|known| keys.held().contains(known)) {
+    if known.as_ref().is_none_or(|known| keys.all_fingerprints().contains(known)) {
         return Ok(keys);
     }
 
-    let next = NextKey::find(settings)?.filter(|next| known == Some(next.fingerprint()));
+    let next = StagedWrappingKey::find(settings)?.filter(|next| known == Some(next.fingerprint()));
     let Some(next) = next else { return Ok(keys) };
-    if next.put_in_place(settings)? {
+    if next.install(settings)? {
         info!("the rotation of the wrapping key is finished");
     } else {
         warn!(
@@ -66,5 +66,5 @@ pub async fn after_rotation(
             "keys.wrapping is the key before the last rotation; put the text of this file in its place"
         );
     }
-    Ok(next.within(&keys))
+    Ok(next.apply_to(&keys))
 }

@@ -7,10 +7,10 @@
 //! | [`suspend`] | Ended | Paused | Revoked | Revoked |
 //! | [`revoke`], [`remove`] | Ended | Revoked | Revoked | Revoked |
 //!
-//! Every request checks its API token against the token's owner (see `api_tokens::by_hash`). Lock
+//! Every request checks its API token against the token's owner (see `api_tokens::find_by_hash`). Lock
 //! the organisation before changing a user's role or status, and before issuing any credential.
 
-use super::links::{self, INVITATION, Link, RESET};
+use super::links::{self, INVITATION, Link, PASSWORD_RESET};
 use super::tokens::{self, EnrollmentToken};
 use super::users::{self, User};
 use super::{StoreError, Tx, api_tokens, login_sessions};
@@ -22,29 +22,29 @@ use uuid::Uuid;
 
 /// The still-valid credentials that a user has issued, either directly or through their API tokens.
 #[derive(Debug)]
-pub struct Issued {
+pub struct IssuedCredentials {
     pub invitations: Vec<Link>,
     pub enrollment_tokens: Vec<EnrollmentToken>,
 }
 
 /// Returns the open invitations and enrolment tokens that `user` has issued.
-pub async fn issued(tx: &mut Tx, user: &User) -> Result<Issued, StoreError> {
+pub async fn issued_credentials(tx: &mut Tx, user: &User) -> Result<IssuedCredentials, StoreError> {
     let now = tx.now().await?;
-    let token_ids = api_tokens::ids_of(tx, user.organisation, user.id).await?;
-    let mut makers: BTreeSet<Uuid> = token_ids.into_iter().map(ApiTokenId::as_uuid).collect();
-    makers.insert(user.id.as_uuid());
+    let token_ids = api_tokens::list_ids_for_user(tx, user.organisation, user.id).await?;
+    let mut issuer_ids: BTreeSet<Uuid> = token_ids.into_iter().map(ApiTokenId::as_uuid).collect();
+    issuer_ids.insert(user.id.as_uuid());
 
-    let mut invitations = links::invitations(tx, user.organisation, now).await?;
-    invitations.retain(|link| makers.contains(&link.created_by.as_uuid()));
-    let mut enrollment_tokens = tokens::open(tx, user.organisation, now).await?;
-    enrollment_tokens.retain(|token| makers.contains(&token.created_by.as_uuid()));
-    Ok(Issued { invitations, enrollment_tokens })
+    let mut invitations = links::list_invitations(tx, user.organisation, now).await?;
+    invitations.retain(|link| issuer_ids.contains(&link.created_by.as_uuid()));
+    let mut enrollment_tokens = tokens::list_usable(tx, user.organisation, now).await?;
+    enrollment_tokens.retain(|token| issuer_ids.contains(&token.created_by.as_uuid()));
+    Ok(IssuedCredentials { invitations, enrollment_tokens })
 }
 
 /// Changes a user's role, revoking any credentials that the new role couldn't issue.
 pub async fn change_role(tx: &mut Tx, user: &User, role: Role) -> Result<(), StoreError> {
     users::change_role(tx, user.organisation, user.id, role).await?;
-    end_issued_above(tx, user, Some(role)).await
+    revoke_issued_above_role(tx, user, Some(role)).await
 }
 
 /// Sets a new password hash and ends every session except `keep_session`.
@@ -52,23 +52,23 @@ pub async fn change_password(
     tx: &mut Tx,
     user: &User,
     password_hash: &str,
-    kept: Option<SessionId>,
+    keep_session: Option<SessionId>,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET password_hash = $3 WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![user.organisation, user.id, password_hash]).await?;
-    end_sessions(tx, user, kept).await
+    end_sessions(tx, user, keep_session).await
 }
 
 /// Ends all of a user's sessions except `keep_session`, and revokes their password reset links.
 pub async fn end_sessions(
     tx: &mut Tx,
     user: &User,
-    kept: Option<SessionId>,
+    keep_session: Option<SessionId>,
 ) -> Result<(), StoreError> {
     let now = tx.now().await?;
-    login_sessions::end_others(tx, user.organisation, user.id, kept.unwrap_or_default(), now)
+    login_sessions::revoke_other_sessions(tx, user.organisation, user.id, keep_session.unwrap_or_default(), now)
         .await?;
-    links::forget(tx, user.organisation, RESET, &user.email).await.map(drop)
+    links::delete(tx, user.organisation, PASSWORD_RESET, &user.email).await.map(drop)
 }
 
 /// Suspends a user's access until [`resume`] is called. Returns `false` if the user was already
@@ -78,7 +78,7 @@ pub async fn suspend(tx: &mut Tx, user: &User) -> Result<bool, StoreError> {
         WHERE organisation_id = $1 AND id = $2 AND suspended_at IS NULL";
     let now = tx.now().await?;
     end_sessions(tx, user, None).await?;
-    end_issued_above(tx, user, None).await?;
+    revoke_issued_above_role(tx, user, None).await?;
     Ok(tx.execute(SQL, params![user.organisation, user.id, now]).await? == 1)
 }
 
@@ -93,7 +93,7 @@ pub async fn resume(tx: &mut Tx, user: &User) -> Result<bool, StoreError> {
 /// changed.
 pub async fn revoke(tx: &mut Tx, user: &User) -> Result<bool, StoreError> {
     let now = tx.now().await?;
-    let revoked = api_tokens::revoke_of(tx, user.organisation, user.id, now).await?;
+    let revoked = api_tokens::revoke_all_for_user(tx, user.organisation, user.id, now).await?;
     Ok(suspend(tx, user).await? || revoked > 0)
 }
 
@@ -105,10 +105,10 @@ pub async fn remove(tx: &mut Tx, user: &User) -> Result<(), StoreError> {
 
 /// Revokes the credentials issued by `user` that `role` isn't allowed to issue. `None` revokes all
 /// of them.
-async fn end_issued_above(tx: &mut Tx, user: &User, role: Option<Role>) -> Result<(), StoreError> {
-    let Issued { invitations, enrollment_tokens } = issued(tx, user).await?;
+async fn revoke_issued_above_role(tx: &mut Tx, user: &User, role: Option<Role>) -> Result<(), StoreError> {
+    let IssuedCredentials { invitations, enrollment_tokens } = issued_credentials(tx, user).await?;
     for link in invitations.iter().filter(|link| role < Some(link.role.max(Role::Admin))) {
-        links::forget(tx, user.organisation, INVITATION, &link.email).await?;
+        links::delete(tx, user.organisation, INVITATION, &link.email).await?;
     }
 
     if role < Some(Role::Admin) {

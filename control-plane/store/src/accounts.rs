@@ -20,13 +20,13 @@ pub struct Account {
     /// accounts that aren't linked yet.
     pub link_until: Option<Timestamp>,
     /// When the user last used a session.
-    pub seen_at: Option<Timestamp>,
+    pub last_seen_at: Option<Timestamp>,
 }
 
 impl Account {
     /// Returns `true` if this is an unlinked legacy (format 2) account that may have been created
     /// through SSO.
-    pub fn may_be_of_provider(&self) -> bool {
+    pub fn may_be_legacy_sso_account(&self) -> bool {
         self.link_until.is_some() && !self.had_password
     }
 }
@@ -46,9 +46,9 @@ macro_rules! select {
 }
 
 /// Returns an organisation's accounts, sorted by email address.
-pub async fn all(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<Account>, StoreError> {
+pub async fn list(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<Account>, StoreError> {
     const SQL: &str = select!("u.organisation_id = $1 ORDER BY u.email");
-    tx.fetch_all(SQL, params![organisation]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![organisation]).await?.iter().map(account_from_row).collect()
 }
 
 /// Returns a user's account.
@@ -57,13 +57,13 @@ pub async fn get(
     (organisation, user): (OrganisationId, UserId),
 ) -> Result<Option<Account>, StoreError> {
     const SQL: &str = select!("u.organisation_id = $1 AND u.id = $2");
-    tx.fetch_optional(SQL, params![organisation, user]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![organisation, user]).await?.as_ref().map(account_from_row).transpose()
 }
 
 /// Finds the account with this email address in any organisation.
-pub async fn by_email(tx: &mut Tx, email: &str) -> Result<Option<Account>, StoreError> {
+pub async fn find_by_email(tx: &mut Tx, email: &str) -> Result<Option<Account>, StoreError> {
     const SQL: &str = select!("u.email = $1");
-    tx.fetch_optional(SQL, params![email]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![email]).await?.as_ref().map(account_from_row).transpose()
 }
 
 /// Returns the number of accounts in an organisation.
@@ -76,7 +76,7 @@ pub async fn count(tx: &mut Tx, organisation: OrganisationId) -> Result<usize, S
 
 /// Ends the transition period during which an unverified email address can link this account to
 /// SSO.
-pub async fn end_transition(tx: &mut Tx, user: &User) -> Result<(), StoreError> {
+pub async fn disable_unverified_linking(tx: &mut Tx, user: &User) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET link_until = NULL WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![user.organisation, user.id]).await.map(drop)
 }
@@ -87,15 +87,15 @@ pub async fn change_email(tx: &mut Tx, user: &User, email: &str) -> Result<(), S
     tx.execute(SQL, params![user.organisation, user.id, email]).await.map(drop)
 }
 
-fn read(row: &Row) -> Result<Account, StoreError> {
+fn account_from_row(row: &Row) -> Result<Account, StoreError> {
     let is_set = |column| row.get::<Option<Timestamp>>(column).map(|value| value.is_some());
     Ok(Account {
-        user: users::read(row)?,
+        user: users::user_from_row(row)?,
         has_password: row.get::<Option<String>>("password_hash")?.is_some(),
         had_password: row.get("had_password")?,
         has_second_factor: is_set("factor_step")?,
         is_suspended: is_set("suspended_at")?,
         link_until: row.get("link_until")?,
-        seen_at: row.get("seen_at")?,
+        last_seen_at: row.get("seen_at")?,
     })
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 /// Minimum interval between updates to a token's last-used time. Writing on every request would
 /// cost more than the request itself.
-const NOTED_MS: TimeDelta = TimeDelta::from_mins(1);
+const LAST_USED_UPDATE_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 
 /// An API token's metadata, excluding the secret.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub struct ApiToken {
 impl ApiToken {
     /// Returns the lower of the token's role and its owner's role, or `None` if the owner has no
     /// access.
-    pub fn present_role(&self) -> Option<Role> {
+    pub fn effective_role(&self) -> Option<Role> {
         self.person_role.map(|role| role.min(self.role))
     }
 }
@@ -80,23 +80,23 @@ pub async fn insert(
 }
 
 /// Looks up an unexpired token by hash, and returns it with its organisation ID.
-pub async fn by_hash(
+pub async fn find_by_hash(
     tx: &mut Tx,
     token_hash: Vec<u8>,
     now: Timestamp,
 ) -> Result<Option<(OrganisationId, ApiToken)>, StoreError> {
     const SQL: &str = select!("t.token_hash = $1 AND (t.expires_at IS NULL OR t.expires_at > $2)");
     let row = tx.fetch_optional(SQL, params![token_hash, now]).await?;
-    row.map(|row| Ok((row.get("organisation_id")?, read(&row)?))).transpose()
+    row.map(|row| Ok((row.get("organisation_id")?, token_from_row(&row)?))).transpose()
 }
 
 /// Returns `true` if the token's last-used time is stale enough to be updated.
-pub fn is_news(token: &ApiToken, now: Timestamp) -> bool {
-    token.used_at.is_none_or(|at| now - at > NOTED_MS)
+pub fn should_update_last_used(token: &ApiToken, now: Timestamp) -> bool {
+    token.used_at.is_none_or(|used_at| now - used_at > LAST_USED_UPDATE_INTERVAL)
 }
 
 /// Sets the token's last-used time to `now`.
-pub async fn used(
+pub async fn update_last_used(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: ApiTokenId,
@@ -107,9 +107,9 @@ pub async fn used(
 }
 
 /// Returns all unrevoked tokens, most recent first.
-pub async fn all(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<ApiToken>, StoreError> {
+pub async fn list(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<ApiToken>, StoreError> {
     const SQL: &str = select!("t.organisation_id = $1 ORDER BY t.id DESC");
-    tx.fetch_all(SQL, params![organisation]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![organisation]).await?.iter().map(token_from_row).collect()
 }
 
 /// Returns the token with the given ID, unless it has been revoked.
@@ -119,18 +119,18 @@ pub async fn get(
     id: ApiTokenId,
 ) -> Result<Option<ApiToken>, StoreError> {
     const SQL: &str = select!("t.organisation_id = $1 AND t.id = $2");
-    tx.fetch_optional(SQL, params![organisation, id]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![organisation, id]).await?.as_ref().map(token_from_row).transpose()
 }
 
 /// Returns the IDs of a user's tokens, including revoked tokens.
-pub async fn ids_of(
+pub async fn list_ids_for_user(
     tx: &mut Tx,
     organisation: OrganisationId,
-    person: UserId,
+    user_id: UserId,
 ) -> Result<BTreeSet<ApiTokenId>, StoreError> {
     const SQL: &str = "SELECT id FROM api_tokens
         WHERE organisation_id = $1 AND person_id = $2";
-    tx.fetch_all(SQL, params![organisation, person])
+    tx.fetch_all(SQL, params![organisation, user_id])
         .await?
         .iter()
         .map(|row| row.get("id"))
@@ -140,14 +140,14 @@ pub async fn ids_of(
 /// Transfers a token to another user and sets its role.
 ///
 /// Links and enrolment tokens that the token created stay with the previous owner.
-pub async fn hand_over(
+pub async fn transfer(
     tx: &mut Tx,
     organisation: OrganisationId,
     token: &ApiToken,
-    person: UserId,
+    new_owner_id: UserId,
     role: Role,
 ) -> Result<(), StoreError> {
-    const ISSUED: [&str; 2] = [
+    const REASSIGN_ISSUED: [&str; 2] = [
         "UPDATE links SET created_by = $3 WHERE organisation_id = $1 AND created_by = $2",
         "UPDATE enrollment_tokens SET created_by = $3
             WHERE organisation_id = $1 AND created_by = $2 AND used < uses",
@@ -155,10 +155,10 @@ pub async fn hand_over(
     const SQL: &str =
         "UPDATE api_tokens SET person_id = $3, role = $4 WHERE organisation_id = $1 AND id = $2";
 
-    for sql in ISSUED {
+    for sql in REASSIGN_ISSUED {
         tx.execute(sql, params![organisation, token.id, token.person_id]).await?;
     }
-    tx.execute(SQL, params![organisation, token.id, person, role.as_str()]).await.map(drop)
+    tx.execute(SQL, params![organisation, token.id, new_owner_id, role.as_str()]).await.map(drop)
 }
 
 /// Revokes a token and returns its name, or `None` if it is missing or already revoked.
@@ -177,21 +177,21 @@ pub async fn revoke(
 }
 
 /// Revokes all of a user's tokens, because the user may have kept copies of them.
-pub async fn revoke_of(
+pub async fn revoke_all_for_user(
     tx: &mut Tx,
     organisation: OrganisationId,
-    person: UserId,
+    user_id: UserId,
     now: Timestamp,
 ) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE api_tokens SET revoked_at = $3
         WHERE organisation_id = $1 AND person_id = $2 AND revoked_at IS NULL";
-    tx.execute(SQL, params![organisation, person, now]).await
+    tx.execute(SQL, params![organisation, user_id, now]).await
 }
 
-fn read(row: &Row) -> Result<ApiToken, StoreError> {
+fn token_from_row(row: &Row) -> Result<ApiToken, StoreError> {
     Ok(from_row!(row => ApiToken {
         get: id, name, prefix, created_by, person_id, created_at, expires_at, used_at;
-        optional_word: person_role;
-        word: role;
+        parse_optional: person_role;
+        parse: role;
     }))
 }

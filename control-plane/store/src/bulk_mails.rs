@@ -6,45 +6,45 @@ use crate::params;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-const MINUTE_MS: TimeDelta = TimeDelta::from_mins(1);
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const MINUTE: TimeDelta = TimeDelta::from_mins(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 
 /// Maximum number of emails as `(per minute, per 24 hours)`, or `None` for no limit.
-pub type Budget = Option<(u32, u32)>;
+pub type EmailBudget = Option<(u32, u32)>;
 
 /// Returns the number of emails that may be sent now.
-pub async fn left(tx: &mut Tx, budget: Budget, now: Timestamp) -> Result<i64, StoreError> {
+pub async fn remaining_budget(tx: &mut Tx, budget: EmailBudget, now: Timestamp) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT CAST(COALESCE(SUM(mails), 0) AS BIGINT) AS in_day,
             CAST(COALESCE(SUM(CASE WHEN sent_at > $3 THEN mails END), 0) AS BIGINT) AS in_minute
         FROM bulk_mails WHERE organisation_id = $1 AND sent_at > $2";
 
     let Some((per_minute, per_day)) = budget else { return Ok(i64::MAX) };
     let Some(row) = tx
-        .fetch_optional(SQL, params![OrganisationId::nil(), now - DAY_MS, now - MINUTE_MS])
+        .fetch_optional(SQL, params![OrganisationId::nil(), now - DAY, now - MINUTE])
         .await?
     else {
         return Ok(i64::from(per_minute.min(per_day)));
     };
 
-    let (in_minute, in_day) = (row.get::<i64>("in_minute")?, row.get::<i64>("in_day")?);
-    Ok((i64::from(per_minute) - in_minute).min(i64::from(per_day) - in_day).max(0))
+    let (sent_last_minute, sent_last_day) = (row.get::<i64>("in_minute")?, row.get::<i64>("in_day")?);
+    Ok((i64::from(per_minute) - sent_last_minute).min(i64::from(per_day) - sent_last_day).max(0))
 }
 
 /// Deducts emails that are about to be sent from the budget.
-pub async fn spend(
+pub async fn consume_budget(
     tx: &mut Tx,
-    budget: Budget,
-    mails: usize,
+    budget: EmailBudget,
+    email_count: usize,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const OLD: &str = "DELETE FROM bulk_mails WHERE organisation_id = $1 AND sent_at <= $2";
-    const NEW: &str = "INSERT INTO bulk_mails (organisation_id, sent_at, mails) VALUES ($1, $2, $3)
+    const DELETE_EXPIRED: &str = "DELETE FROM bulk_mails WHERE organisation_id = $1 AND sent_at <= $2";
+    const UPSERT: &str = "INSERT INTO bulk_mails (organisation_id, sent_at, mails) VALUES ($1, $2, $3)
         ON CONFLICT (organisation_id, sent_at) DO UPDATE SET mails = bulk_mails.mails + excluded.mails";
 
-    if budget.is_none() || mails == 0 {
+    if budget.is_none() || email_count == 0 {
         return Ok(());
     }
 
-    tx.execute(OLD, params![OrganisationId::nil(), now - DAY_MS]).await?;
-    tx.execute(NEW, params![OrganisationId::nil(), now, mails as i64]).await.map(drop)
+    tx.execute(DELETE_EXPIRED, params![OrganisationId::nil(), now - DAY]).await?;
+    tx.execute(UPSERT, params![OrganisationId::nil(), now, email_count as i64]).await.map(drop)
 }

@@ -1,7 +1,7 @@
 //! Tracks monitors whose certificates expire soon, and loads the certificates from their latest
 //! checks.
 
-use super::history::outcome;
+use super::history::decode_outcome;
 use super::{Row, StoreError, Tx};
 use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -16,18 +16,18 @@ use std::collections::{BTreeMap, BTreeSet};
 /// An `(organisation ID, monitor ID)` pair.
 pub type MonitorKey = (OrganisationId, MonitorId);
 /// The certificate observed in each region, keyed by region name.
-pub type SeenCertificates = BTreeMap<String, Option<Certificate>>;
+pub type CertificatesByRegion = BTreeMap<String, Option<Certificate>>;
 
 /// Starts tracking each monitor that has a result with a certificate close to expiry.
-pub async fn watch(
+pub async fn track_expiring(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     results: &[NewResult],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let soon = (now + TRACKING_WINDOW).as_secs();
+    let expiry_cutoff_s = (now + TRACKING_WINDOW).as_secs();
     let expiring =
-        results.iter().filter(|row| row.certificate_expires_s.is_some_and(|at| at <= soon));
+        results.iter().filter(|row| row.certificate_expires_s.is_some_and(|expires_s| expires_s <= expiry_cutoff_s));
     let ids: BTreeSet<MonitorId> = expiring.map(|row| row.monitor_id).collect();
     if ids.is_empty() {
         return Ok(());
@@ -40,7 +40,7 @@ pub async fn watch(
 }
 
 /// Returns up to `limit` tracked monitors, starting after the key `after`.
-pub async fn watched(
+pub async fn list_tracked(
     tx: &mut Tx,
     after: MonitorKey,
     limit: i64,
@@ -52,25 +52,25 @@ pub async fn watched(
 }
 
 /// Returns the expiry warnings already issued, keyed by monitor ID.
-pub async fn warned(
+pub async fn load_warnings(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, WarningState>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM expiring_certificates
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
-    let read = |row: &Row| {
-        let warned = WarningState { expires_at: row.get("expires_at")?, count: row.get("warnings")? };
-        Ok((row.get("monitor_id")?, warned))
+    let parse_row = |row: &Row| {
+        let warnings = WarningState { expires_at: row.get("expires_at")?, count: row.get("warnings")? };
+        Ok((row.get("monitor_id")?, warnings))
     };
-    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
+    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(parse_row).collect()
 }
 
 /// Stores a monitor's expiry warnings, or stops tracking the monitor if `warnings` is `None`.
-pub async fn set_warned(
+pub async fn set_warnings(
     tx: &mut Tx,
     (organisation_id, monitor_id): MonitorKey,
-    warned: Option<WarningState>,
+    warnings: Option<WarningState>,
 ) -> Result<(), StoreError> {
     const UPDATE: &str = "UPDATE expiring_certificates SET expires_at = $3, warnings = $4
         WHERE organisation_id = $1 AND monitor_id = $2";
@@ -78,19 +78,19 @@ pub async fn set_warned(
         "DELETE FROM expiring_certificates WHERE organisation_id = $1 AND monitor_id = $2";
 
     let mut values = params![organisation_id, monitor_id];
-    values.extend(warned.into_iter().flat_map(|it| params![it.expires_at, it.count]));
-    tx.execute(if warned.is_some() { UPDATE } else { DELETE }, values).await.map(drop)
+    values.extend(warnings.into_iter().flat_map(|state| params![state.expires_at, state.count]));
+    tx.execute(if warnings.is_some() { UPDATE } else { DELETE }, values).await.map(drop)
 }
 
 /// Returns the earliest-expiring certificate from each region's last three checks, keyed by monitor
 /// ID.
 ///
 /// Several checks are used because servers behind one host name may present different certificates.
-pub async fn seen(
+pub async fn load_observed(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-) -> Result<BTreeMap<MonitorId, SeenCertificates>, StoreError> {
+) -> Result<BTreeMap<MonitorId, CertificatesByRegion>, StoreError> {
     let sql = crate::among!(tx, "SELECT s.monitor_id, g.name AS region, c.outcome,
             c.certificate_expires_s, c.details
         FROM assignments a
@@ -102,21 +102,21 @@ pub async fn seen(
                     ORDER BY n.due_us DESC LIMIT 1 OFFSET 2), 0)
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2", "");
 
-    let mut found: BTreeMap<MonitorId, SeenCertificates> = BTreeMap::new();
+    let mut by_monitor: BTreeMap<MonitorId, CertificatesByRegion> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
-        let certificate = certificate(row)?;
+        let certificate = certificate_from_row(row)?;
         if certificate.is_some()
-            || matches!(outcome(row.get("outcome")?), Outcome::Ok | Outcome::Degraded)
+            || matches!(decode_outcome(row.get("outcome")?), Outcome::Ok | Outcome::Degraded)
         {
-            let regions = found.entry(row.get("monitor_id")?).or_default();
-            let first = regions.entry(row.get("region")?).or_default();
-            *first = first.iter().copied().chain(certificate).min();
+            let regions = by_monitor.entry(row.get("monitor_id")?).or_default();
+            let earliest = regions.entry(row.get("region")?).or_default();
+            *earliest = earliest.iter().copied().chain(certificate).min();
         }
     }
-    Ok(found)
+    Ok(by_monitor)
 }
 
-fn certificate(row: &Row) -> Result<Option<Certificate>, StoreError> {
+fn certificate_from_row(row: &Row) -> Result<Option<Certificate>, StoreError> {
     let Some(expires_s) = row.get::<Option<i64>>("certificate_expires_s")? else { return Ok(None) };
     let details = row.get::<Option<Vec<u8>>>("details")?;
     let tls = details.and_then(|bytes| Details::decode(bytes.as_slice()).ok()?.tls);

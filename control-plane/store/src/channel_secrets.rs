@@ -13,70 +13,70 @@ use serde_json::Value;
 /// The encrypted payload for a channel that references named secrets. Other channels encrypt just
 /// their configuration.
 #[derive(Serialize, Deserialize)]
-struct WithValues<T> {
+struct ConfigPair<T> {
     with_references: T,
     with_values: T,
 }
 
 /// Returns the redacted configuration and, if it contains secrets, the encrypted full
 /// configuration.
-pub fn conceal(
+pub fn encrypt_config(
     keys: &Keys,
     organisation_id: OrganisationId,
     channel_id: ChannelId,
     config: &ChannelConfig,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {
-    conceal_filled(keys, (organisation_id, channel_id), config, config)
+    encrypt_resolved_config(keys, (organisation_id, channel_id), config, config)
 }
 
 /// Like [`encrypt_config`], but also encrypts `resolved`, the configuration with its named secrets
 /// substituted.
-pub fn conceal_filled(
+pub fn encrypt_resolved_config(
     keys: &Keys,
     (organisation_id, channel_id): (OrganisationId, ChannelId),
     config: &ChannelConfig,
-    filled: &ChannelConfig,
+    resolved: &ChannelConfig,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {
-    let shown = redact_channel(config);
-    let json = if filled != config {
-        serde_json::to_vec(&WithValues { with_references: config, with_values: filled })
-    } else if shown == *config {
-        return Ok((shown, None));
+    let redacted = redact_channel(config);
+    let json = if resolved != config {
+        serde_json::to_vec(&ConfigPair { with_references: config, with_values: resolved })
+    } else if redacted == *config {
+        return Ok((redacted, None));
     } else {
         serde_json::to_vec(config)
     };
 
-    let place = sealed_config_place(organisation_id, channel_id);
-    Ok((shown, Some(keys.seal(place.as_bytes(), &json.map_err(unreadable)?))))
+    let context = config_encryption_context(organisation_id, channel_id);
+    Ok((redacted, Some(keys.encrypt(context.as_bytes(), &json.map_err(config_column_error)?))))
 }
 
 /// Returns the configuration as the user wrote it, including inline secrets.
-pub fn whole_config(keys: &Keys, channel: &Channel) -> Result<ChannelConfig, StoreError> {
-    open(keys, channel, |both| both.with_references)
+pub fn decrypt_config(keys: &Keys, channel: &Channel) -> Result<ChannelConfig, StoreError> {
+    decrypt(keys, channel, |pair| pair.with_references)
 }
 
 /// Returns the configuration with inline secrets and the values of its named secrets.
-pub fn sent_config(keys: &Keys, channel: &Channel) -> Result<ChannelConfig, StoreError> {
-    open(keys, channel, |both| both.with_values)
+pub fn decrypt_resolved_config(keys: &Keys, channel: &Channel) -> Result<ChannelConfig, StoreError> {
+    decrypt(keys, channel, |pair| pair.with_values)
 }
 
-fn open(
+fn decrypt(
     keys: &Keys,
     channel: &Channel,
-    choose: fn(WithValues<Value>) -> Value,
+    select_config: fn(ConfigPair<Value>) -> Value,
 ) -> Result<ChannelConfig, StoreError> {
-    let Some(sealed) = &channel.sealed_config else { return Ok(channel.config.clone()) };
-    let place = sealed_config_place(channel.organisation_id, channel.id);
-    let json = keys.open_sealed(place.as_bytes(), sealed).map_err(unreadable)?;
-    let json = serde_json::from_slice(&json).map(choose).or_else(|_| serde_json::from_slice(&json));
-    ChannelConfig::stored(channel.kind(), json.map_err(unreadable)?).map_err(unreadable)
+    let Some(encrypted) = &channel.sealed_config else { return Ok(channel.config.clone()) };
+    let context = config_encryption_context(channel.organisation_id, channel.id);
+    let json = keys.decrypt(context.as_bytes(), encrypted).map_err(config_column_error)?;
+    let json = serde_json::from_slice(&json).map(select_config).or_else(|_| serde_json::from_slice(&json));
+    ChannelConfig::stored(channel.kind(), json.map_err(config_column_error)?).map_err(config_column_error)
 }
 
 /// Returns the encryption context that binds a configuration's ciphertext to its channel.
-pub fn sealed_config_place(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
+pub fn config_encryption_context(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
     format!("channel-config/{organisation_id}/{channel_id}")
 }
 
-fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> StoreError {
+fn config_column_error(error: impl std::error::Error + Send + Sync + 'static) -> StoreError {
     StoreError::Column { column: "sealed_config", source: Box::new(error) }
 }

@@ -28,12 +28,12 @@ pub struct Channel {
     /// The channel's secret, encrypted with the wrapping key and bound to the organisation and
     /// channel IDs.
     pub sealed_secret: Option<Vec<u8>>,
-    pub signing: Signing,
+    pub signing: SigningKeys,
     /// Whether this channel is used for monitors that don't specify any channels.
     pub is_default: bool,
     /// Why the channel is disabled, or `None` if it is active. Notifications to a disabled channel
     /// become dead letters.
-    pub disabled: Option<String>,
+    pub disabled_reason: Option<String>,
     /// When deliveries started failing, or `None` if the receiver is accepting them.
     pub failing_since: Option<Timestamp>,
     /// Revision number, starting at 1. Also used as the ETag.
@@ -45,7 +45,7 @@ pub struct Channel {
 ///
 /// Channels created by older releases have no keys until their next rotation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Signing {
+pub struct SigningKeys {
     /// The encrypted private key for `v1a` signatures.
     pub sealed_signer: Option<Vec<u8>>,
     /// The public key that verifies `v1a` signatures.
@@ -57,17 +57,17 @@ pub struct Signing {
 }
 
 /// The reason stored when a user disables a channel.
-pub const DISABLED_BY_HAND: &str = "disabled by hand";
+pub const MANUALLY_DISABLED_REASON: &str = "disabled by hand";
 
 impl Channel {
     /// Returns `true` unless a user has deliberately disabled the channel.
-    pub fn is_wanted(&self) -> bool {
-        self.disabled.as_deref() != Some(DISABLED_BY_HAND)
+    pub fn is_expected_to_deliver(&self) -> bool {
+        self.disabled_reason.as_deref() != Some(MANUALLY_DISABLED_REASON)
     }
 
     /// Returns the interval between reminders, if they are enabled.
-    pub fn remind_every_ms(&self) -> Option<TimeDelta> {
-        self.remind_every.map(|every| TimeDelta::from_std(every.0))
+    pub fn remind_every(&self) -> Option<TimeDelta> {
+        self.remind_every.map(|interval| TimeDelta::from_std(interval.0))
     }
 
     pub fn kind(&self) -> ChannelKind {
@@ -78,46 +78,46 @@ impl Channel {
 /// Returns the channels with the given names, ignoring unknown names.
 ///
 /// Disabled channels are included, so that their missed notifications appear as dead letters.
-pub async fn by_names(
+pub async fn find_by_names(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     names: &[String],
 ) -> Result<Vec<Channel>, StoreError> {
     let mut channels = Vec::new();
     for name in names {
-        channels.extend(by_name(tx, organisation_id, name).await?);
+        channels.extend(find_by_name(tx, organisation_id, name).await?);
     }
     Ok(channels)
 }
 
 /// Looks up a channel by name.
-pub async fn by_name(
+pub async fn find_by_name(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     name: &str,
 ) -> Result<Option<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND name = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, name]).await?;
-    row.as_ref().map(read).transpose()
+    row.as_ref().map(channel_from_row).transpose()
 }
 
 /// Returns all of the organisation's channels, ordered by name.
-pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Vec<Channel>, StoreError> {
+pub async fn list_all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 ORDER BY name LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![organisation_id, crate::limits::CHANNELS]).await?;
-    rows.iter().map(read).collect()
+    let rows = tx.fetch_all(SQL, params![organisation_id, crate::limits::MAX_CHANNELS]).await?;
+    rows.iter().map(channel_from_row).collect()
 }
 
 /// Returns the default channels, ordered by name. These are used for monitors that don't specify
 /// any channels.
-pub async fn defaults(
+pub async fn list_defaults(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<Vec<Channel>, StoreError> {
     const SQL: &str =
         "SELECT * FROM channels WHERE organisation_id = $1 AND is_default ORDER BY name LIMIT 100";
     let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
-    rows.iter().map(read).collect()
+    rows.iter().map(channel_from_row).collect()
 }
 
 /// Looks up a channel by ID.
@@ -128,7 +128,7 @@ pub async fn get(
 ) -> Result<Option<Channel>, StoreError> {
     const SQL: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, id]).await?;
-    row.as_ref().map(read).transpose()
+    row.as_ref().map(channel_from_row).transpose()
 }
 
 /// Looks up a channel by ID and locks it until the transaction ends.
@@ -137,34 +137,34 @@ pub async fn lock(
     organisation_id: OrganisationId,
     id: ChannelId,
 ) -> Result<Option<Channel>, StoreError> {
-    const PLAIN: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id = $2";
-    const LOCKING: &str =
+    const SELECT: &str = "SELECT * FROM channels WHERE organisation_id = $1 AND id = $2";
+    const SELECT_FOR_UPDATE: &str =
         "SELECT * FROM channels WHERE organisation_id = $1 AND id = $2 FOR UPDATE";
-    let sql = tx.for_update(PLAIN, LOCKING);
+    let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     let row = tx.fetch_optional(sql, params![organisation_id, id]).await?;
-    row.as_ref().map(read).transpose()
+    row.as_ref().map(channel_from_row).transpose()
 }
 
 /// Locks the named channels so that they cannot be deleted before the transaction ends.
 ///
 /// Returns the indices of any unknown names. Only the first [`MAX_ROUTE_CHANNELS`] names are looked up,
 /// because no resource may reference more.
-pub async fn lock_names(
+pub async fn lock_by_names(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     names: &[String],
 ) -> Result<Vec<usize>, StoreError> {
-    const PLAIN: &str = "SELECT id FROM channels WHERE organisation_id = $1 AND name = $2";
-    const LOCKING: &str =
+    const SELECT: &str = "SELECT id FROM channels WHERE organisation_id = $1 AND name = $2";
+    const SELECT_FOR_UPDATE: &str =
         "SELECT id FROM channels WHERE organisation_id = $1 AND name = $2 FOR UPDATE";
 
     // Lock in name order to avoid deadlocks.
-    let mut order: Vec<usize> = (0..names.len().min(MAX_ROUTE_CHANNELS)).collect();
-    order.sort_by_key(|index| &names[*index]);
+    let mut lock_order: Vec<usize> = (0..names.len().min(MAX_ROUTE_CHANNELS)).collect();
+    lock_order.sort_by_key(|index| &names[*index]);
 
     let mut missing = Vec::new();
-    for index in order {
-        let sql = tx.for_update(PLAIN, LOCKING);
+    for index in lock_order {
+        let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
         let row = tx.fetch_optional(sql, params![organisation_id, &names[index]]).await?;
         if row.is_none() {
             missing.push(index);
@@ -186,7 +186,7 @@ pub async fn list(
         ORDER BY id LIMIT $3";
     let after = after.unwrap_or(ChannelId::nil());
     let rows = tx.fetch_all(SQL, params![organisation_id, after, limit]).await?;
-    rows.iter().map(read).collect()
+    rows.iter().map(channel_from_row).collect()
 }
 
 /// Returns the number of channels in the organisation.
@@ -208,16 +208,16 @@ pub async fn insert(tx: &mut Tx, channel: &Channel) -> Result<(), StoreError> {
             $19, $20)";
 
     let mut values = params![channel.organisation_id, channel.id];
-    values.extend(written(channel)?);
+    values.extend(column_values(channel)?);
     values.extend(params![channel.failing_since, channel.revision, channel.created_at]);
     tx.execute(SQL, values).await?;
-    super::alerts::marks::all(tx, channel.organisation_id).await
+    super::alerts::marks::mark_all_open(tx, channel.organisation_id).await
 }
 
 /// Updates a channel. Returns `false` if its stored revision is not `expected_revision`.
 ///
 /// Fails with [`StoreError::Conflict`] if the new name is already taken.
-pub async fn update(tx: &mut Tx, channel: &Channel, was: i64) -> Result<bool, StoreError> {
+pub async fn update(tx: &mut Tx, channel: &Channel, expected_revision: i64) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE channels SET name = $3, kind = $4, open_config = $5,
             sealed_config = $6, sealed_secret = $7, is_default = $8, state = $9,
             state_reason = $10, templates = $11, sealed_signer = $12, public_key = $13,
@@ -226,9 +226,9 @@ pub async fn update(tx: &mut Tx, channel: &Channel, was: i64) -> Result<bool, St
         WHERE organisation_id = $1 AND id = $2 AND revision = $20";
 
     let mut values = params![channel.organisation_id, channel.id];
-    values.extend(written(channel)?);
-    values.extend(params![channel.revision, channel.failing_since, was]);
-    super::alerts::marks::all(tx, channel.organisation_id).await?;
+    values.extend(column_values(channel)?);
+    values.extend(params![channel.revision, channel.failing_since, expected_revision]);
+    super::alerts::marks::mark_all_open(tx, channel.organisation_id).await?;
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
@@ -239,30 +239,30 @@ pub async fn delete(
     id: ChannelId,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM channels WHERE organisation_id = $1 AND id = $2";
-    super::alerts::marks::all(tx, organisation_id).await?;
+    super::alerts::marks::mark_all_open(tx, organisation_id).await?;
     Ok(tx.execute(SQL, params![organisation_id, id]).await? == 1)
 }
 
 /// Builds a resolver from the organisation's channels and routes, for evaluation at `now`.
-pub async fn recipients(
+pub async fn load_recipient_resolver(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<RecipientResolver, StoreError> {
-    let channels = all(tx, organisation_id).await?.into_iter().map(|one| {
-        let info = one.kind().info();
+    let channels = list_all(tx, organisation_id).await?.into_iter().map(|channel| {
+        let info = channel.kind().info();
         let target = ChannelTarget {
-            remind_every: one.remind_every_ms(),
-            is_disabled: one.disabled.is_some(),
-            name: one.name,
-            is_default: one.is_default,
+            remind_every: channel.remind_every(),
+            is_disabled: channel.disabled_reason.is_some(),
+            name: channel.name,
+            is_default: channel.is_default,
             is_human_facing: info.is_human_facing,
             is_per_incident: info.alerts_expire,
         };
-        (one.id, target)
+        (channel.id, target)
     });
 
-    let (channels, routes) = (channels.collect(), super::routes::all(tx, organisation_id).await?);
+    let (channels, routes) = (channels.collect(), super::routes::list_all(tx, organisation_id).await?);
     Ok(RecipientResolver { channels, routes, evaluated_at: now })
 }
 
@@ -284,29 +284,29 @@ pub async fn disable(
 ///
 /// Pass `None` on success, or the time of the failure. If the channel is already failing, the
 /// original failure time is kept.
-pub async fn note_health(
+pub async fn update_health(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: ChannelId,
     failing_since: Option<Timestamp>,
 ) -> Result<(), StoreError> {
-    const FAILING: &str = "UPDATE channels SET failing_since = $3
+    const MARK_FAILING: &str = "UPDATE channels SET failing_since = $3
         WHERE organisation_id = $1 AND id = $2 AND failing_since IS NULL";
-    const WELL: &str = "UPDATE channels SET failing_since = NULL
+    const MARK_HEALTHY: &str = "UPDATE channels SET failing_since = NULL
         WHERE organisation_id = $1 AND id = $2 AND failing_since IS NOT NULL";
     match failing_since {
-        Some(since) => tx.execute(FAILING, params![organisation_id, id, since]).await?,
-        None => tx.execute(WELL, params![organisation_id, id]).await?,
+        Some(since) => tx.execute(MARK_FAILING, params![organisation_id, id, since]).await?,
+        None => tx.execute(MARK_HEALTHY, params![organisation_id, id]).await?,
     };
     Ok(())
 }
 
-fn written(channel: &Channel) -> Result<Vec<super::Value>, StoreError> {
-    let config = super::json_text("open_config", &channel.config)?;
-    let state = if channel.disabled.is_some() { "disabled" } else { "active" };
+fn column_values(channel: &Channel) -> Result<Vec<super::Value>, StoreError> {
+    let config = super::to_json_column("open_config", &channel.config)?;
+    let state = if channel.disabled_reason.is_some() { "disabled" } else { "active" };
     let templates = &channel.templates;
     let templates =
-        (!templates.is_empty()).then(|| super::json_text("templates", templates)).transpose()?;
+        (!templates.is_empty()).then(|| super::to_json_column("templates", templates)).transpose()?;
     let signing = channel.signing.clone();
 
     Ok(params![
@@ -317,19 +317,19 @@ fn written(channel: &Channel) -> Result<Vec<super::Value>, StoreError> {
         channel.sealed_secret.clone(),
         channel.is_default,
         state,
-        channel.disabled.clone(),
+        channel.disabled_reason.clone(),
         templates,
         signing.sealed_signer,
         signing.public_key,
         signing.sealed_previous,
         signing.previous_until,
-        channel.remind_every_ms(),
+        channel.remind_every(),
         channel.time_zone.clone()
     ])
 }
 
 /// Parses a row of the `channels` table.
-pub(super) fn read(row: &Row) -> Result<Channel, StoreError> {
+pub(super) fn channel_from_row(row: &Row) -> Result<Channel, StoreError> {
     let state: String = row.get("state")?;
     let reason: Option<String> = row.get("state_reason")?;
     let remind_every: Option<TimeDelta> = row.get("remind_every")?;
@@ -340,22 +340,22 @@ pub(super) fn read(row: &Row) -> Result<Channel, StoreError> {
         .. config: read_config(row)?,
         templates: read_templates(row)?,
         remind_every: remind_every.map(|ms| Span(ms.abs().to_std())),
-        signing: from_row!(row => Signing {
+        signing: from_row!(row => SigningKeys {
             get: sealed_signer, public_key, sealed_previous, previous_until;
         }),
-        disabled: (state != "active").then(|| reason.unwrap_or(state)),
+        disabled_reason: (state != "active").then(|| reason.unwrap_or(state)),
     }))
 }
 
 fn read_config(row: &Row) -> Result<ChannelConfig, StoreError> {
-    let kind: ChannelKind = row.word("kind")?;
+    let kind: ChannelKind = row.parse("kind")?;
     ChannelConfig::stored(kind, row.json("open_config")?)
         .map_err(|error| StoreError::Column { column: "open_config", source: Box::new(error) })
 }
 
 fn read_templates(row: &Row) -> Result<Templates, StoreError> {
     let text: Option<String> = row.get("templates")?;
-    let read = text.map(|text| serde_json::from_str(&text)).transpose();
-    read.map(Option::unwrap_or_default)
+    let parsed = text.map(|text| serde_json::from_str(&text)).transpose();
+    parsed.map(Option::unwrap_or_default)
         .map_err(|error| StoreError::Column { column: "templates", source: Box::new(error) })
 }

@@ -26,25 +26,25 @@ pub async fn insert(
     text: &str,
     now: Timestamp,
 ) -> Result<Option<Comment>, StoreError> {
-    const NUMBER: &str = "UPDATE incidents SET last_event = last_event + 1
+    const NEXT_EVENT_NUMBER: &str = "UPDATE incidents SET last_event = last_event + 1
         WHERE organisation_id = $1 AND id = $2 RETURNING last_event";
-    const COMMENT: &str = "INSERT INTO incident_comments
+    const INSERT_COMMENT: &str = "INSERT INTO incident_comments
             (organisation_id, incident_id, number, author_id, text, created_at)
         VALUES ($1, $2, $3, $4, $5, $6)";
 
-    let numbered = tx.fetch_optional(NUMBER, params![organisation_id, incident_id]).await?;
-    let Some(row) = numbered else { return Ok(None) };
+    let updated = tx.fetch_optional(NEXT_EVENT_NUMBER, params![organisation_id, incident_id]).await?;
+    let Some(row) = updated else { return Ok(None) };
     let number: i64 = row.get("last_event")?;
 
-    let said = ("comment", text);
-    incidents::insert_event_of(tx, organisation_id, incident_id, author_id, said, now).await?;
+    let event = ("comment", text);
+    incidents::insert_user_event(tx, organisation_id, incident_id, author_id, event, now).await?;
     let values = params![organisation_id, incident_id, number, author_id, text, now];
-    tx.execute(COMMENT, values).await?;
+    tx.execute(INSERT_COMMENT, values).await?;
     Ok(Some(Comment { number, author_id, text: text.to_owned(), created_at: now }))
 }
 
 /// Returns a page of an incident's comments, oldest first, starting after event number `after`.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_id: IncidentId,
@@ -54,7 +54,7 @@ pub async fn page(
     const SQL: &str = "SELECT * FROM incident_comments
         WHERE organisation_id = $1 AND incident_id = $2 AND number > $3 ORDER BY number LIMIT $4";
     let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, after, limit]).await?;
-    rows.iter().map(read).collect()
+    rows.iter().map(comment_from_row).collect()
 }
 
 /// Returns the number of comments on an incident.
@@ -69,7 +69,7 @@ pub async fn count(
     row.map_or(Ok(0), |row| row.get("comments"))
 }
 
-fn read(row: &Row) -> Result<Comment, StoreError> {
+fn comment_from_row(row: &Row) -> Result<Comment, StoreError> {
     Ok(from_row!(row => Comment {
         get: number, author_id, text, created_at;
     }))

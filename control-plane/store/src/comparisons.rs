@@ -1,9 +1,9 @@
 //! Tracks monitors whose responses must match across regions, and any differences found.
 
-use super::results::{Direction, recent, span};
+use super::results::{Direction, load_recent, load_range};
 use super::series::Series;
-use super::{StoreError, Tx, json_text};
-use crate::limits::COMPACTED_AFTER;
+use super::{StoreError, Tx, to_json_column};
+use crate::limits::MIN_COMPACTION_AGE;
 use crate::params;
 use hyperverge_control_core::agreement::{CHECKS_PER_REGION, Difference, Reading, extract_reading};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -17,20 +17,20 @@ use prost::Message;
 use std::collections::BTreeMap;
 
 /// Enables or disables cross-region comparison for a monitor.
-pub async fn expect(
+pub async fn set_enabled(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
-    is_wanted: bool,
+    enabled: bool,
 ) -> Result<(), StoreError> {
-    const ADD: &str = "INSERT INTO comparisons (organisation_id, monitor_id, look_at)
+    const UPSERT: &str = "INSERT INTO comparisons (organisation_id, monitor_id, look_at)
         VALUES ($1, $2, 0) ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET look_at = 0";
-    const REMOVE: &str = "DELETE FROM comparisons WHERE organisation_id = $1 AND monitor_id = $2";
-    let sql = if is_wanted { ADD } else { REMOVE };
+    const DELETE: &str = "DELETE FROM comparisons WHERE organisation_id = $1 AND monitor_id = $2";
+    let sql = if enabled { UPSERT } else { DELETE };
     tx.execute(sql, params![organisation_id, monitor_id]).await.map(drop)
 }
 
 /// Returns the monitors that are due for comparison at `now`.
-pub async fn due(
+pub async fn list_due(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,
@@ -43,7 +43,7 @@ pub async fn due(
 }
 
 /// Returns the stored differences between regions, keyed by monitor ID.
-pub async fn differences(
+pub async fn load_differences(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -58,19 +58,19 @@ pub async fn differences(
 }
 
 /// Schedules the monitor's next comparison.
-pub async fn look_at(
+pub async fn schedule_next(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
-    at: Timestamp,
+    due_at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE comparisons SET look_at = $3
         WHERE organisation_id = $1 AND monitor_id = $2";
-    tx.execute(SQL, params![organisation_id, monitor_id, at]).await.map(drop)
+    tx.execute(SQL, params![organisation_id, monitor_id, due_at]).await.map(drop)
 }
 
 /// Stores the difference between a monitor's regions, or clears it if `None`.
-pub async fn set(
+pub async fn set_difference(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
@@ -78,13 +78,13 @@ pub async fn set(
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE comparisons SET difference = $3
         WHERE organisation_id = $1 AND monitor_id = $2";
-    let difference = difference.map(|it| json_text("difference", it)).transpose()?;
+    let difference = difference.map(|value| to_json_column("difference", value)).transpose()?;
     tx.execute(SQL, params![organisation_id, monitor_id, difference]).await.map(drop)
 }
 
 /// Selects which of a monitor's checks are compared.
 #[derive(Debug, Clone, Copy)]
-pub struct Compared {
+pub struct ComparisonFilter {
     pub revision: i64,
     pub aspect: Aspect,
     /// Compare only every `step`-th slot.
@@ -94,40 +94,40 @@ pub struct Compared {
 }
 
 /// Returns the values observed by a region's latest successful checks, oldest first.
-pub async fn readings(
+pub async fn load_readings(
     tx: &mut Tx,
     series: &Series,
-    compared: Compared,
+    filter: ComparisonFilter,
     now: Timestamp,
 ) -> Result<Vec<Reading>, StoreError> {
-    let range = compared.since.to_micros()..=TimestampMicros::MAX;
-    let step = usize::try_from(compared.step).unwrap_or(1);
+    let range = filter.since.to_micros()..=TimestampMicros::MAX;
+    let step = usize::try_from(filter.step).unwrap_or(1);
 
     // Fetch extra rows, because failed checks and confirmation checks are filtered out.
-    let most = CHECKS_PER_REGION.saturating_mul(step).saturating_add(CHECKS_PER_REGION);
-    let newest = recent(tx, series, &range, Direction::NewestFirst, most).await?;
-    let mut readings = compared.readings(newest);
+    let limit = CHECKS_PER_REGION.saturating_mul(step).saturating_add(CHECKS_PER_REGION);
+    let recent_checks = load_recent(tx, series, &range, Direction::NewestFirst, limit).await?;
+    let mut readings = filter.extract_readings(recent_checks);
 
-    let hour = TimeDelta::from_std(COMPACTED_AFTER);
-    if readings.len() < CHECKS_PER_REGION && compared.since < now - hour {
-        let all = span(tx, series, range, Direction::NewestFirst, most).await?;
-        readings = compared.readings(all);
+    let compaction_age = TimeDelta::from_std(MIN_COMPACTION_AGE);
+    if readings.len() < CHECKS_PER_REGION && filter.since < now - compaction_age {
+        let all_checks = load_range(tx, series, range, Direction::NewestFirst, limit).await?;
+        readings = filter.extract_readings(all_checks);
     }
     Ok(readings)
 }
 
-impl Compared {
-    fn readings(self, checks: Vec<StoredCheck>) -> Vec<Reading> {
-        let is_well = |outcome| {
-            [wire::Outcome::Ok, wire::Outcome::Degraded].iter().any(|one| *one as i64 == outcome)
+impl ComparisonFilter {
+    fn extract_readings(self, checks: Vec<StoredCheck>) -> Vec<Reading> {
+        let is_success = |outcome| {
+            [wire::Outcome::Ok, wire::Outcome::Degraded].iter().any(|success| *success as i64 == outcome)
         };
-        let is_compared = |row: &NewResult| {
+        let should_compare = |row: &NewResult| {
             (row.revision, row.confirmation_index) == (self.revision, 0)
-                && is_well(row.outcome)
+                && is_success(row.outcome)
                 && row.slot % self.step == 0
         };
 
-        let rows = checks.into_iter().map(|check| check.row).filter(is_compared);
+        let rows = checks.into_iter().map(|check| check.row).filter(should_compare);
         let mut readings: Vec<Reading> = rows
             .filter_map(|row| {
                 let details = wire::Details::decode(&row.details?[..]).unwrap_or_default();

@@ -1,7 +1,7 @@
 //! Generic storage for resources that consist of a name and a specification: SLOs and report
 //! schedules.
 
-use super::{Column, Record, Row, StoreError, Table, Tx, Value, json_text};
+use super::{Column, Record, Row, StoreError, Table, Tx, Value, to_json_column};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{Id, ObjectiveId, OrganisationId, ReportScheduleId};
 use hyperverge_control_core::objective::ObjectiveSpec;
@@ -102,7 +102,7 @@ pub async fn find<S: Spec>(
     organisation: OrganisationId,
     name: Option<&str>,
 ) -> Result<Vec<Definition<S>>, StoreError> {
-    let pattern = name.map_or("%".to_owned(), super::references::pattern);
+    let pattern = name.map_or("%".to_owned(), super::references::like_pattern);
     tx.fetch_all(S::LIKE, params![organisation, pattern]).await?.iter().map(read).collect()
 }
 
@@ -121,10 +121,10 @@ pub(super) fn read<S: Spec>(row: &Row) -> Result<Definition<S>, StoreError> {
 impl<S: Spec> Record for Definition<S> {
     type Id = S::Id;
 
-    const ROUTES_ALERTS: bool = true;
+    const AFFECTS_ALERT_ROUTING: bool = true;
 
-    fn values(&self) -> Result<Vec<Value>, StoreError> {
-        let spec = json_text("spec", &self.spec)?;
+    fn column_values(&self) -> Result<Vec<Value>, StoreError> {
+        let spec = to_json_column("spec", &self.spec)?;
         Ok(params![
             self.id.as_uuid(),
             self.spec.name(),
@@ -135,7 +135,7 @@ impl<S: Spec> Record for Definition<S> {
         ])
     }
 
-    fn revise(&mut self, now: Timestamp) {
+    fn bump_revision(&mut self, now: Timestamp) {
         (self.revision, self.updated_at) = (self.revision + 1, now);
     }
 

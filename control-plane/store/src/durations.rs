@@ -1,8 +1,8 @@
 //! Loads response times, individually for SLOs and as histograms for reports.
 
-use super::segments::unreadable;
-use super::{StoreError, Tx, gather, gathered, rows_text};
-use crate::limits::SUMMARISED_SERIES;
+use super::segments::body_column_error;
+use super::{StoreError, Tx, fetch_json_rows, gathered, encode_json_rows};
+use crate::limits::SUMMARY_BATCH_SIZE;
 use crate::params;
 use hyperverge_control_core::latency::Timing;
 use hyperverge_control_core::series::{Histogram, RangeHistogram, epoch_day, unpack_timings};
@@ -11,52 +11,52 @@ use serde_json::json;
 use std::ops::Range;
 
 /// Returns the timings of a series' scheduled checks in `range`, ordered by due time.
-pub async fn timings(
+pub async fn load_timings(
     tx: &mut Tx,
-    series: i64,
+    series_id: i64,
     range: &Range<Timestamp>,
 ) -> Result<Vec<Timing>, StoreError> {
     const SQL: &str = "SELECT body FROM segments WHERE series = $1 AND day BETWEEN $2 AND $3";
-    let mut found = unpacked(tx, series, range).await?;
-    let [first, last] =
+    let mut timings = load_uncompacted_timings(tx, series_id, range).await?;
+    let [first_day, last_day] =
         [range.start, range.end - TimeDelta::MILLISECOND].map(|at| epoch_day(at.to_micros()));
-    for row in tx.fetch_all(SQL, params![series, first, last]).await? {
-        found.extend(unpack_timings(&row.get::<Vec<u8>>("body")?, range).map_err(unreadable)?);
+    for row in tx.fetch_all(SQL, params![series_id, first_day, last_day]).await? {
+        timings.extend(unpack_timings(&row.get::<Vec<u8>>("body")?, range).map_err(body_column_error)?);
     }
-    found.sort_by_key(|check| check.due_at);
-    Ok(found)
+    timings.sort_by_key(|check| check.due_at);
+    Ok(timings)
 }
 
 /// Returns one response time histogram for each `(series ID, time range)` query, in the same order.
-pub async fn histograms(
+pub async fn load_histograms(
     tx: &mut Tx,
-    wanted: &[(i64, Range<Timestamp>)],
+    queries: &[(i64, Range<Timestamp>)],
 ) -> Result<Vec<Histogram>, StoreError> {
-    let with_rows = crate::listed!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
+    let select_uncompacted = crate::listed!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
         "SELECT l.place FROM listed l WHERE (SELECT MIN(c.due_us) FROM checks c
             WHERE c.series = l.series AND c.due_us >= l.from_us) < l.until_us");
 
-    let mut all = Vec::new();
-    for some in wanted.chunks(SUMMARISED_SERIES) {
-        let listed = rows_text(some.iter().enumerate().map(|(place, (series, range))| {
+    let mut histograms = Vec::new();
+    for batch in queries.chunks(SUMMARY_BATCH_SIZE) {
+        let queries_json = encode_json_rows(batch.iter().enumerate().map(|(index, (series, range))| {
             let (from_us, until_us) = (range.start.to_micros(), range.end.to_micros());
-            json!({ "place": place, "series": series, "from_us": from_us, "until_us": until_us })
+            json!({ "place": index, "series": series, "from_us": from_us, "until_us": until_us })
         }));
-        let mut found = packed(tx, some, &listed).await?;
-        for row in tx.fetch_all(with_rows, params![listed]).await? {
-            let place = row.get::<i64>("place")? as usize;
-            let (series, range) = &some[place];
-            unpacked(tx, *series, range).await?.iter().for_each(|it| found[place].add_check(it));
+        let mut batch_histograms = load_compacted_histograms(tx, batch, &queries_json).await?;
+        for row in tx.fetch_all(select_uncompacted, params![queries_json]).await? {
+            let index = row.get::<i64>("place")? as usize;
+            let (series, range) = &batch[index];
+            load_uncompacted_timings(tx, *series, range).await?.iter().for_each(|timing| batch_histograms[index].add_check(timing));
         }
-        all.extend(found);
+        histograms.extend(batch_histograms);
     }
-    Ok(all)
+    Ok(histograms)
 }
 
-async fn packed(
+async fn load_compacted_histograms(
     tx: &mut Tx,
-    wanted: &[(i64, Range<Timestamp>)],
-    listed: &str,
+    queries: &[(i64, Range<Timestamp>)],
+    queries_json: &str,
 ) -> Result<Vec<Histogram>, StoreError> {
     // Summaries have six-hour resolution, so also load a day's segment if the range starts or ends
     // between two six-hour boundaries.
@@ -67,16 +67,16 @@ async fn packed(
             THEN (SELECT d.body FROM segments d WHERE d.series = s.series AND d.day = s.day) END AS segment
         FROM listed l CROSS JOIN summaries s WHERE s.series = l.series
             AND s.day BETWEEN l.from_us / 86400000000 AND (l.until_us - 1) / 86400000000");
-    let rows = tx.fetch_all(sql, params![listed]).await?;
+    let rows = tx.fetch_all(sql, params![queries_json]).await?;
 
     let mut ranges =
-        Vec::from_iter(wanted.iter().map(|(_, range)| RangeHistogram::new(range.clone())));
+        Vec::from_iter(queries.iter().map(|(_, range)| RangeHistogram::new(range.clone())));
     let unpack = move || {
         for row in rows {
             let (summary, segment): (Vec<u8>, Option<Vec<u8>>) =
                 (row.get("summary")?, row.get("segment")?);
             let range = &mut ranges[row.get::<i64>("place")? as usize];
-            range.add_day(row.get("day")?, &summary, segment.as_deref()).map_err(unreadable)?;
+            range.add_day(row.get("day")?, &summary, segment.as_deref()).map_err(body_column_error)?;
         }
         Ok(ranges.into_iter().map(|range| range.checks).collect())
     };
@@ -85,9 +85,9 @@ async fn packed(
     unpacked.map_err(|error| StoreError::Column { column: "body", source: Box::new(error) })?
 }
 
-async fn unpacked(
+async fn load_uncompacted_timings(
     tx: &mut Tx,
-    series: i64,
+    series_id: i64,
     range: &Range<Timestamp>,
 ) -> Result<Vec<Timing>, StoreError> {
     let sql = gathered!(
@@ -101,6 +101,6 @@ async fn unpacked(
         "FROM checks WHERE series = $1 AND due_us >= $2 AND due_us < $3 AND burst_index = 0"
     );
     let rows =
-        gather(tx, sql, params![series, range.start.to_micros(), range.end.to_micros()]).await?;
-    Ok(rows.into_iter().filter_map(|(due, outcome, us)| Timing::new(due, outcome, us)).collect())
+        fetch_json_rows(tx, sql, params![series_id, range.start.to_micros(), range.end.to_micros()]).await?;
+    Ok(rows.into_iter().filter_map(|(due_us, outcome, duration_us)| Timing::new(due_us, outcome, duration_us)).collect())
 }

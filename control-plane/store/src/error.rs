@@ -5,7 +5,7 @@
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     #[error("database url must begin with sqlite:// or postgres://")]
-    Url,
+    InvalidUrl,
     #[error("the database cannot be opened")]
     Open(#[source] sqlx::Error),
     #[error("the database is of another version than this program")]
@@ -13,7 +13,7 @@ pub enum StoreError {
     #[error(
         "control planes of an older version use the database ({0}); stop them, since this version encrypts the secrets in it"
     )]
-    Older(String),
+    OlderVersionRunning(String),
     #[error("the database is an unfinished copy; run `migrate-to` again")]
     UnfinishedCopy,
     /// A unique constraint was violated. Callers can infer the constraint from the statement they
@@ -29,13 +29,13 @@ pub enum StoreError {
     Unavailable(#[source] sqlx::Error),
     /// No PostgreSQL server accepts writes. The message lists each server and its error.
     #[error("the database is not available: {0}")]
-    NoServer(String),
+    NoWritableServer(String),
     /// Every PostgreSQL server rejected the initial login, so retrying will not help.
     #[error("the database is not available: {0}")]
-    Refused(String),
+    LoginRejected(String),
     /// A string contains a NUL character, which PostgreSQL cannot store.
     #[error("a text contains the character U+0000")]
-    Nul,
+    NulCharacter,
     #[error("the database failed")]
     Database(#[source] sqlx::Error),
     #[error("column {column} has a value that this program cannot read")]
@@ -55,15 +55,15 @@ impl StoreError {
     /// Returns `true` if the database is unavailable, in which case the caller should wait before
     /// retrying.
     pub fn is_unavailable(&self) -> bool {
-        matches!(self, Self::Unavailable(_) | Self::NoServer(_))
+        matches!(self, Self::Unavailable(_) | Self::NoWritableServer(_))
     }
 }
 
 impl From<sqlx::Error> for StoreError {
     fn from(error: sqlx::Error) -> Self {
         use sqlx::Error;
-        let Some(database) = error.as_database_error() else {
-            let away = matches!(
+        let Some(database_error) = error.as_database_error() else {
+            let is_unavailable = matches!(
                 error,
                 Error::Io(_)
                     | Error::Tls(_)
@@ -71,14 +71,14 @@ impl From<sqlx::Error> for StoreError {
                     | Error::PoolClosed
                     | Error::WorkerCrashed
             );
-            return if away { Self::Unavailable(error) } else { Self::Database(error) };
+            return if is_unavailable { Self::Unavailable(error) } else { Self::Database(error) };
         };
 
-        if database.is_unique_violation() {
+        if database_error.is_unique_violation() {
             return Self::Conflict;
         }
 
-        let code = database.code().unwrap_or_default();
+        let code = database_error.code().unwrap_or_default();
         match code.parse::<i32>() {
             // SQLite error codes are numeric, with the primary result code in the low byte.
             Ok(number) if code.len() < 5 => match number & 0xff {
@@ -91,7 +91,7 @@ impl From<sqlx::Error> for StoreError {
             // error class.
             _ => match (&*code, code.get(..2).unwrap_or_default()) {
                 ("40001" | "40P01" | "55P03", _) => Self::Busy(error),
-                ("22021", _) => Self::Nul,
+                ("22021", _) => Self::NulCharacter,
                 // These codes cover statement timeouts, read-only servers, lost connections,
                 // exhausted resources (disk, memory or connections), shutdowns and I/O errors.
                 ("57014" | "25006" | "25P03" | "57P01" | "57P02" | "57P03" | "57P05", _)

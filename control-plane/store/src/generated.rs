@@ -31,15 +31,15 @@ pub async fn backdate_revision(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
     revision: i64,
-    at: Timestamp,
+    created_at: Timestamp,
 ) -> Result<(), StoreError> {
-    const MONITOR: &str = "UPDATE monitors
+    const UPDATE_MONITOR: &str = "UPDATE monitors
         SET created_at = CASE WHEN created_at > $3 THEN $3 ELSE created_at END, updated_at = $3
         WHERE organisation_id = $1 AND id = $2";
-    const REVISION: &str = "UPDATE monitor_revisions SET created_at = $4
+    const UPDATE_REVISION: &str = "UPDATE monitor_revisions SET created_at = $4
         WHERE organisation_id = $1 AND monitor_id = $2 AND revision = $3";
-    tx.execute(MONITOR, params![organisation_id, monitor_id, at]).await?;
-    tx.execute(REVISION, params![organisation_id, monitor_id, revision, at]).await.map(drop)
+    tx.execute(UPDATE_MONITOR, params![organisation_id, monitor_id, created_at]).await?;
+    tx.execute(UPDATE_REVISION, params![organisation_id, monitor_id, revision, created_at]).await.map(drop)
 }
 
 /// Inserts an already-ended assignment that covers `period`.
@@ -72,14 +72,14 @@ pub async fn add_assignment(
 }
 
 /// Inserts results into an empty series, as if each had arrived as soon as its check finished.
-pub async fn add_rows(
+pub async fn add_results(
     tx: &mut Tx,
     origin: &Origin,
-    series: i64,
+    series_id: i64,
     rows: &[NewResult],
 ) -> Result<(), StoreError> {
-    const ARRIVALS: &str =
+    const SET_ARRIVAL_TIMES: &str =
         "UPDATE checks SET arrival_ms = total_us / 1000 + 1, behind_ms = 1 WHERE series = $1";
     results::insert(tx, origin, rows).await?;
-    tx.execute(ARRIVALS, params![series]).await.map(drop)
+    tx.execute(SET_ARRIVAL_TIMES, params![series_id]).await.map(drop)
 }

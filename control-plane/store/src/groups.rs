@@ -5,8 +5,8 @@
 //! two groups: one low-priority group and one that has reached quorum. Membership is recorded in
 //! each incident's `group_id`.
 
-use super::{Row, StoreError, Tx, listed_id, rows_text};
-use crate::limits::NOTES_AT_ONCE;
+use super::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
+use crate::limits::TIMELINE_NOTE_BATCH_SIZE;
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::{Cause, TimelineNote};
@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use hyperverge_control_core::paging::StoredGroup;
 
 /// Returns the open groups, ordered by the start time of their latest incident, most recent first.
-pub async fn open(
+pub async fn list_open(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     limit: i64,
@@ -25,12 +25,12 @@ pub async fn open(
     const SQL: &str = "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND state = 'open'
         ORDER BY newest_started_at DESC, id LIMIT $2";
-    tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(group_from_row).collect()
 }
 
 /// Returns the open groups whose incidents have all resolved, ignoring members whose notification
 /// was suppressed.
-pub async fn over(
+pub async fn list_ready_to_close(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     limit: i64,
@@ -40,23 +40,23 @@ pub async fn over(
             WHERE i.organisation_id = g.organisation_id AND i.group_id = g.id
                 AND i.resolved_at IS NULL AND (i.paged OR g.quiet))
         ORDER BY g.id LIMIT $2";
-    tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(group_from_row).collect()
 }
 
 /// Returns the monitors whose incidents lead the given incidents' groups.
 ///
 /// These are needed because a group notification adds events to the lead incident.
-pub async fn leads(
+pub async fn lead_monitor_ids(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    incidents: Vec<IncidentId>,
+    incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeSet<MonitorId>, StoreError> {
     let sql = crate::among!(tx, "SELECT DISTINCT l.subject_id FROM incidents i
         JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
         JOIN incidents l ON l.organisation_id = g.organisation_id AND l.id = g.lead_incident_id
         WHERE i.organisation_id = $1 AND g.state = 'open'
             AND l.subject_kind = 'monitor' AND i.id ", uuids "$2", "");
-    let rows = tx.fetch_all(sql, params![organisation_id, incidents]).await?;
+    let rows = tx.fetch_all(sql, params![organisation_id, incident_ids]).await?;
     let parse = |row: &Row| Ok(row.get::<String>("subject_id")?.parse().ok());
     let ids: Vec<Option<MonitorId>> = rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
     Ok(ids.into_iter().flatten().collect())
@@ -69,63 +69,63 @@ pub async fn get(
     id: GroupId,
 ) -> Result<Option<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups WHERE organisation_id = $1 AND id = $2";
-    tx.fetch_optional(SQL, params![organisation_id, id]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![organisation_id, id]).await?.as_ref().map(group_from_row).transpose()
 }
 
 /// Returns the group whose lead incident is `lead_id`.
-pub async fn led_by(
+pub async fn find_by_lead(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    lead: IncidentId,
+    lead_id: IncidentId,
 ) -> Result<Option<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND lead_incident_id = $2";
-    tx.fetch_optional(SQL, params![organisation_id, lead]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![organisation_id, lead_id]).await?.as_ref().map(group_from_row).transpose()
 }
 
 /// Returns the groups whose lead incident is in `lead_ids`.
-pub async fn all_led_by(
+pub async fn find_by_leads(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    leads: Vec<IncidentId>,
+    lead_ids: Vec<IncidentId>,
 ) -> Result<Vec<StoredGroup>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND lead_incident_id ", uuids "$2", "");
-    tx.fetch_as(sql, params![organisation_id, leads], read).await
+    tx.fetch_as(sql, params![organisation_id, lead_ids], group_from_row).await
 }
 
 /// Returns the groups with the given IDs.
-pub async fn some(
+pub async fn get_many(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<GroupId>,
 ) -> Result<Vec<StoredGroup>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incident_groups WHERE organisation_id = $1
         AND id ", uuids "$2", " ORDER BY id");
-    tx.fetch_all(sql, params![organisation_id, ids]).await?.iter().map(read).collect()
+    tx.fetch_all(sql, params![organisation_id, ids]).await?.iter().map(group_from_row).collect()
 }
 
 /// Returns a page of groups with an ID lower than `before`, most recent first.
 ///
 /// Set `is_open` to return only open or only resolved groups.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    open: Option<bool>,
+    is_open: Option<bool>,
     before: Option<GroupId>,
     limit: i64,
 ) -> Result<Vec<StoredGroup>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_groups WHERE organisation_id = $1 AND id < $2
             AND ($3 = '' OR state = $3)
         ORDER BY id DESC LIMIT $4";
-    let state = open.map_or("", |open| if open { "open" } else { "resolved" });
+    let state = is_open.map_or("", |open| if open { "open" } else { "resolved" });
     let values = params![organisation_id, before.unwrap_or(GroupId::max()), state, limit];
-    tx.fetch_all(SQL, values).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, values).await?.iter().map(group_from_row).collect()
 }
 
 /// Incident counts for a group.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Size {
+pub struct GroupSize {
     pub members: u32,
     /// Number of unresolved incidents.
     pub failing: u32,
@@ -134,26 +134,26 @@ pub struct Size {
 }
 
 /// Returns the incident counts of the given groups, keyed by group ID.
-pub async fn sizes(
+pub async fn load_sizes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<GroupId>,
-) -> Result<BTreeMap<GroupId, Size>, StoreError> {
+) -> Result<BTreeMap<GroupId, GroupSize>, StoreError> {
     let sql = crate::among!(tx, "SELECT group_id, COUNT(*) AS members,
             COUNT(CASE WHEN resolved_at IS NULL THEN 1 END) AS failing,
             COUNT(CASE WHEN resolved_at IS NULL AND paged THEN 1 END) AS outages
         FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", " GROUP BY group_id");
-    let count = |row: &Row, column| -> Result<u32, StoreError> {
+    let read_count = |row: &Row, column| -> Result<u32, StoreError> {
         Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
     };
 
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
     rows.iter()
         .map(|row| {
-            let size = Size {
-                members: count(row, "members")?,
-                failing: count(row, "failing")?,
-                outages: count(row, "outages")?,
+            let size = GroupSize {
+                members: read_count(row, "members")?,
+                failing: read_count(row, "failing")?,
+                outages: read_count(row, "outages")?,
             };
             Ok((row.get("group_id")?, size))
         })
@@ -161,22 +161,22 @@ pub async fn sizes(
 }
 
 /// Returns the size of each incident's group, keyed by incident ID.
-pub async fn members_by_incident(
+pub async fn sizes_by_incident(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    incidents: Vec<IncidentId>,
+    incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<IncidentId, u32>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, group_id FROM incidents
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
-    let read = |row: &Row| Ok((row.get("id")?, row.get("group_id")?));
-    let found: Vec<(IncidentId, Option<GroupId>)> =
-        tx.fetch_as(sql, params![organisation_id, incidents], read).await?;
+    let parse_row = |row: &Row| Ok((row.get("id")?, row.get("group_id")?));
+    let memberships: Vec<(IncidentId, Option<GroupId>)> =
+        tx.fetch_as(sql, params![organisation_id, incident_ids], parse_row).await?;
 
-    let ids: BTreeSet<GroupId> = found.iter().filter_map(|(_, group)| *group).collect();
-    let sizes = sizes(tx, organisation_id, ids.into_iter().collect()).await?;
-    let members =
+    let group_ids: BTreeSet<GroupId> = memberships.iter().filter_map(|(_, group)| *group).collect();
+    let sizes = load_sizes(tx, organisation_id, group_ids.into_iter().collect()).await?;
+    let with_group_size =
         |(id, group): (IncidentId, Option<GroupId>)| Some((id, sizes.get(&group?)?.members));
-    Ok(found.into_iter().filter_map(members).collect())
+    Ok(memberships.into_iter().filter_map(with_group_size).collect())
 }
 
 /// Finds the failing monitors whose group's lead incident is silenced at `now`.
@@ -212,7 +212,7 @@ pub async fn silenced_members(
 pub async fn insert(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    new: &StoredGroup,
+    group: &StoredGroup,
 ) -> Result<GroupId, StoreError> {
     const SQL: &str = "INSERT INTO incident_groups (organisation_id, id, cause_kind, cause_value,
             summary, lead_incident_id, state, opened_at, paged, quiet, told_global,
@@ -227,19 +227,19 @@ pub async fn insert(
 
     let values = params![
         organisation_id,
-        new.id,
-        new.cause.kind.as_str(),
-        &new.cause.value,
-        &new.summary,
-        new.lead_incident_id,
-        new.opened_at,
-        new.paged,
-        new.quiet,
-        new.newest_started_at,
-        new.interval_ms
+        group.id,
+        group.cause.kind.as_str(),
+        &group.cause.value,
+        &group.summary,
+        group.lead_incident_id,
+        group.opened_at,
+        group.paged,
+        group.quiet,
+        group.newest_started_at,
+        group.interval_ms
     ];
     let row = tx.fetch_optional(SQL, values).await?;
-    row.map_or(Ok(new.id), |row| row.get("id"))
+    row.map_or(Ok(group.id), |row| row.get("id"))
 }
 
 /// Updates the mutable fields of groups. The summary is overwritten, while the other fields only
@@ -259,13 +259,13 @@ pub async fn update(
             interval_ms = CASE WHEN interval_ms > l.longest THEN interval_ms ELSE l.longest END
         FROM listed l WHERE organisation_id = $1 AND id = l.group_id",
         hint "id IN (SELECT group_id FROM listed)");
-    let rows = groups.into_iter().map(|it| {
+    let rows = groups.into_iter().map(|group| {
         json!({
-            "group_id": listed_id(it.id), "words": it.summary, "is_paged": it.paged,
-            "newest": it.newest_started_at, "longest": it.interval_ms,
+            "group_id": encode_json_uuid(group.id), "words": group.summary, "is_paged": group.paged,
+            "newest": group.newest_started_at, "longest": group.interval_ms,
         })
     });
-    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 
 /// Closes the given groups. Empty groups that never sent a notification are deleted instead.
@@ -275,44 +275,44 @@ pub async fn close(
     ids: Vec<GroupId>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let none = crate::among!(tx, "DELETE FROM incident_groups
+    let delete_empty = crate::among!(tx, "DELETE FROM incident_groups
         WHERE organisation_id = $1 AND state = 'open' AND NOT paged
             AND NOT EXISTS (SELECT 1 FROM incidents i
                 WHERE i.organisation_id = incident_groups.organisation_id
                     AND i.group_id = incident_groups.id)
             AND id ", uuids "$2", "");
-    let sql = crate::among!(tx, "UPDATE incident_groups SET state = 'resolved', resolved_at = $2
+    let mark_resolved = crate::among!(tx, "UPDATE incident_groups SET state = 'resolved', resolved_at = $2
         WHERE organisation_id = $1 AND state = 'open' AND id ", uuids "$3", "");
 
-    tx.execute(none, params![organisation_id, ids.clone()]).await?;
-    tx.execute(sql, params![organisation_id, now, ids]).await.map(drop)
+    tx.execute(delete_empty, params![organisation_id, ids.clone()]).await?;
+    tx.execute(mark_resolved, params![organisation_id, now, ids]).await.map(drop)
 }
 
 /// Appends notes to incident timelines in order, assigning each note its incident's next event
 /// number.
-pub async fn note(
+pub async fn add_timeline_notes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     notes: &[TimelineNote],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let number = crate::listed!(tx, "$2", [incident_id uuid],
+    let increment_event_number = crate::listed!(tx, "$2", [incident_id uuid],
         "UPDATE incidents SET last_event = incidents.last_event + 1
         FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.incident_id",
         hint "incidents.id IN (SELECT incident_id FROM listed)");
-    let event = crate::listed!(tx, "$2",
+    let insert_events = crate::listed!(tx, "$2",
         [incident_id uuid, kind text, summary text, evidence text],
         "INSERT INTO incident_events
             (organisation_id, incident_id, number, at, kind, verdict, scope, summary, evidence)
         SELECT i.organisation_id, i.id, i.last_event, $3, l.kind, i.verdict, i.scope, l.summary, l.evidence
         FROM listed l CROSS JOIN incidents i WHERE i.organisation_id = $1 AND i.id = l.incident_id");
 
-    let turns = turns(notes);
-    let batches: Vec<_> = turns.iter().flat_map(|turn| turn.chunks(NOTES_AT_ONCE)).collect();
+    let passes = split_into_passes(notes);
+    let batches: Vec<_> = passes.iter().flat_map(|pass| pass.chunks(TIMELINE_NOTE_BATCH_SIZE)).collect();
     for batch in batches {
-        let rows = rows_text(batch.iter().map(|note| row(note)));
-        tx.execute(number, params![organisation_id, &rows]).await?;
-        tx.execute(event, params![organisation_id, rows, now]).await?;
+        let rows = encode_json_rows(batch.iter().map(|note| note_to_json(note)));
+        tx.execute(increment_event_number, params![organisation_id, &rows]).await?;
+        tx.execute(insert_events, params![organisation_id, rows, now]).await?;
     }
     Ok(())
 }
@@ -322,48 +322,48 @@ pub async fn note(
 pub async fn set_members(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    groups: BTreeMap<IncidentId, Option<GroupId>>,
+    group_by_incident: BTreeMap<IncidentId, Option<GroupId>>,
 ) -> Result<(), StoreError> {
-    if groups.is_empty() {
+    if group_by_incident.is_empty() {
         return Ok(());
     }
     let sql = crate::listed!(tx, "$2", [member uuid, target uuid],
         "UPDATE incidents SET group_id = l.target FROM listed l WHERE organisation_id = $1 AND id = l.member",
         hint "id IN (SELECT member FROM listed)");
-    let rows = groups
+    let rows = group_by_incident
         .into_iter()
-        .map(|(id, group)| json!({ "member": listed_id(id), "target": group.map(listed_id) }));
-    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+        .map(|(id, group)| json!({ "member": encode_json_uuid(id), "target": group.map(encode_json_uuid) }));
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 
 /// Splits notes into passes so that no statement updates the same incident twice.
-fn turns(notes: &[TimelineNote]) -> Vec<Vec<&TimelineNote>> {
-    let mut turns: Vec<Vec<&TimelineNote>> = Vec::new();
-    let mut written: BTreeMap<IncidentId, usize> = BTreeMap::new();
+fn split_into_passes(notes: &[TimelineNote]) -> Vec<Vec<&TimelineNote>> {
+    let mut passes: Vec<Vec<&TimelineNote>> = Vec::new();
+    let mut note_counts: BTreeMap<IncidentId, usize> = BTreeMap::new();
     for note in notes {
-        let turn = written.entry(note.incident_id).or_default();
-        if turns.len() == *turn {
-            turns.push(Vec::new());
+        let pass_index = note_counts.entry(note.incident_id).or_default();
+        if passes.len() == *pass_index {
+            passes.push(Vec::new());
         }
-        turns[*turn].push(note);
-        *turn += 1;
+        passes[*pass_index].push(note);
+        *pass_index += 1;
     }
-    turns
+    passes
 }
 
-fn row(note: &TimelineNote) -> serde_json::Value {
+fn note_to_json(note: &TimelineNote) -> serde_json::Value {
     json!({
-        "incident_id": listed_id(note.incident_id),
+        "incident_id": encode_json_uuid(note.incident_id),
         "kind": note.kind,
         "summary": note.summary,
         "evidence": note.evidence,
     })
 }
 
-fn read(row: &Row) -> Result<StoredGroup, StoreError> {
+fn group_from_row(row: &Row) -> Result<StoredGroup, StoreError> {
     Ok(from_row!(row => StoredGroup {
         get: id, summary, lead_incident_id, opened_at, resolved_at, paged, quiet, newest_started_at,
             interval_ms;
-        .. cause: Cause { kind: row.word("cause_kind")?, value: row.get("cause_value")? },
+        .. cause: Cause { kind: row.parse("cause_kind")?, value: row.get("cause_value")? },
     }))
 }

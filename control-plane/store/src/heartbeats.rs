@@ -2,8 +2,8 @@
 //!
 //! Lock the monitor's state with [`super::states::lock`] before modifying its heartbeat data.
 
-use super::{Row, StoreError, Tx, json_text, presence};
-use crate::limits::JOB_REPORTS;
+use super::{Row, StoreError, Tx, to_json_column, presence};
+use crate::limits::MAX_JOB_REPORTS;
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::roles::Role;
@@ -26,20 +26,20 @@ pub struct JobReport {
 /// Starts expecting pings for a heartbeat monitor.
 ///
 /// `key` becomes the secret part of the ping URL, unless the monitor already has a key.
-pub async fn expect(
+pub async fn register(
     tx: &mut Tx,
     keys: &Keys,
     job @ (organisation_id, monitor_id): (OrganisationId, MonitorId),
     key: &str,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const EXPECT: &str =
+    const SQL: &str =
         "INSERT INTO heartbeats (organisation_id, monitor_id, key_hash, sealed_key,
             watched_since, look_at)
         VALUES ($1, $2, $3, $4, $5, 0)
         ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET look_at = 0";
-    let values = params![organisation_id, monitor_id, hash(key), seal(keys, job, key), now];
-    tx.execute(EXPECT, values).await.map(drop)
+    let values = params![organisation_id, monitor_id, hash_key(key), encrypt_key(keys, job, key), now];
+    tx.execute(SQL, values).await.map(drop)
 }
 
 /// Replaces the secret key in a monitor's ping URL.
@@ -51,23 +51,23 @@ pub async fn set_key(
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE heartbeats SET key_hash = $3, sealed_key = $4
         WHERE organisation_id = $1 AND monitor_id = $2";
-    let values = params![organisation_id, monitor_id, hash(key), seal(keys, job, key)];
+    let values = params![organisation_id, monitor_id, hash_key(key), encrypt_key(keys, job, key)];
     tx.execute(SQL, values).await.map(drop)
 }
 
 /// Returns the organisation and monitor IDs for a ping key.
-pub async fn by_key(
+pub async fn find_by_key(
     tx: &mut Tx,
     key: &str,
 ) -> Result<Option<(OrganisationId, MonitorId)>, StoreError> {
     const SQL: &str = "SELECT organisation_id, monitor_id FROM heartbeats WHERE key_hash = $1";
-    let row = tx.fetch_optional(SQL, params![hash(key)]).await?;
+    let row = tx.fetch_optional(SQL, params![hash_key(key)]).await?;
     row.map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?))).transpose()
 }
 
 /// Returns the secret key in a monitor's ping URL, or `None` if it is missing or cannot be
 /// decrypted.
-pub async fn key(
+pub async fn load_key(
     tx: &mut Tx,
     keys: &Keys,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
@@ -75,32 +75,32 @@ pub async fn key(
     const SQL: &str =
         "SELECT sealed_key FROM heartbeats WHERE organisation_id = $1 AND monitor_id = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, monitor_id]).await?;
-    let sealed: Option<Vec<u8>> = row.map_or(Ok(None), |row| row.get("sealed_key"))?;
-    let place = sealed_key_place(organisation_id, monitor_id);
-    let key = sealed.and_then(|sealed| keys.open_sealed(place.as_bytes(), &sealed).ok());
+    let encrypted: Option<Vec<u8>> = row.map_or(Ok(None), |row| row.get("sealed_key"))?;
+    let context = key_encryption_context(organisation_id, monitor_id);
+    let key = encrypted.and_then(|ciphertext| keys.decrypt(context.as_bytes(), &ciphertext).ok());
     Ok(key.and_then(|key| String::from_utf8(key).ok()))
 }
 
 /// Returns the encryption context that binds an encrypted ping key to its monitor.
-pub fn sealed_key_place(organisation_id: OrganisationId, monitor_id: MonitorId) -> String {
+pub fn key_encryption_context(organisation_id: OrganisationId, monitor_id: MonitorId) -> String {
     format!("heartbeat/{organisation_id}/{monitor_id}")
 }
 
-fn seal(
+fn encrypt_key(
     keys: &Keys,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
     key: &str,
 ) -> Vec<u8> {
-    keys.seal(sealed_key_place(organisation_id, monitor_id).as_bytes(), key.as_bytes())
+    keys.encrypt(key_encryption_context(organisation_id, monitor_id).as_bytes(), key.as_bytes())
 }
 
 /// Hashes a ping key for lookup. An unsalted hash is safe because keys contain 128 random bits.
-fn hash(key: &str) -> String {
+fn hash_key(key: &str) -> String {
     hex::encode(Sha256::digest(key))
 }
 
 /// Returns the job state of the given heartbeat monitors, keyed by monitor ID.
-pub async fn reported(
+pub async fn load_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -109,35 +109,35 @@ pub async fn reported(
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
 
-    let read = |row: &Row| {
+    let parse_row = |row: &Row| {
         let recoveries = from_row!(row => RecoveryLimiter {
             get: refilled_at, settles_at;
             .. fault: row.json("last_fault")?,
         });
         let carryover: Option<String> = row.get("carryover")?;
         let carryover = carryover.and_then(|text| serde_json::from_str(&text).ok());
-        let known = from_row!(row => PingHistory {
+        let state = from_row!(row => PingHistory {
             get: watched_since, started_at, ended_at, failure;
             .. recoveries: recoveries, carryover: carryover, downtimes: Vec::new(),
         });
-        Ok((row.get("monitor_id")?, known))
+        Ok((row.get("monitor_id")?, state))
     };
     let mut jobs: BTreeMap<MonitorId, PingHistory> =
-        rows.iter().map(read).collect::<Result<_, StoreError>>()?;
+        rows.iter().map(parse_row).collect::<Result<_, StoreError>>()?;
 
     let Some(since) = jobs.values().map(PingHistory::last_activity_at).min() else { return Ok(jobs) };
     let now = tx.now().await?;
-    let absences = presence::absences(tx, Role::Api, since, now).await?;
+    let absences = presence::downtime_periods(tx, Role::Api, since, now).await?;
     for job in jobs.values_mut() {
-        let last = job.last_activity_at();
-        job.downtimes = absences.iter().filter(|absence| absence.end > last).cloned().collect();
+        let last_activity_at = job.last_activity_at();
+        job.downtimes = absences.iter().filter(|absence| absence.end > last_activity_at).cloned().collect();
     }
     Ok(jobs)
 }
 
 /// Returns the heartbeat monitors that are due for evaluation, because their verdict may have
 /// changed without a ping.
-pub async fn due(
+pub async fn list_due(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,
@@ -150,32 +150,32 @@ pub async fn due(
 }
 
 /// Schedules a heartbeat monitor's next evaluation.
-pub async fn look_at(
+pub async fn schedule_next(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
-    at: Timestamp,
+    due_at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE heartbeats SET look_at = $3
         WHERE organisation_id = $1 AND monitor_id = $2 AND look_at <> $3";
-    tx.execute(SQL, params![organisation_id, monitor_id, at]).await.map(drop)
+    tx.execute(SQL, params![organisation_id, monitor_id, due_at]).await.map(drop)
 }
 
 /// Stores a heartbeat monitor's job state.
-pub async fn put(
+pub async fn save_state(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
-    known: &PingHistory,
+    state: &PingHistory,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE heartbeats SET started_at = $3, ended_at = $4, failure = $5,
             refilled_at = $6, settles_at = $7, last_fault = $8, carryover = $9, watched_since = $10
         WHERE organisation_id = $1 AND monitor_id = $2";
 
     let PingHistory { watched_since, started_at, ended_at, failure, recoveries, carryover, .. } =
-        known;
+        state;
     let mut values = params![organisation_id, monitor_id, *started_at, *ended_at, failure.clone()];
-    let fault = json_text("last_fault", &recoveries.fault)?;
-    let carryover = carryover.as_ref().map(|it| json_text("carryover", it)).transpose()?;
+    let fault = to_json_column("last_fault", &recoveries.fault)?;
+    let carryover = carryover.as_ref().map(|value| to_json_column("carryover", value)).transpose()?;
     values.extend(params![
         recoveries.refilled_at,
         recoveries.settles_at,
@@ -187,26 +187,26 @@ pub async fn put(
 }
 
 /// Stores a ping together with the resulting job state.
-pub async fn add(
+pub async fn insert_report(
     tx: &mut Tx,
     job @ (organisation_id, monitor_id): (OrganisationId, MonitorId),
     report: &JobReport,
-    known: &PingHistory,
+    state: &PingHistory,
 ) -> Result<(), StoreError> {
-    const ADD: &str = "INSERT INTO heartbeat_reports (organisation_id, monitor_id, id, at, kind,
+    const INSERT: &str = "INSERT INTO heartbeat_reports (organisation_id, monitor_id, id, at, kind,
             exit_code, log)
         VALUES ($1, $2, $3, $4, $5, $6, $7)";
-    const FORGET: &str = "DELETE FROM heartbeat_reports
+    const DELETE_OLDEST: &str = "DELETE FROM heartbeat_reports
         WHERE organisation_id = $1 AND monitor_id = $2 AND id NOT IN (
             SELECT id FROM heartbeat_reports WHERE organisation_id = $1 AND monitor_id = $2
             ORDER BY id DESC LIMIT $3)";
 
-    put(tx, job, known).await?;
+    save_state(tx, job, state).await?;
     let JobReport { id, at, kind, exit_code, log } = report;
     let kind = kind.as_str();
     let values = params![organisation_id, monitor_id, *id, *at, kind, *exit_code, log.clone()];
-    tx.execute(ADD, values).await?;
-    tx.execute(FORGET, params![organisation_id, monitor_id, JOB_REPORTS]).await.map(drop)
+    tx.execute(INSERT, values).await?;
+    tx.execute(DELETE_OLDEST, params![organisation_id, monitor_id, MAX_JOB_REPORTS]).await.map(drop)
 }
 
 /// Returns `true` if the ping with the given ID is among the monitor's retained pings.
@@ -221,7 +221,7 @@ pub async fn has_report(
 }
 
 /// Returns a monitor's stored pings, most recent first.
-pub async fn reports(
+pub async fn list_reports(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
@@ -229,14 +229,14 @@ pub async fn reports(
     const SQL: &str = "SELECT * FROM heartbeat_reports
         WHERE organisation_id = $1 AND monitor_id = $2 ORDER BY id DESC";
     let rows = tx.fetch_all(SQL, params![organisation_id, monitor_id]).await?;
-    let read =
-        |row: &Row| Ok(from_row!(row => JobReport { get: id, at, exit_code, log; word: kind; }));
-    rows.iter().map(read).collect()
+    let parse_row =
+        |row: &Row| Ok(from_row!(row => JobReport { get: id, at, exit_code, log; parse: kind; }));
+    rows.iter().map(parse_row).collect()
 }
 
 /// Returns the end of the log from each job's current or failed run, for inclusion in
 /// notifications.
-pub async fn outputs(
+pub async fn load_log_tails(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -254,14 +254,14 @@ pub async fn outputs(
             ORDER BY r.id DESC LIMIT 1) AS log
         FROM heartbeats h WHERE h.organisation_id = $1 AND h.monitor_id ", uuids "$2", "");
 
-    let mut found = BTreeMap::new();
+    let mut log_tails = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
         if let Some(log) = row.get::<Option<String>>("log")? {
-            found.insert(
+            log_tails.insert(
                 row.get("monitor_id")?,
                 hyperverge_control_core::heartbeat::log_tail(&log),
             );
         }
     }
-    Ok(found)
+    Ok(log_tails)
 }

@@ -6,13 +6,13 @@
 //! result shows that it is usable. Broken connections are closed. All others are rolled back and
 //! returned to the pool.
 
-use crate::limits::ROLLBACK;
+use crate::limits::ROLLBACK_TIMEOUT;
 use sqlx::pool::PoolConnection;
 use sqlx::{Database, Executor};
 
 /// A pooled connection with an open transaction.
 #[derive(Debug)]
-pub(super) struct Held<DB: Database>
+pub(super) struct TxConnection<DB: Database>
 where
     for<'c> &'c mut DB::Connection: Executor<'c, Database = DB>,
 {
@@ -20,7 +20,7 @@ where
     is_broken: bool,
 }
 
-impl<DB: Database> Held<DB>
+impl<DB: Database> TxConnection<DB>
 where
     for<'c> &'c mut DB::Connection: Executor<'c, Database = DB>,
 {
@@ -29,10 +29,10 @@ where
         connection: PoolConnection<DB>,
         statement: &'static str,
     ) -> Result<Self, sqlx::Error> {
-        let mut held = Self { connection: Some(connection), is_broken: false };
-        sqlx::raw_sql(statement).execute(held.connection()).await?;
-        held.is_broken = false;
-        Ok(held)
+        let mut tx = Self { connection: Some(connection), is_broken: false };
+        sqlx::raw_sql(statement).execute(tx.connection()).await?;
+        tx.is_broken = false;
+        Ok(tx)
     }
 
     /// Borrows the connection for one statement, marking it as broken until the result is passed to
@@ -44,13 +44,13 @@ where
 
     /// Records a statement's result. On error, `is_usable` decides whether the connection can still
     /// be used.
-    pub(super) fn settle<T>(
+    pub(super) fn record_result<T>(
         &mut self,
-        outcome: Result<T, sqlx::Error>,
+        result: Result<T, sqlx::Error>,
         is_usable: impl FnOnce(&sqlx::Error) -> bool,
     ) -> Result<T, sqlx::Error> {
-        self.is_broken = outcome.as_ref().is_err_and(|error| !is_usable(error));
-        outcome
+        self.is_broken = result.as_ref().is_err_and(|error| !is_usable(error));
+        result
     }
 
     /// Returns `true` if the connection will be closed instead of reused.
@@ -68,7 +68,7 @@ where
     }
 }
 
-impl<DB: Database> Drop for Held<DB>
+impl<DB: Database> Drop for TxConnection<DB>
 where
     for<'c> &'c mut DB::Connection: Executor<'c, Database = DB>,
 {
@@ -78,8 +78,8 @@ where
             return connection.close_on_drop();
         }
         tokio::spawn(async move {
-            let undone = sqlx::raw_sql("ROLLBACK").execute(&mut *connection);
-            if !matches!(tokio::time::timeout(ROLLBACK, undone).await, Ok(Ok(_))) {
+            let rollback = sqlx::raw_sql("ROLLBACK").execute(&mut *connection);
+            if !matches!(tokio::time::timeout(ROLLBACK_TIMEOUT, rollback).await, Ok(Ok(_))) {
                 connection.close_on_drop();
             }
         });

@@ -11,7 +11,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// The response stored for an idempotency key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answered {
+pub struct StoredResponse {
     /// SHA-256 of the request that used the key.
     pub request_hash: Vec<u8>,
     pub status: i64,
@@ -20,7 +20,7 @@ pub struct Answered {
 }
 
 /// How long a stored response remains valid.
-const KEPT_MS: TimeDelta = TimeDelta::from_days(1);
+const KEY_TTL: TimeDelta = TimeDelta::from_days(1);
 
 /// Claims an idempotency key.
 ///
@@ -35,14 +35,14 @@ pub async fn claim(
     const SQL: &str = "INSERT INTO idempotency_keys
             (organisation_id, idempotency_key, request_hash, status, body, created_at)
         VALUES ($1, $2, $3, 0, '', $4) ON CONFLICT DO NOTHING";
-    const FORGET: &str = "DELETE FROM idempotency_keys
+    const DELETE_EXPIRED: &str = "DELETE FROM idempotency_keys
         WHERE organisation_id = $1 AND idempotency_key = $2 AND created_at < $3";
-    tx.execute(FORGET, params![organisation, key, now - KEPT_MS]).await?;
+    tx.execute(DELETE_EXPIRED, params![organisation, key, now - KEY_TTL]).await?;
     Ok(tx.execute(SQL, params![organisation, key, request_hash, now]).await? == 1)
 }
 
 /// Stores the response for a claimed key.
-pub async fn settle(
+pub async fn store_response(
     tx: &mut Tx,
     organisation: OrganisationId,
     key: &str,
@@ -59,13 +59,13 @@ pub async fn find(
     tx: &mut Tx,
     organisation: OrganisationId,
     key: &str,
-) -> Result<Option<Answered>, StoreError> {
+) -> Result<Option<StoredResponse>, StoreError> {
     const SQL: &str = "SELECT request_hash, status, body FROM idempotency_keys
         WHERE organisation_id = $1 AND idempotency_key = $2";
     let Some(row) = tx.fetch_optional(SQL, params![organisation, key]).await? else {
         return Ok(None);
     };
-    Ok(Some(Answered {
+    Ok(Some(StoredResponse {
         request_hash: row.get("request_hash")?,
         status: row.get("status")?,
         body: row.get("body")?,

@@ -44,20 +44,20 @@ impl Identity {
     }
 
     /// Clears the refresh token, which stops periodic revalidation with the provider.
-    pub fn forget_refresh_token(&mut self) {
+    pub fn clear_refresh_token(&mut self) {
         (self.client_id, self.sealed_refresh, self.check_at) = (None, None, None);
     }
 }
 
 /// Returns the encryption context that binds an encrypted refresh token to its user.
-pub fn sealed_refresh_place(organisation: OrganisationId, user: UserId) -> String {
+pub fn refresh_token_encryption_context(organisation: OrganisationId, user: UserId) -> String {
     format!("refresh-token/{organisation}/{user}")
 }
 
 /// Inserts or replaces a user's SSO identity.
 ///
 /// Returns [`StoreError::Conflict`] if the provider account is linked to another user.
-pub async fn put(tx: &mut Tx, identity: &Identity) -> Result<(), StoreError> {
+pub async fn upsert(tx: &mut Tx, identity: &Identity) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO identities (organisation_id, user_id, issuer, subject,
             role_source, confirmed_at, client_id, sealed_refresh, check_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)
@@ -79,17 +79,17 @@ pub async fn put(tx: &mut Tx, identity: &Identity) -> Result<(), StoreError> {
 }
 
 /// Looks up an identity by its issuer and subject claims.
-pub async fn by_subject(
+pub async fn find_by_subject(
     tx: &mut Tx,
     issuer: &str,
     subject: &str,
 ) -> Result<Option<Identity>, StoreError> {
     const SQL: &str = "SELECT * FROM identities WHERE issuer = $1 AND subject = $2";
-    tx.fetch_optional(SQL, params![issuer, subject]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![issuer, subject]).await?.as_ref().map(identity_from_row).transpose()
 }
 
 /// Returns the user's identity at the given issuer, if any.
-pub async fn of_user(
+pub async fn find_by_user(
     tx: &mut Tx,
     issuer: &str,
     (organisation, user): (OrganisationId, UserId),
@@ -97,17 +97,17 @@ pub async fn of_user(
     const SQL: &str =
         "SELECT * FROM identities WHERE issuer = $1 AND organisation_id = $2 AND user_id = $3";
     let row = tx.fetch_optional(SQL, params![issuer, organisation, user]).await?;
-    row.as_ref().map(read).transpose()
+    row.as_ref().map(identity_from_row).transpose()
 }
 
 /// Returns all of the organisation's identities at the given issuer.
-pub async fn all(
+pub async fn list(
     tx: &mut Tx,
     issuer: &str,
     organisation: OrganisationId,
 ) -> Result<Vec<Identity>, StoreError> {
     const SQL: &str = "SELECT * FROM identities WHERE issuer = $1 AND organisation_id = $2";
-    tx.fetch_all(SQL, params![issuer, organisation]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![issuer, organisation]).await?.iter().map(identity_from_row).collect()
 }
 
 /// Claims the identity that is most overdue for revalidation.
@@ -117,13 +117,13 @@ pub async fn claim_due(
     tx: &mut Tx,
     issuer: &str,
     now: Timestamp,
-    again_at: Timestamp,
+    retry_at: Timestamp,
 ) -> Result<Option<Identity>, StoreError> {
     const SQL: &str = "UPDATE identities SET check_at = $3
         WHERE check_at <= $2 AND (organisation_id, user_id) IN (SELECT organisation_id, user_id
             FROM identities WHERE issuer = $1 AND check_at <= $2 ORDER BY check_at LIMIT 1)
         RETURNING *";
-    tx.fetch_optional(SQL, params![issuer, now, again_at]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![issuer, now, retry_at]).await?.as_ref().map(identity_from_row).transpose()
 }
 
 /// Deletes a user's SSO identity. Returns whether it existed.
@@ -139,7 +139,7 @@ pub async fn delete(
 ///
 /// Roles granted through a provider group are unaffected, and are still revoked when the user
 /// leaves the group.
-pub async fn note_role_by_admin(
+pub async fn mark_role_set_by_admin(
     tx: &mut Tx,
     (organisation, user): (OrganisationId, UserId),
 ) -> Result<(), StoreError> {
@@ -148,9 +148,9 @@ pub async fn note_role_by_admin(
     tx.execute(SQL, params![organisation, user]).await.map(drop)
 }
 
-fn read(row: &Row) -> Result<Identity, StoreError> {
+fn identity_from_row(row: &Row) -> Result<Identity, StoreError> {
     Ok(from_row!(row => Identity {
         get: organisation_id, user_id, issuer, subject, confirmed_at, client_id, sealed_refresh, check_at;
-        word: role_source;
+        parse: role_source;
     }))
 }

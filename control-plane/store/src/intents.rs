@@ -3,7 +3,7 @@
 //! An intent is stored in the transaction that changes the incident. Once it is due, the correlator
 //! either completes it or, while it is suppressed, postpones it.
 
-use super::{Row, StoreError, Tx, listed_id, rows_text};
+use super::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
@@ -28,7 +28,7 @@ pub struct Intent {
 
 /// A notification intent that has not been completed yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Waiting {
+pub struct PendingIntentRow {
     pub intent: Intent,
     /// The reason for the most recent suppression, if any.
     pub suppression_reason: Option<String>,
@@ -59,7 +59,7 @@ pub async fn insert_all(
         FROM listed l WHERE TRUE ON CONFLICT DO NOTHING");
     let rows = intents.iter().map(|intent| {
         json!({
-            "incident_id": listed_id(intent.incident_id),
+            "incident_id": encode_json_uuid(intent.incident_id),
             "event_number": intent.event_number,
             "kind": intent.kind.as_str(),
             "quiet": intent.quiet,
@@ -67,17 +67,17 @@ pub async fn insert_all(
             "created_at": intent.created_at,
         })
     });
-    tx.execute(sql, params![organisation_id, rows_text(rows)]).await
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await
 }
 
 /// Returns the organisations that have work for the correlator: a due intent, a group that may have
 /// resolved, or agents whose trust may need re-evaluating.
 ///
-/// Use `sightings::suspicious` to confirm the last case.
+/// Use `sightings::needs_trust_evaluation` to confirm the last case.
 pub async fn organisations_with_work(
     tx: &mut Tx,
     now: Timestamp,
-    failing: i64,
+    min_failing: i64,
     limit: i64,
 ) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM page_intents
@@ -95,22 +95,22 @@ pub async fn organisations_with_work(
                         AND i.resolved_at IS NULL AND (i.paged OR g.quiet))
         ORDER BY organisation_id LIMIT $3";
 
-    let longest = now.saturating_add(MAX_INTENT_DELAY);
-    let values = params![now, failing, limit, DISTRUSTED, longest];
+    let max_due_at = now.saturating_add(MAX_INTENT_DELAY);
+    let values = params![now, min_failing, limit, DISTRUSTED, max_due_at];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| row.get("organisation_id")).collect()
 }
 
 /// Returns an organisation's pending intents, ordered by due time.
-pub async fn waiting(
+pub async fn list_pending(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     limit: i64,
-) -> Result<Vec<Waiting>, StoreError> {
+) -> Result<Vec<PendingIntentRow>, StoreError> {
     const SQL: &str = "SELECT * FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL
         ORDER BY due_at, incident_id, event_number LIMIT $2";
-    tx.fetch_as(SQL, params![organisation_id, limit], read_waiting).await
+    tx.fetch_as(SQL, params![organisation_id, limit], pending_intent_from_row).await
 }
 
 /// Limits on the number of intents processed in one correlator pass.
@@ -121,47 +121,47 @@ pub struct IntentLimits {
     pub urgent: i64,
     /// Limit for all other intents. Scope escalations and nearly due outages, which may share a
     /// notification, are taken before low-priority intents.
-    pub others: i64,
+    pub non_urgent: i64,
 }
 
 /// Selects the incidents to process at `now`, and returns all of their pending intents.
 ///
 /// `include_resolutions` also selects resolutions that are not due yet, because they keep their
 /// groups open.
-pub async fn pressing(
+pub async fn load_next_batch(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    with_ends: bool,
+    include_resolutions: bool,
     now: Timestamp,
     limits: IntentLimits,
-) -> Result<Vec<Waiting>, StoreError> {
-    const URGENT: &str = "SELECT incident_id FROM page_intents
+) -> Result<Vec<PendingIntentRow>, StoreError> {
+    const SELECT_URGENT: &str = "SELECT incident_id FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL
             AND (due_at > $3 OR (kind = 'resolved' AND $4)
                 OR (due_at <= $2 AND (kind = 'resolved' OR (kind = 'opened' AND NOT quiet))))
         ORDER BY due_at LIMIT $5";
-    const OTHERS: &str = "SELECT incident_id FROM page_intents
+    const SELECT_NON_URGENT: &str = "SELECT incident_id FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL
             AND ((due_at > $2 AND kind = 'opened' AND NOT quiet AND hold_reason IS NULL)
                 OR (due_at <= $2 AND (kind = 'widened' OR (kind = 'opened' AND quiet))))
         ORDER BY quiet, due_at LIMIT $3";
 
-    let read = |row: &Row| row.get::<IncidentId>("incident_id");
-    let values = params![organisation_id, now, now + MAX_INTENT_DELAY, with_ends, limits.urgent];
-    let mut ids = tx.fetch_as(URGENT, values, read).await?;
-    ids.extend(tx.fetch_as(OTHERS, params![organisation_id, now, limits.others], read).await?);
-    waiting_of(tx, organisation_id, ids).await
+    let read_id = |row: &Row| row.get::<IncidentId>("incident_id");
+    let values = params![organisation_id, now, now + MAX_INTENT_DELAY, include_resolutions, limits.urgent];
+    let mut ids = tx.fetch_as(SELECT_URGENT, values, read_id).await?;
+    ids.extend(tx.fetch_as(SELECT_NON_URGENT, params![organisation_id, now, limits.non_urgent], read_id).await?);
+    list_pending_for_incidents(tx, organisation_id, ids).await
 }
 
 /// Returns the pending intents for the given incidents.
-pub async fn waiting_of(
+pub async fn list_pending_for_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
-) -> Result<Vec<Waiting>, StoreError> {
+) -> Result<Vec<PendingIntentRow>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM page_intents
         WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
-    tx.fetch_as(sql, params![organisation_id, ids], read_waiting).await
+    tx.fetch_as(sql, params![organisation_id, ids], pending_intent_from_row).await
 }
 
 /// Returns `true` if the organisation has an intent that is due at `now`.
@@ -173,12 +173,12 @@ pub async fn any_due(
     const SQL: &str = "SELECT 1 AS n FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL AND (due_at <= $2 OR due_at > $3)
         LIMIT 1";
-    let longest = now.saturating_add(MAX_INTENT_DELAY);
-    Ok(tx.fetch_optional(SQL, params![organisation_id, now, longest]).await?.is_some())
+    let max_due_at = now.saturating_add(MAX_INTENT_DELAY);
+    Ok(tx.fetch_optional(SQL, params![organisation_id, now, max_due_at]).await?.is_some())
 }
 
 /// Returns the subset of the given incidents that have a pending intent.
-pub async fn waiting_among(
+pub async fn incidents_with_pending(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
@@ -190,7 +190,7 @@ pub async fn waiting_among(
 }
 
 /// Returns when each incident's most recent `opened` intent was completed.
-pub async fn decided_at(
+pub async fn opening_decision_times(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
@@ -203,10 +203,10 @@ pub async fn decided_at(
 }
 
 /// Marks pending intents as completed and records their outcomes.
-pub async fn settle(
+pub async fn complete(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    settled: &[SettledIntent],
+    completed: &[SettledIntent],
     now: Timestamp,
 ) -> Result<u64, StoreError> {
     let sql = crate::listed!(tx, "$3", [incident_id uuid, event_number bigint, outcome text],
@@ -214,14 +214,14 @@ pub async fn settle(
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id
             AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0",
         hint "page_intents.incident_id IN (SELECT incident_id FROM listed)");
-    let rows = settled.iter().map(|one| {
+    let rows = completed.iter().map(|intent| {
         json!({
-            "incident_id": listed_id(one.incident_id),
-            "event_number": one.event_number,
-            "outcome": one.outcome,
+            "incident_id": encode_json_uuid(intent.incident_id),
+            "event_number": intent.event_number,
+            "outcome": intent.outcome,
         })
     });
-    tx.execute(sql, params![organisation_id, now, rows_text(rows)]).await
+    tx.execute(sql, params![organisation_id, now, encode_json_rows(rows)]).await
 }
 
 /// Postpones pending intents and records why they are suppressed.
@@ -236,24 +236,24 @@ pub async fn postpone(
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id
             AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0",
         hint "page_intents.incident_id IN (SELECT incident_id FROM listed)");
-    let rows = postponed.iter().map(|one| {
+    let rows = postponed.iter().map(|intent| {
         json!({
-            "incident_id": listed_id(one.incident_id),
-            "event_number": one.event_number,
-            "due_at": one.due_at,
-            "reason": one.reason,
+            "incident_id": encode_json_uuid(intent.incident_id),
+            "event_number": intent.event_number,
+            "due_at": intent.due_at,
+            "reason": intent.reason,
         })
     });
-    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 
-fn read_waiting(row: &Row) -> Result<Waiting, StoreError> {
-    Ok(Waiting { intent: read(row)?, suppression_reason: row.get("hold_reason")? })
+fn pending_intent_from_row(row: &Row) -> Result<PendingIntentRow, StoreError> {
+    Ok(PendingIntentRow { intent: intent_from_row(row)?, suppression_reason: row.get("hold_reason")? })
 }
 
-fn read(row: &Row) -> Result<Intent, StoreError> {
+fn intent_from_row(row: &Row) -> Result<Intent, StoreError> {
     Ok(from_row!(row => Intent {
         get: organisation_id, incident_id, event_number, quiet, due_at, created_at;
-        word: kind;
+        parse: kind;
     }))
 }

@@ -13,35 +13,35 @@ pub enum KeyMismatch {
          give this process the same keys as the others ([keys] dir). \
          If they are lost, run `hyperverge-control-plane keys reset`"
     )]
-    Differs { name: &'static str, ours: String, known: String },
+    WrongKey { name: &'static str, ours: String, known: String },
     #[error(
         "the old {name} key {known} is missing, and is not retired yet; put it back beside the \
          current one. If it is lost, run `hyperverge-control-plane keys reset`"
     )]
-    LacksOld { name: &'static str, known: String },
+    MissingOldKey { name: &'static str, known: String },
     #[error(transparent)]
     Store(#[from] StoreError),
 }
 
 impl KeyMismatch {
     /// Creates the error for a key that the database requires but `keys` does not contain.
-    pub fn of(missing: &KnownKey, keys: &Keys) -> Self {
+    pub fn for_missing_key(missing: &KnownKey, keys: &Keys) -> Self {
         let (name, known) = (missing.kind.name(), missing.fingerprint.clone());
         match missing.state {
-            KeyState::Old => Self::LacksOld { name, known },
-            _ => Self::Differs { name, ours: keys.current(missing.kind), known },
+            KeyState::Old => Self::MissingOldKey { name, known },
+            _ => Self::WrongKey { name, ours: keys.current_fingerprint(missing.kind), known },
         }
     }
 }
 
 /// Returns all keys that are not retired, ordered by state: old, current, then next.
-pub async fn all(tx: &mut Tx) -> Result<Vec<KnownKey>, StoreError> {
+pub async fn list(tx: &mut Tx) -> Result<Vec<KnownKey>, StoreError> {
     const SQL: &str = "SELECT name AS kind, fingerprint, 'current' AS state, created_at
         FROM key_fingerprints UNION ALL SELECT name, fingerprint, state, created_at FROM other_keys";
     let rows = tx.fetch_all(SQL, params![]).await?;
     let mut keys = Vec::new();
     for row in &rows {
-        keys.push(from_row!(row => KnownKey { get: fingerprint, created_at; word: kind, state; }));
+        keys.push(from_row!(row => KnownKey { get: fingerprint, created_at; parse: kind, state; }));
     }
     keys.sort_by_key(|key| (key.state, key.created_at));
     Ok(keys)
@@ -54,7 +54,7 @@ pub async fn lock(tx: &mut Tx) -> Result<(), StoreError> {
 }
 
 /// Stores the current key's fingerprint, unless this kind of key already has one.
-pub async fn add(
+pub async fn insert_if_absent(
     tx: &mut Tx,
     kind: KeyKind,
     fingerprint: &str,
@@ -66,7 +66,7 @@ pub async fn add(
 }
 
 /// Stages the next key for a rotation, replacing any previously staged key.
-pub async fn put_next(
+pub async fn stage_next(
     tx: &mut Tx,
     kind: KeyKind,
     fingerprint: &str,
@@ -74,17 +74,17 @@ pub async fn put_next(
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO other_keys (name, fingerprint, state, created_at)
         VALUES ($1, $2, 'next', $3)";
-    fill_trusted_keys(tx).await?;
-    forget(tx, kind, KeyState::Next).await?;
+    backfill_trusted_keys(tx).await?;
+    delete(tx, kind, KeyState::Next).await?;
     tx.execute(SQL, params![kind.name(), fingerprint, now]).await.map(drop)
 }
 
 /// Promotes the staged key to current, and marks the previous key as old.
 pub async fn promote(tx: &mut Tx, next: &KnownKey) -> Result<(), StoreError> {
-    const OLD: &str = "INSERT INTO other_keys (name, fingerprint, state, created_at)
+    const DEMOTE_CURRENT: &str = "INSERT INTO other_keys (name, fingerprint, state, created_at)
         SELECT name, fingerprint, 'old', created_at FROM key_fingerprints WHERE name = $1";
-    forget(tx, next.kind, KeyState::Next).await?;
-    tx.execute(OLD, params![next.kind.name()]).await?;
+    delete(tx, next.kind, KeyState::Next).await?;
+    tx.execute(DEMOTE_CURRENT, params![next.kind.name()]).await?;
     set_current(tx, next.kind, &next.fingerprint, next.created_at).await
 }
 
@@ -95,13 +95,13 @@ pub async fn replace(
     fingerprint: &str,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    fill_trusted_keys(tx).await?;
+    backfill_trusted_keys(tx).await?;
     tx.execute("DELETE FROM other_keys WHERE name = $1", params![kind.name()]).await?;
     set_current(tx, kind, fingerprint, now).await
 }
 
 /// Deletes the keys of the given kind in `state`, which is either old or next.
-pub async fn forget(tx: &mut Tx, kind: KeyKind, state: KeyState) -> Result<(), StoreError> {
+pub async fn delete(tx: &mut Tx, kind: KeyKind, state: KeyState) -> Result<(), StoreError> {
     const SQL: &str = "DELETE FROM other_keys WHERE name = $1 AND state = $2";
     tx.execute(SQL, params![kind.name(), <&str>::from(state)]).await.map(drop)
 }
@@ -110,24 +110,24 @@ async fn set_current(
     tx: &mut Tx,
     kind: KeyKind,
     fingerprint: &str,
-    at: Timestamp,
+    created_at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "UPDATE key_fingerprints SET fingerprint = $2, created_at = $3 WHERE name = $1";
-    tx.execute(SQL, params![kind.name(), fingerprint, at]).await.map(drop)
+    tx.execute(SQL, params![kind.name(), fingerprint, created_at]).await.map(drop)
 }
 
 /// Backfills `trusted_keys` with the current keys for agents and tokens from older releases, which
 /// don't record the keys that they trust.
-async fn fill_trusted_keys(tx: &mut Tx) -> Result<(), StoreError> {
-    let known = all(tx).await?.into_iter();
-    let known = known.filter(|key| key.kind.is_for_agents() && key.state == KeyState::Current);
-    let present = known.map(|key| key.fingerprint).collect::<Fingerprints>().to_string();
+async fn backfill_trusted_keys(tx: &mut Tx) -> Result<(), StoreError> {
+    let keys = list(tx).await?.into_iter();
+    let current_keys = keys.filter(|key| key.kind.is_used_by_agents() && key.state == KeyState::Current);
+    let fingerprints = current_keys.map(|key| key.fingerprint).collect::<Fingerprints>().to_string();
     for sql in [
         "UPDATE enrollment_tokens SET trusted_keys = $1 WHERE trusted_keys = ''",
         "UPDATE agents SET trusted_keys = $1 WHERE trusted_keys = ''",
     ] {
-        tx.execute(sql, params![&present]).await?;
+        tx.execute(sql, params![&fingerprints]).await?;
     }
     Ok(())
 }

@@ -17,23 +17,23 @@ pub async fn contains(tx: &mut Tx, email: &str, network: Network) -> Result<bool
 
 /// Records a sign-in from `network`, evicting the user's least recently used networks if there are
 /// too many.
-pub async fn remember(
+pub async fn record_sign_in(
     tx: &mut Tx,
     organisation: OrganisationId,
     user: UserId,
     network: Network,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const NOTE: &str =
+    const UPSERT: &str =
         "INSERT INTO known_addresses (organisation_id, user_id, network, last_sign_in_at)
         VALUES ($1, $2, $3, $4)
         ON CONFLICT (organisation_id, user_id, network) DO UPDATE SET
             last_sign_in_at = excluded.last_sign_in_at";
-    const FORGET: &str = "DELETE FROM known_addresses
+    const EVICT_OLDEST: &str = "DELETE FROM known_addresses
         WHERE organisation_id = $1 AND user_id = $2 AND network IN (
             SELECT network FROM known_addresses WHERE organisation_id = $1 AND user_id = $2
             ORDER BY last_sign_in_at DESC, network LIMIT $4 OFFSET $3)";
-    tx.execute(NOTE, params![organisation, user, network.to_string(), now]).await?;
-    let values = params![organisation, user, limits::KNOWN_ADDRESSES, limits::KNOWN_ADDRESSES];
-    tx.execute(FORGET, values).await.map(drop)
+    tx.execute(UPSERT, params![organisation, user, network.to_string(), now]).await?;
+    let values = params![organisation, user, limits::MAX_KNOWN_NETWORKS, limits::MAX_KNOWN_NETWORKS];
+    tx.execute(EVICT_OLDEST, values).await.map(drop)
 }

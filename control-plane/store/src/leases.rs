@@ -16,7 +16,7 @@ pub struct Lease {
     pub organisation_id: OrganisationId,
     pub name: &'static str,
     pub holder: ProcessId,
-    pub fence: i64,
+    pub fencing_token: i64,
     pub held_until: Timestamp,
 }
 
@@ -26,7 +26,7 @@ pub async fn acquire(
     organisation_id: OrganisationId,
     name: &'static str,
     holder: ProcessId,
-    for_ms: TimeDelta,
+    duration: TimeDelta,
 ) -> Result<Option<Lease>, StoreError> {
     const SQL: &str = "INSERT INTO leases (organisation_id, name, holder, fence, held_until)
         VALUES ($1, $2, $3, 1, $5)
@@ -37,25 +37,25 @@ pub async fn acquire(
         RETURNING fence";
 
     let now = tx.now().await?;
-    let held_until = now + for_ms;
+    let held_until = now + duration;
     let row =
         tx.fetch_optional(SQL, params![organisation_id, name, holder, now, held_until]).await?;
-    row.map(|row| Ok(Lease { organisation_id, name, holder, fence: row.get("fence")?, held_until }))
+    row.map(|row| Ok(Lease { organisation_id, name, holder, fencing_token: row.get("fence")?, held_until }))
         .transpose()
 }
 
 /// Returns `true` if `lease` is unexpired and its fencing token is current. If so, locks the lease
 /// until the transaction ends.
-pub async fn guard(tx: &mut Tx, lease: &Lease) -> Result<bool, StoreError> {
-    const PLAIN: &str = "SELECT fence FROM leases
+pub async fn lock_if_held(tx: &mut Tx, lease: &Lease) -> Result<bool, StoreError> {
+    const SELECT: &str = "SELECT fence FROM leases
         WHERE organisation_id = $1 AND name = $2 AND holder = $3 AND fence = $4 AND held_until > $5";
-    const LOCKING: &str = "SELECT fence FROM leases
+    const SELECT_FOR_UPDATE: &str = "SELECT fence FROM leases
         WHERE organisation_id = $1 AND name = $2 AND holder = $3 AND fence = $4 AND held_until > $5
         FOR UPDATE";
 
     let now = tx.now().await?;
-    let sql = tx.for_update(PLAIN, LOCKING);
-    let values = params![lease.organisation_id, lease.name, lease.holder, lease.fence, now];
+    let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
+    let values = params![lease.organisation_id, lease.name, lease.holder, lease.fencing_token, now];
     Ok(tx.fetch_optional(sql, values).await?.is_some())
 }
 
@@ -67,14 +67,14 @@ pub async fn release(tx: &mut Tx, holder: ProcessId) -> Result<(), StoreError> {
 }
 
 /// Performs a test write to check that the database is writable.
-pub async fn probe(store: &Store) -> Result<(), StoreError> {
+pub async fn check_writable(store: &Store) -> Result<(), StoreError> {
     let mut tx = store.begin().await?;
-    stamp(&mut tx, "readiness").await?;
+    write_timestamp(&mut tx, "readiness").await?;
     tx.commit().await
 }
 
 /// Stores the current time under `name`, as an already expired lease.
-pub(super) async fn stamp(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
+pub(super) async fn write_timestamp(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO leases (organisation_id, name, holder, fence, held_until)
         VALUES ($1, $2, $1, 0, $3)
         ON CONFLICT (organisation_id, name) DO UPDATE SET held_until = excluded.held_until";
@@ -83,7 +83,7 @@ pub(super) async fn stamp(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
 }
 
 /// Returns the time last stored under `name` by [`write_timestamp`].
-pub(super) async fn stamped_at(tx: &mut Tx, name: &str) -> Result<Option<Timestamp>, StoreError> {
+pub(super) async fn read_timestamp(tx: &mut Tx, name: &str) -> Result<Option<Timestamp>, StoreError> {
     const SQL: &str = "SELECT held_until FROM leases WHERE organisation_id = $1 AND name = $2";
     let row = tx.fetch_optional(SQL, params![OrganisationId::nil(), name]).await?;
     row.map(|row| row.get("held_until")).transpose()

@@ -120,11 +120,11 @@ pub use error::StoreError;
 use futures_util::future::{BoxFuture, LocalBoxFuture};
 use hyperverge_control_core::ids::Id;
 use hyperverge_control_core::time::Timestamp;
-pub use postgres::FIND_TABLES;
-pub use postgres::search::{NoServer, writable as writable_postgres};
+pub use postgres::RESET_SEARCH_PATH;
+pub use postgres::search::{DiscoveryError, find_writable as writable_postgres};
 pub use postgres::servers::UrlSource;
-pub use sqlite::Overwritten;
-pub use sqlite::user as sqlite_user;
+pub use sqlite::OverwriteProgress;
+pub use sqlite::find_lock_holder as sqlite_user;
 use std::time::Duration;
 pub use table::{Record, Table};
 pub use tx::Tx;
@@ -247,14 +247,14 @@ macro_rules! gathered {
 pub(crate) use gathered;
 
 /// Runs a query built by [`gathered!`] and deserialises its rows.
-async fn gather<T: serde::de::DeserializeOwned>(
+async fn fetch_json_rows<T: serde::de::DeserializeOwned>(
     tx: &mut Tx,
     sql: &'static str,
     params: Vec<Value>,
 ) -> Result<Vec<T>, StoreError> {
     let row = tx.fetch_optional(sql, params).await?;
-    let text: Option<String> = row.map_or(Ok(None), |row| row.get("gathered"))?;
-    let rows = text.map_or(Ok(Vec::new()), |text| serde_json::from_str(&text));
+    let json: Option<String> = row.map_or(Ok(None), |row| row.get("gathered"))?;
+    let rows = json.map_or(Ok(Vec::new()), |json| serde_json::from_str(&json));
     rows.map_err(|error| StoreError::Column { column: "gathered", source: Box::new(error) })
 }
 
@@ -289,16 +289,16 @@ impl Store {
             } else if url.starts_with("postgres:") || url.starts_with("postgresql:") {
                 Backend::Postgres(postgres::Database::open(url).await?)
             } else {
-                return Err(StoreError::Url);
+                return Err(StoreError::InvalidUrl);
             };
             Ok(Self { backend })
         })
     }
 
     /// Sets the source of fresh credentials to use whenever PostgreSQL rejects a login.
-    pub fn follow_login(&self, source: UrlSource) {
+    pub fn set_credentials_source(&self, source: UrlSource) {
         if let Backend::Postgres(database) = &self.backend {
-            database.follow_login(source);
+            database.set_url_source(source);
         }
     }
 
@@ -329,8 +329,8 @@ impl Store {
         let profile = profile::Profile::start(std::panic::Location::caller(), false);
         Box::pin(async move {
             let tx = match &self.backend {
-                Backend::Sqlite(database) => database.read().await?,
-                Backend::Postgres(database) => database.read().await?,
+                Backend::Sqlite(database) => database.begin_read_only().await?,
+                Backend::Postgres(database) => database.begin_read_only().await?,
             };
             Ok(tx.with_profile(profile))
         })
@@ -344,10 +344,10 @@ impl Store {
 
     /// Opens fresh connections to the same database, for comparison with this store's existing
     /// connections.
-    pub async fn connect_anew(&self) -> Result<Self, StoreError> {
+    pub async fn connect_fresh(&self) -> Result<Self, StoreError> {
         let backend = match &self.backend {
-            Backend::Sqlite(database) => Backend::Sqlite(database.connect_anew().await?),
-            Backend::Postgres(database) => Backend::Postgres(database.connect_anew().await?),
+            Backend::Sqlite(database) => Backend::Sqlite(database.reconnect().await?),
+            Backend::Postgres(database) => Backend::Postgres(database.reconnect().await?),
         };
         Ok(Self { backend })
     }
@@ -363,10 +363,10 @@ impl Store {
 
     /// Overwrites the remnants of deleted rows in a SQLite file, stopping after about `budget`.
     /// Each call resumes where the previous call stopped.
-    pub async fn overwrite_unused(&self, budget: Duration) -> Result<Overwritten, StoreError> {
+    pub async fn overwrite_unused(&self, budget: Duration) -> Result<OverwriteProgress, StoreError> {
         match &self.backend {
             Backend::Sqlite(database) => database.overwrite_unused(budget).await,
-            Backend::Postgres(_) => Ok(Overwritten { is_done: true, ..Overwritten::default() }),
+            Backend::Postgres(_) => Ok(OverwriteProgress { is_done: true, ..OverwriteProgress::default() }),
         }
     }
 
@@ -383,22 +383,22 @@ impl Store {
 
 /// Encodes JSON objects as the parameter for [`crate::listed!`]. IDs must be encoded with
 /// [`encode_json_uuid`].
-fn rows_text(rows: impl Iterator<Item = serde_json::Value>) -> String {
+fn encode_json_rows(rows: impl Iterator<Item = serde_json::Value>) -> String {
     serde_json::Value::Array(rows.collect()).to_string()
 }
 
 /// Encodes a UUID in a format that [`crate::listed!`] can read on both databases.
-fn listed_id(id: impl Id) -> String {
+fn encode_json_uuid(id: impl Id) -> String {
     id.as_uuid().simple().to_string()
 }
 
 /// Encodes bytes in a format that [`crate::listed!`] can read on both databases.
-fn listed_bytes(bytes: Vec<u8>) -> String {
+fn encode_json_bytes(bytes: Vec<u8>) -> String {
     format!(r"\x{}", hex::encode(bytes))
 }
 
 /// Serialises `value` as JSON for storage in `column`.
-fn json_text<T: serde::Serialize>(column: &'static str, value: &T) -> Result<String, StoreError> {
+fn to_json_column<T: serde::Serialize>(column: &'static str, value: &T) -> Result<String, StoreError> {
     serde_json::to_string(value)
         .map_err(|error| StoreError::Column { column, source: Box::new(error) })
 }

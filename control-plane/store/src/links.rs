@@ -8,7 +8,7 @@ use hyperverge_control_core::time::Timestamp;
 
 /// The stored `purpose` of an invitation link.
 pub const INVITATION: &str = "invitation";
-pub const RESET: &str = "reset";
+pub const PASSWORD_RESET: &str = "reset";
 
 /// An invitation or password reset link that has not been used.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub struct Link {
 }
 
 /// Stores a link, replacing any earlier link with the same purpose and email address.
-pub async fn put(
+pub async fn replace(
     tx: &mut Tx,
     purpose: &str,
     link: &Link,
@@ -33,7 +33,7 @@ pub async fn put(
             created_by, created_at, expires_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8)";
 
-    forget(tx, link.organisation_id, purpose, &link.email).await?;
+    delete(tx, link.organisation_id, purpose, &link.email).await?;
     let Link { organisation_id, email, role, created_by, created_at, expires_at } = link;
     let role = role.as_str();
     let values = params![
@@ -50,7 +50,7 @@ pub async fn put(
 }
 
 /// Deletes and returns the unexpired link with this token hash.
-pub async fn take(
+pub async fn redeem(
     tx: &mut Tx,
     purpose: &str,
     token_hash: Vec<u8>,
@@ -59,7 +59,7 @@ pub async fn take(
     const SQL: &str = "DELETE FROM links WHERE token_hash = $1 AND purpose = $2 AND expires_at > $3
         RETURNING organisation_id, email, role, created_by, created_at, expires_at";
     let row = tx.fetch_optional(SQL, params![token_hash, purpose, now]).await?;
-    row.map(|row| read(&row)).transpose()
+    row.map(|row| link_from_row(&row)).transpose()
 }
 
 /// Looks up an unexpired link by token hash, without redeeming it.
@@ -71,11 +71,11 @@ pub async fn find(
 ) -> Result<Option<Link>, StoreError> {
     const SQL: &str = "SELECT organisation_id, email, role, created_by, created_at, expires_at
         FROM links WHERE token_hash = $1 AND purpose = $2 AND expires_at > $3";
-    tx.fetch_optional(SQL, params![token_hash, purpose, now]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![token_hash, purpose, now]).await?.as_ref().map(link_from_row).transpose()
 }
 
 /// Returns the pending invitations, ordered by email address.
-pub async fn invitations(
+pub async fn list_invitations(
     tx: &mut Tx,
     organisation: OrganisationId,
     now: Timestamp,
@@ -83,19 +83,19 @@ pub async fn invitations(
     const SQL: &str = "SELECT organisation_id, email, role, created_by, created_at, expires_at
         FROM links WHERE organisation_id = $1 AND purpose = 'invitation' AND expires_at > $2
         ORDER BY email";
-    tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(link_from_row).collect()
 }
 
 /// Returns the email address of the user who created a link, either directly or with an API token.
-pub async fn author(tx: &mut Tx, link: &Link) -> Result<Option<String>, StoreError> {
+pub async fn creator_email(tx: &mut Tx, link: &Link) -> Result<Option<String>, StoreError> {
     let token_id = ApiTokenId::from_uuid(link.created_by.as_uuid());
     let token = api_tokens::get(tx, link.organisation_id, token_id).await?;
-    let person = token.map_or(link.created_by, |token| token.person_id);
-    Ok(users::get(tx, link.organisation_id, person).await?.map(|user| user.email))
+    let user_id = token.map_or(link.created_by, |token| token.person_id);
+    Ok(users::get(tx, link.organisation_id, user_id).await?.map(|user| user.email))
 }
 
 /// Deletes the links with this purpose and email address. Returns whether any existed.
-pub async fn forget(
+pub async fn delete(
     tx: &mut Tx,
     organisation: OrganisationId,
     purpose: &str,
@@ -106,9 +106,9 @@ pub async fn forget(
     Ok(tx.execute(SQL, params![organisation, purpose, email]).await? > 0)
 }
 
-fn read(row: &Row) -> Result<Link, StoreError> {
+fn link_from_row(row: &Row) -> Result<Link, StoreError> {
     Ok(from_row!(row => Link {
         get: organisation_id, email, created_by, created_at, expires_at;
-        word: role;
+        parse: role;
     }))
 }

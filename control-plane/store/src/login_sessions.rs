@@ -55,37 +55,37 @@ pub async fn insert(
 
 /// The result of redeeming a refresh token.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Use {
+pub enum Redemption {
     /// The token was valid and is now marked as used.
-    First(LoginSession),
+    Accepted(LoginSession),
     /// The token had already been used, so the caller must revoke its family.
-    Again(LoginSession),
+    Reused(LoginSession),
     /// The token is unknown, expired or revoked.
-    Refused,
+    Rejected,
 }
 
 /// Redeems a refresh token. If two requests race, only one is accepted.
-pub async fn spend(tx: &mut Tx, token_hash: Vec<u8>, now: Timestamp) -> Result<Use, StoreError> {
-    const SPEND: &str = "UPDATE sessions SET used_at = $2
+pub async fn redeem(tx: &mut Tx, token_hash: Vec<u8>, now: Timestamp) -> Result<Redemption, StoreError> {
+    const MARK_USED: &str = "UPDATE sessions SET used_at = $2
         WHERE token_hash = $1 AND used_at IS NULL AND revoked_at IS NULL AND expires_at > $2
         RETURNING organisation_id, id, family_id, user_id, generation, created_at, expires_at,
             used_at, revoked_at, client";
-    const LOOK: &str = "SELECT organisation_id, id, family_id, user_id, generation, created_at,
+    const SELECT: &str = "SELECT organisation_id, id, family_id, user_id, generation, created_at,
             expires_at, used_at, revoked_at, client FROM sessions WHERE token_hash = $1";
 
-    if let Some(row) = tx.fetch_optional(SPEND, params![token_hash.clone(), now]).await? {
-        return Ok(Use::First(read(&row)?));
+    if let Some(row) = tx.fetch_optional(MARK_USED, params![token_hash.clone(), now]).await? {
+        return Ok(Redemption::Accepted(session_from_row(&row)?));
     }
 
-    let Some(row) = tx.fetch_optional(LOOK, params![token_hash]).await? else {
-        return Ok(Use::Refused);
+    let Some(row) = tx.fetch_optional(SELECT, params![token_hash]).await? else {
+        return Ok(Redemption::Rejected);
     };
-    let session = read(&row)?;
-    Ok(if session.used_at.is_some() { Use::Again(session) } else { Use::Refused })
+    let session = session_from_row(&row)?;
+    Ok(if session.used_at.is_some() { Redemption::Reused(session) } else { Redemption::Rejected })
 }
 
 /// Revokes a token family, invalidating all of its refresh and access tokens.
-pub async fn end_family(
+pub async fn revoke_family(
     tx: &mut Tx,
     organisation: OrganisationId,
     family: SessionId,
@@ -97,21 +97,21 @@ pub async fn end_family(
 }
 
 /// Revokes all of a user's sessions except `current_family`. Returns the number of tokens revoked.
-pub async fn end_others(
+pub async fn revoke_other_sessions(
     tx: &mut Tx,
     organisation: OrganisationId,
     user: UserId,
-    kept: SessionId,
+    current_family: SessionId,
     now: Timestamp,
 ) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE sessions SET revoked_at = $4
         WHERE organisation_id = $1 AND user_id = $2 AND family_id <> $3 AND revoked_at IS NULL";
-    tx.execute(SQL, params![organisation, user, kept, now]).await
+    tx.execute(SQL, params![organisation, user, current_family, now]).await
 }
 
 /// An active session, as shown to its user.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Standing {
+pub struct ActiveSession {
     pub family: SessionId,
     pub began_at: Timestamp,
     pub seen_at: Timestamp,
@@ -119,12 +119,12 @@ pub struct Standing {
 }
 
 /// Returns a user's active sessions, most recently used first.
-pub async fn of_user(
+pub async fn list_for_user(
     tx: &mut Tx,
     organisation: OrganisationId,
     user: UserId,
     now: Timestamp,
-) -> Result<Vec<Standing>, StoreError> {
+) -> Result<Vec<ActiveSession>, StoreError> {
     const SQL: &str = "SELECT s.family_id AS family, MIN(s.created_at) AS began_at,
             MAX(s.created_at) AS seen_at, MAX(s.client) AS client
         FROM sessions s JOIN users u ON u.organisation_id = s.organisation_id AND u.id = s.user_id
@@ -133,12 +133,12 @@ pub async fn of_user(
         GROUP BY s.family_id HAVING MAX(s.expires_at) > $3 ORDER BY MAX(s.created_at) DESC";
     let rows = tx.fetch_all(SQL, params![organisation, user, now]).await?;
     rows.iter()
-        .map(|row| Ok(from_row!(row => Standing { get: family, began_at, seen_at, client; })))
+        .map(|row| Ok(from_row!(row => ActiveSession { get: family, began_at, seen_at, client; })))
         .collect()
 }
 
 /// Returns the user's role and generation counter, or `None` if the session is no longer active.
-pub async fn standing(
+pub async fn validate_session(
     tx: &mut Tx,
     organisation: OrganisationId,
     user: UserId,
@@ -149,10 +149,10 @@ pub async fn standing(
             WHERE sessions.organisation_id = $1 AND sessions.family_id = $3
                 AND sessions.user_id = $2 AND sessions.revoked_at IS NULL)";
     let row = tx.fetch_optional(SQL, params![organisation, user, family]).await?;
-    row.map(|row| Ok((row.word("role")?, row.get("generation")?))).transpose()
+    row.map(|row| Ok((row.parse("role")?, row.get("generation")?))).transpose()
 }
 
-fn read(row: &Row) -> Result<LoginSession, StoreError> {
+fn session_from_row(row: &Row) -> Result<LoginSession, StoreError> {
     Ok(from_row!(row => LoginSession {
         get: id, generation, created_at, expires_at, used_at, revoked_at, client;
         .. organisation: row.get("organisation_id")?,

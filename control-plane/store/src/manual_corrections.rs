@@ -1,6 +1,6 @@
 //! Storage for manual uptime corrections, which reference monitors by ID.
 
-use super::{Record, Row, StoreError, Table, Tx, Value, json_text, listed_id, rows_text};
+use super::{Record, Row, StoreError, Table, Tx, Value, to_json_column, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{CorrectionId, MonitorId, OrganisationId, UserId};
 use hyperverge_control_core::notification::Labels;
@@ -36,7 +36,7 @@ pub const CORRECTIONS: Table<StoredCorrection> = Table {
         Ok(from_row!(row => StoredCorrection {
             get: monitor_count, created_by, created_at;
             json: monitors, labels;
-            .. correction: read(row)?
+            .. correction: correction_from_row(row)?
         }))
     },
 };
@@ -51,8 +51,8 @@ pub async fn attach(
     let sql = crate::listed!(tx, "$4", [id uuid],
         "INSERT INTO corrected_monitors (organisation_id, monitor_id, correction_id, ends_at)
         SELECT $1, l.id, $2, $3 FROM listed l");
-    let monitors = rows_text(monitors.iter().map(|id| json!({ "id": listed_id(*id) })));
-    tx.execute(sql, params![organisation, correction.id, correction.time.end, monitors])
+    let monitors_json = encode_json_rows(monitors.iter().map(|id| json!({ "id": encode_json_uuid(*id) })));
+    tx.execute(sql, params![organisation, correction.id, correction.time.end, monitors_json])
         .await
         .map(drop)
 }
@@ -73,7 +73,7 @@ pub async fn delete(
 
 /// Returns `(monitor ID, correction, label selector)` for each of the monitors' corrections that
 /// overlap `range`, ordered by start time.
-pub(super) async fn of_monitors(
+pub(super) async fn list_for_monitors(
     tx: &mut Tx,
     organisation: OrganisationId,
     monitors: Vec<MonitorId>,
@@ -85,12 +85,12 @@ pub(super) async fn of_monitors(
             AND c.ends_at > $2 AND c.starts_at < $3 AND m.monitor_id ", uuids "$4",
         " ORDER BY c.starts_at, c.id");
     let rows = tx.fetch_all(sql, params![organisation, range.start, range.end, monitors]).await?;
-    rows.iter().map(|row| Ok((row.get("monitor_id")?, read(row)?, row.json("labels")?))).collect()
+    rows.iter().map(|row| Ok((row.get("monitor_id")?, correction_from_row(row)?, row.json("labels")?))).collect()
 }
 
-fn read(row: &Row) -> Result<ManualCorrection, StoreError> {
+fn correction_from_row(row: &Row) -> Result<ManualCorrection, StoreError> {
     let time = row.get("starts_at")?..row.get("ends_at")?;
-    Ok(from_row!(row => ManualCorrection { get: id, reason; word: kind; .. time: time }))
+    Ok(from_row!(row => ManualCorrection { get: id, reason; parse: kind; .. time: time }))
 }
 
 impl Record for StoredCorrection {
@@ -104,14 +104,14 @@ impl Record for StoredCorrection {
         1
     }
 
-    fn revise(&mut self, _: Timestamp) {}
+    fn bump_revision(&mut self, _: Timestamp) {}
 
-    fn values(&self) -> Result<Vec<Value>, StoreError> {
+    fn column_values(&self) -> Result<Vec<Value>, StoreError> {
         let ManualCorrection { id, kind, time, reason } = &self.correction;
         let mut values = params![id, kind.as_str(), time.start, time.end, reason];
         values.extend(params![
-            json_text("monitors", &self.monitors)?,
-            json_text("labels", &self.labels)?
+            to_json_column("monitors", &self.monitors)?,
+            to_json_column("labels", &self.labels)?
         ]);
         values.extend(params![self.monitor_count, self.created_by, self.created_at]);
         Ok(values)

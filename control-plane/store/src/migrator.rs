@@ -7,22 +7,22 @@ use sqlx::SqlStr;
 use sqlx::migrate::{Migration, MigrationType, Migrator};
 
 pub(super) fn sqlite() -> Migrator {
-    migrator(include!(concat!(env!("OUT_DIR"), "/sqlite.rs")))
+    build_migrator(include!(concat!(env!("OUT_DIR"), "/sqlite.rs")))
 }
 
 pub(super) fn postgres() -> Migrator {
-    migrator(include!(concat!(env!("OUT_DIR"), "/postgres.rs")))
+    build_migrator(include!(concat!(env!("OUT_DIR"), "/postgres.rs")))
 }
 
-fn migrator(files: &[(&str, &'static str)]) -> Migrator {
-    Migrator::with_migrations(files.iter().map(|(name, sql)| migration(name, sql)).collect())
+fn build_migrator(files: &[(&str, &'static str)]) -> Migrator {
+    Migrator::with_migrations(files.iter().map(|(name, sql)| parse_migration(name, sql)).collect())
 }
 
-fn migration(file_name: &str, sql: &'static str) -> Migration {
-    const FORM: &str = "the file of a migration is named like 0001_first_tables.sql";
-    let (version, description) = file_name.trim_end_matches(".sql").split_once('_').expect(FORM);
+fn parse_migration(file_name: &str, sql: &'static str) -> Migration {
+    const INVALID_NAME_MESSAGE: &str = "the file of a migration is named like 0001_first_tables.sql";
+    let (version, description) = file_name.trim_end_matches(".sql").split_once('_').expect(INVALID_NAME_MESSAGE);
     Migration::new(
-        version.parse().expect(FORM),
+        version.parse().expect(INVALID_NAME_MESSAGE),
         description.replace('_', " ").into(),
         MigrationType::Simple,
         SqlStr::from_static(sql),

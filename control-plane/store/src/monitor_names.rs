@@ -39,7 +39,7 @@ macro_rules! select {
 }
 
 /// Returns the names and labels that each monitor had during `range`, oldest first.
-pub async fn identities(
+pub async fn load_history(
     tx: &mut Tx,
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
@@ -54,11 +54,11 @@ pub async fn identities(
         }
     };
 
-    let values = params![organisation, range.start, range.end, ids, limits::PAST_IDENTITIES];
-    let mut found: BTreeMap<MonitorId, Vec<MonitorIdentity>> = BTreeMap::new();
+    let values = params![organisation, range.start, range.end, ids, limits::MAX_NAME_HISTORY_ROWS];
+    let mut by_monitor: BTreeMap<MonitorId, Vec<MonitorIdentity>> = BTreeMap::new();
     for row in tx.fetch_all(sql, values).await?.iter().rev() {
         let identity = from_row!(row => MonitorIdentity { get: since, name; json: labels; });
-        found.entry(row.get("monitor_id")?).or_default().push(identity);
+        by_monitor.entry(row.get("monitor_id")?).or_default().push(identity);
     }
-    Ok(found)
+    Ok(by_monitor)
 }

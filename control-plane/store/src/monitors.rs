@@ -3,8 +3,8 @@
 //! Creating a monitor also creates its first revision and a `monitor_states` row, which must be
 //! locked to change the verdict. A revision's secrets are kept only while an agent may need them.
 
-use super::specs::{self, Stored};
-use super::{Row, StoreError, Tx, assignments, listed_bytes, listed_id, rows_text};
+use super::specs::{self, EncodedSpec};
+use super::{Row, StoreError, Tx, assignments, encode_json_bytes, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -15,7 +15,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Maximum number of recently deleted monitors to scan when looking up a name.
-const DELETED_MONITORS: i64 = 10_000;
+const MAX_DELETED_MONITORS_SCANNED: i64 = 10_000;
 
 /// A stored monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,13 +38,13 @@ pub struct Monitor {
 
 impl Monitor {
     /// Returns the specification with its secrets decrypted.
-    pub fn whole_spec(
+    pub fn decrypt_spec(
         &self,
         keys: &Keys,
         organisation: OrganisationId,
     ) -> Result<MonitorSpec, StoreError> {
-        let Some(sealed) = &self.sealed_spec else { return Ok(self.spec.clone()) };
-        let json = specs::whole(keys, organisation, self.id, "", Some(sealed))?;
+        let Some(encrypted) = &self.sealed_spec else { return Ok(self.spec.clone()) };
+        let json = specs::decrypt(keys, organisation, self.id, "", Some(encrypted))?;
         serde_json::from_str(&json)
             .map_err(|error| StoreError::Column { column: "sealed_spec", source: Box::new(error) })
     }
@@ -66,19 +66,19 @@ macro_rules! select {
 }
 
 /// A new revision of a monitor.
-struct Revision {
+struct NewRevision {
     monitor_id: MonitorId,
     number: i64,
-    open: String,
-    filled: Option<Vec<u8>>,
+    redacted_spec: String,
+    encrypted_spec: Option<Vec<u8>>,
 }
 
 /// Stores revisions and queues their monitors for planning.
 async fn add_revisions(
     tx: &mut Tx,
     organisation: OrganisationId,
-    revisions: Vec<Revision>,
-    are_deleted: bool,
+    revisions: Vec<NewRevision>,
+    is_deletion: bool,
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2", [id uuid, revision bigint, spec text, filled bytea],
@@ -86,13 +86,13 @@ async fn add_revisions(
             (organisation_id, monitor_id, revision, open_spec, sealed_spec, created_at, deleted)
         SELECT $1, l.id, l.revision, l.spec, l.filled, $3, $4 FROM listed l");
 
-    let unplanned: Vec<_> = revisions.iter().map(|it| (it.monitor_id, it.number)).collect();
-    let rows = revisions.into_iter().map(|it| {
-        let (id, filled) = (listed_id(it.monitor_id), it.filled.map(listed_bytes));
-        json!({ "id": id, "revision": it.number, "spec": it.open, "filled": filled })
+    let unplanned: Vec<_> = revisions.iter().map(|revision| (revision.monitor_id, revision.number)).collect();
+    let rows = revisions.into_iter().map(|revision| {
+        let (id, encrypted_spec) = (encode_json_uuid(revision.monitor_id), revision.encrypted_spec.map(encode_json_bytes));
+        json!({ "id": id, "revision": revision.number, "spec": revision.redacted_spec, "filled": encrypted_spec })
     });
 
-    tx.execute(sql, params![organisation, rows_text(rows), now, are_deleted]).await?;
+    tx.execute(sql, params![organisation, encode_json_rows(rows), now, is_deletion]).await?;
     assignments::add_unplanned(tx, organisation, &unplanned).await
 }
 
@@ -116,28 +116,28 @@ pub async fn insert_all(
     monitors: &[(MonitorId, &MonitorSpec)],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2", [id uuid, name text, spec text, sealed bytea, enabled boolean],
+    let insert_monitors = crate::listed!(tx, "$2", [id uuid, name text, spec text, sealed bytea, enabled boolean],
         "INSERT INTO monitors (organisation_id, id, name, revision, open_spec, sealed_spec,
             enabled, created_at, updated_at)
         SELECT $1, l.id, l.name, 1, l.spec, l.sealed, l.enabled, $3, $3 FROM listed l");
-    let states = crate::listed!(tx, "$2", [id uuid],
+    let insert_states = crate::listed!(tx, "$2", [id uuid],
         "INSERT INTO monitor_states (organisation_id, monitor_id, generation, verdict, since)
         SELECT $1, l.id, 1, 'unknown', $3 FROM listed l");
 
     let (mut rows, mut revisions) = (Vec::new(), Vec::new());
     for &(id, spec) in monitors {
-        let Stored { open, sealed, filled } =
-            specs::store(tx, keys, (organisation, id), spec).await?;
+        let EncodedSpec { redacted, encrypted, resolved } =
+            specs::encode(tx, keys, (organisation, id), spec).await?;
         rows.push(json!({
-            "id": listed_id(id), "name": spec.name, "spec": open,
-            "sealed": sealed.map(listed_bytes), "enabled": spec.enabled,
+            "id": encode_json_uuid(id), "name": spec.name, "spec": redacted,
+            "sealed": encrypted.map(encode_json_bytes), "enabled": spec.enabled,
         }));
-        revisions.push(Revision { monitor_id: id, number: 1, open, filled });
+        revisions.push(NewRevision { monitor_id: id, number: 1, redacted_spec: redacted, encrypted_spec: resolved });
     }
 
-    tx.execute(sql, params![organisation, rows_text(rows.into_iter()), now]).await?;
-    let ids = monitors.iter().map(|(id, _)| json!({ "id": listed_id(*id) }));
-    tx.execute(states, params![organisation, rows_text(ids), now]).await?;
+    tx.execute(insert_monitors, params![organisation, encode_json_rows(rows.into_iter()), now]).await?;
+    let ids = monitors.iter().map(|(id, _)| json!({ "id": encode_json_uuid(*id) }));
+    tx.execute(insert_states, params![organisation, encode_json_rows(ids), now]).await?;
     add_revisions(tx, organisation, revisions, false, now).await
 }
 
@@ -149,18 +149,18 @@ pub async fn get(
 ) -> Result<Option<Monitor>, StoreError> {
     const SQL: &str = select!("m.id = $2");
     let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
-    row.map(|row| read(&row)).transpose()
+    row.map(|row| monitor_from_row(&row)).transpose()
 }
 
 /// Looks up a monitor by name.
-pub async fn by_name(
+pub async fn find_by_name(
     tx: &mut Tx,
     organisation: OrganisationId,
     name: &str,
 ) -> Result<Option<Monitor>, StoreError> {
     const SQL: &str = select!("m.name = $2");
     let row = tx.fetch_optional(SQL, params![organisation, name]).await?;
-    row.map(|row| read(&row)).transpose()
+    row.map(|row| monitor_from_row(&row)).transpose()
 }
 
 /// Loads a monitor and locks it against concurrent changes until the transaction ends.
@@ -181,16 +181,16 @@ pub async fn lock_all(
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
-    let plain = crate::among!(tx, "SELECT id, name FROM monitors
+    let select = crate::among!(tx, "SELECT id, name FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
-    let locking = crate::among!(tx, "SELECT id, name FROM monitors
+    let select_for_update = crate::among!(tx, "SELECT id, name FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id FOR UPDATE");
-    let rows = tx.fetch_all(tx.for_update(plain, locking), params![organisation, ids]).await?;
+    let rows = tx.fetch_all(tx.for_update(select, select_for_update), params![organisation, ids]).await?;
     rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
 }
 
 /// Returns a page of monitors in name order, starting after the name `after`.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
     after: &str,
@@ -198,11 +198,11 @@ pub async fn page(
 ) -> Result<Vec<Monitor>, StoreError> {
     const SQL: &str = select!("m.name > $2 ORDER BY m.name LIMIT $3");
     let rows = tx.fetch_all(SQL, params![organisation, after, limit]).await?;
-    rows.iter().map(read).collect()
+    rows.iter().map(monitor_from_row).collect()
 }
 
 /// Returns the monitors with the given IDs, ordered by name.
-pub async fn these(
+pub async fn get_many(
     tx: &mut Tx,
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
@@ -217,42 +217,42 @@ pub async fn these(
                 WHERE organisation_id = $1 AND kind = 'Monitor' AND resource_id = m.id) AS source
         FROM monitors m WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.name || ''");
     let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
-    rows.iter().map(read).collect()
+    rows.iter().map(monitor_from_row).collect()
 }
 
 /// Returns the ID and name of each monitor that explicitly lists `region`, ordered by name.
-pub async fn naming_region(
+pub async fn referencing_region(
     tx: &mut Tx,
     organisation: OrganisationId,
     region: &str,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
-    naming(tx, organisation, region, |spec| &spec.regions).await
+    find_referencing(tx, organisation, region, |spec| &spec.regions).await
 }
 
 /// Returns the ID and name of each monitor that notifies `channel`, ordered by name.
-pub async fn naming_channel(
+pub async fn referencing_channel(
     tx: &mut Tx,
     organisation: OrganisationId,
     channel: &str,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
-    naming(tx, organisation, channel, |spec| &spec.notify).await
+    find_referencing(tx, organisation, channel, |spec| &spec.notify).await
 }
 
-async fn naming(
+async fn find_referencing(
     tx: &mut Tx,
     organisation: OrganisationId,
-    wanted: &str,
-    list: fn(&MonitorSpec) -> &Vec<String>,
+    referenced_name: &str,
+    references_in: fn(&MonitorSpec) -> &Vec<String>,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
     // `LIKE` only finds candidates, because a label may contain the same string, so each
     // specification is checked below. Names never contain `LIKE` wildcards.
     const SQL: &str = "SELECT id, name, open_spec FROM monitors
         WHERE organisation_id = $1 AND open_spec LIKE $2 ORDER BY name";
 
-    let rows = tx.fetch_all(SQL, params![organisation, format!("%\"{wanted}\"%")]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation, format!("%\"{referenced_name}\"%")]).await?;
     let mut names = Vec::new();
     for row in &rows {
-        if list(&specs::read(row)?).iter().any(|name| name == wanted) {
+        if references_in(&specs::redacted_from_row(row)?).iter().any(|name| name == referenced_name) {
             names.push((row.get("id")?, row.get("name")?));
         }
     }
@@ -260,7 +260,7 @@ async fn naming(
 }
 
 /// Returns `true` if the monitor exists or has been deleted.
-pub async fn existed(
+pub async fn ever_existed(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: MonitorId,
@@ -304,25 +304,25 @@ pub async fn replace(
         SET name = $3, revision = $4, open_spec = $5, sealed_spec = $6, enabled = $7,
             updated_at = $8
         WHERE organisation_id = $1 AND id = $2";
-    const RETARGET: &str =
+    const SET_TARGET_REVISION: &str =
         "UPDATE monitors SET target_revision = $3 WHERE organisation_id = $1 AND id = $2";
 
     // Redact before comparing, because the stored specification is redacted too.
-    let shown = hyperverge_control_core::secrets::redact(spec);
-    if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_same_target(&shown)) {
-        tx.execute(RETARGET, params![organisation, id, revision]).await?;
-        let series = super::series::of_monitor(tx, organisation, id, None).await?;
-        super::latency::bands::mark(tx, series.iter().map(|it| it.id).collect()).await?;
+    let redacted_spec = hyperverge_control_core::secrets::redact(spec);
+    if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_same_target(&redacted_spec)) {
+        tx.execute(SET_TARGET_REVISION, params![organisation, id, revision]).await?;
+        let series = super::series::list_for_monitor(tx, organisation, id, None).await?;
+        super::latency::bands::request_update(tx, series.iter().map(|entry| entry.id).collect()).await?;
     }
 
-    let Stored { open, sealed, filled } = specs::store(tx, keys, (organisation, id), spec).await?;
+    let EncodedSpec { redacted, encrypted, resolved } = specs::encode(tx, keys, (organisation, id), spec).await?;
     let (name, enabled) = (&spec.name, spec.enabled);
-    let values = params![organisation, id, name, revision, &open, sealed, enabled, now];
+    let values = params![organisation, id, name, revision, &redacted, encrypted, enabled, now];
     tx.execute(SQL, values).await?;
 
-    super::states::reconsider(tx, organisation, vec![id]).await?;
-    super::alerts::marks::monitor(tx, organisation, id).await?;
-    let revisions = vec![Revision { monitor_id: id, number: revision, open, filled }];
+    super::states::request_evaluation(tx, organisation, vec![id]).await?;
+    super::alerts::marks::mark_monitor(tx, organisation, id).await?;
+    let revisions = vec![NewRevision { monitor_id: id, number: revision, redacted_spec: redacted, encrypted_spec: resolved }];
     add_revisions(tx, organisation, revisions, false, now).await
 }
 
@@ -366,8 +366,8 @@ pub async fn delete_all(
 
     let mut revisions = Vec::new();
     for monitor in monitors {
-        let (number, open) = (monitor.revision + 1, super::json_text("open_spec", &monitor.spec)?);
-        revisions.push(Revision { monitor_id: monitor.id, number, open, filled: None });
+        let (number, redacted_spec) = (monitor.revision + 1, super::to_json_column("open_spec", &monitor.spec)?);
+        revisions.push(NewRevision { monitor_id: monitor.id, number, redacted_spec, encrypted_spec: None });
     }
     add_revisions(tx, organisation, revisions, true, now).await
 }
@@ -376,7 +376,7 @@ pub async fn delete_all(
 ///
 /// Specifications that only a newer release can parse are skipped, so that they don't block
 /// notifications.
-pub async fn newest_specs(
+pub async fn latest_specs(
     tx: &mut Tx,
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
@@ -390,7 +390,7 @@ pub async fn newest_specs(
 
     let mut specs = BTreeMap::new();
     for row in &rows {
-        if let Ok(spec) = specs::read(row) {
+        if let Ok(spec) = specs::redacted_from_row(row) {
             specs.insert(row.get("monitor_id")?, spec);
         }
     }
@@ -398,7 +398,7 @@ pub async fn newest_specs(
 }
 
 /// Resolves monitor names to IDs.
-pub async fn ids_of(
+pub async fn ids_by_name(
     tx: &mut Tx,
     organisation: OrganisationId,
     names: Vec<String>,
@@ -417,13 +417,13 @@ pub async fn revisions_by_name(
 ) -> Result<Vec<(String, (MonitorId, i64))>, StoreError> {
     let sql = crate::among!(tx, "SELECT name, id, revision FROM monitors
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
-    let read = |row: &Row| Ok((row.get("name")?, (row.get("id")?, row.get("revision")?)));
-    tx.fetch_as(sql, params![organisation, ids], read).await
+    let parse_row = |row: &Row| Ok((row.get("name")?, (row.get("id")?, row.get("revision")?)));
+    tx.fetch_as(sql, params![organisation, ids], parse_row).await
 }
 
 /// Resolves names to the most recently deleted monitor with each name, ignoring deletions before
 /// `since`.
-pub async fn deleted_ids_of(
+pub async fn deleted_ids_by_name(
     tx: &mut Tx,
     organisation: OrganisationId,
     names: &[String],
@@ -431,46 +431,46 @@ pub async fn deleted_ids_of(
 ) -> Result<BTreeMap<String, MonitorId>, StoreError> {
     const SQL: &str = "SELECT monitor_id, open_spec FROM monitor_revisions
         WHERE organisation_id = $1 AND deleted AND created_at >= $2 ORDER BY created_at DESC LIMIT $3";
-    let mut found = BTreeMap::new();
+    let mut ids = BTreeMap::new();
     if names.is_empty() {
-        return Ok(found);
+        return Ok(ids);
     }
 
-    for row in &tx.fetch_all(SQL, params![organisation, since, DELETED_MONITORS]).await? {
-        if let Some(spec) = specs::read(row).ok().filter(|spec| names.contains(&spec.name)) {
-            found.entry(spec.name).or_insert(row.get("monitor_id")?);
+    for row in &tx.fetch_all(SQL, params![organisation, since, MAX_DELETED_MONITORS_SCANNED]).await? {
+        if let Some(spec) = specs::redacted_from_row(row).ok().filter(|spec| names.contains(&spec.name)) {
+            ids.entry(spec.name).or_insert(row.get("monitor_id")?);
         }
     }
-    Ok(found)
+    Ok(ids)
 }
 
 /// Returns all enabled monitors whose specification this release can parse.
-pub async fn enabled(
+pub async fn load_all_enabled(
     tx: &mut Tx,
     organisation: OrganisationId,
 ) -> Result<BTreeMap<MonitorId, FleetMonitor>, StoreError> {
-    let ids = super::samples::all(tx, organisation).await?;
-    enabled_of(tx, organisation, ids).await
+    let ids = super::samples::all_monitor_ids(tx, organisation).await?;
+    load_enabled(tx, organisation, ids).await
 }
 
 /// Loads the given monitors, skipping any that are disabled.
-pub async fn enabled_of(
+pub async fn load_enabled(
     tx: &mut Tx,
     organisation: OrganisationId,
     ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, FleetMonitor>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, revision, open_spec FROM monitors
         WHERE organisation_id = $1 AND enabled AND id ", uuids "$2", "");
-    let read = |row: &Row| {
+    let parse_row = |row: &Row| {
         let (id, revision): (MonitorId, i64) = (row.get("id")?, row.get("revision")?);
-        Ok(specs::read(row).ok().map(|spec| (id, FleetMonitor::new(revision, spec))))
+        Ok(specs::redacted_from_row(row).ok().map(|spec| (id, FleetMonitor::new(revision, spec))))
     };
-    Ok(tx.fetch_as(sql, params![organisation, ids], read).await?.into_iter().flatten().collect())
+    Ok(tx.fetch_as(sql, params![organisation, ids], parse_row).await?.into_iter().flatten().collect())
 }
 
-fn read(row: &Row) -> Result<Monitor, StoreError> {
+fn monitor_from_row(row: &Row) -> Result<Monitor, StoreError> {
     Ok(from_row!(row => Monitor {
         get: id, revision, sealed_spec, created_at, updated_at, verdict, scope, source;
-        .. spec: specs::read(row)?,
+        .. spec: specs::redacted_from_row(row)?,
     }))
 }

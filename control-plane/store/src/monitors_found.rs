@@ -6,9 +6,9 @@
 
 use super::monitors::{self, Monitor};
 use super::regions::Region;
-use super::states::Behind;
+use super::states::LaggingMonitors;
 use super::{Row, StoreError, Tx};
-use crate::limits::MONITORS_SEARCHED;
+use crate::limits::MONITOR_SEARCH_BATCH_SIZE;
 use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -51,13 +51,13 @@ impl State {
     ];
 
     fn as_str(self) -> &'static str {
-        Self::ALL.iter().find(|(_, state)| *state == self).map_or("", |(word, _)| word)
+        Self::ALL.iter().find(|(_, state)| *state == self).map_or("", |(name, _)| name)
     }
 }
 
 /// The fields of a monitor specification that filters match against.
 #[derive(Deserialize)]
-struct Searched {
+struct SearchableSpec {
     #[serde(default)]
     kind: Kind,
     title: Option<String>,
@@ -68,24 +68,24 @@ struct Searched {
 }
 
 /// Returns a page of matching monitors, starting after the name `after`.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
     filter: &Filter,
     after: &str,
     limit: i64,
 ) -> Result<Vec<Monitor>, StoreError> {
-    let found = names(tx, organisation, filter, after, usize::try_from(limit).unwrap_or(0)).await?;
-    monitors::these(tx, organisation, found.into_iter().map(|(id, _)| id).collect()).await
+    let matches = list_names(tx, organisation, filter, after, usize::try_from(limit).unwrap_or(0)).await?;
+    monitors::get_many(tx, organisation, matches.into_iter().map(|(id, _)| id).collect()).await
 }
 
 /// Like [`list_page`], but returns only each monitor's ID and name.
-pub async fn names(
+pub async fn list_names(
     tx: &mut Tx,
     organisation: OrganisationId,
     filter: &Filter,
     after: &str,
-    wanted: usize,
+    limit: usize,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
     const SQL: &str = "SELECT m.id, m.name, m.open_spec, s.verdict
         FROM monitors m JOIN monitor_states s
@@ -95,42 +95,42 @@ pub async fn names(
         ORDER BY m.name LIMIT $4";
 
     let state = filter.state.map_or("", State::as_str);
-    let is_affected = matches!(filter.state, Some(State::Up | State::Unknown));
-    let behind = match is_affected {
-        true => Behind::read(tx, organisation, None).await?,
-        false => Behind::default(),
+    let depends_on_lag = matches!(filter.state, Some(State::Up | State::Unknown));
+    let lagging = match depends_on_lag {
+        true => LaggingMonitors::load(tx, organisation, None).await?,
+        false => LaggingMonitors::default(),
     };
-    let stored = if behind.is_empty() { state } else { State::Up.as_str() };
+    let stored_verdict = if lagging.is_empty() { state } else { State::Up.as_str() };
 
     let text = filter.text.as_ref().map(|text| text.to_lowercase());
-    let (mut after, mut found) = (after.to_owned(), Vec::new());
+    let (mut after, mut matches) = (after.to_owned(), Vec::new());
     // Start with a batch of one page, which is enough if every monitor matches.
-    let mut step = i64::try_from(wanted).unwrap_or(i64::MAX).min(MONITORS_SEARCHED);
+    let mut batch_size = i64::try_from(limit).unwrap_or(i64::MAX).min(MONITOR_SEARCH_BATCH_SIZE);
     loop {
-        let values = params![organisation, &after, state, step, stored];
+        let values = params![organisation, &after, state, batch_size, stored_verdict];
         let rows = tx.fetch_all(SQL, values).await?;
         for row in &rows {
             after = row.get("name")?;
             let id = row.get("id")?;
-            let (verdict, _) = behind.shown(id, (row.word("verdict")?, Timestamp::UNIX_EPOCH));
-            let has_state = !is_affected || verdict.as_str() == state;
-            if found.len() < wanted && has_state && filter.matches(row, &after, text.as_deref())? {
-                found.push((id, after.clone()));
+            let (verdict, _) = lagging.display_verdict(id, (row.parse("verdict")?, Timestamp::UNIX_EPOCH));
+            let state_matches = !depends_on_lag || verdict.as_str() == state;
+            if matches.len() < limit && state_matches && filter.matches(row, &after, text.as_deref())? {
+                matches.push((id, after.clone()));
             }
         }
 
-        let read = i64::try_from(rows.len()).unwrap_or(i64::MAX);
-        if found.len() == wanted || read < step {
-            return Ok(found);
+        let row_count = i64::try_from(rows.len()).unwrap_or(i64::MAX);
+        if matches.len() == limit || row_count < batch_size {
+            return Ok(matches);
         }
-        step = MONITORS_SEARCHED;
+        batch_size = MONITOR_SEARCH_BATCH_SIZE;
     }
 }
 
 /// Returns `true` if `labels` contains all `required` labels. See [`Filter::labels`].
-pub fn has_labels(labels: &BTreeMap<String, String>, wanted: &[(String, Option<String>)]) -> bool {
-    wanted.iter().all(|(label, value)| {
-        labels.get(label).is_some_and(|given| value.as_ref().is_none_or(|value| value == given))
+pub fn has_labels(labels: &BTreeMap<String, String>, required: &[(String, Option<String>)]) -> bool {
+    required.iter().all(|(label, value)| {
+        labels.get(label).is_some_and(|actual| value.as_ref().is_none_or(|value| value == actual))
     })
 }
 
@@ -138,8 +138,8 @@ impl Filter {
     /// Returns `true` if the filter has no criteria and so matches every monitor.
     pub fn is_empty(&self) -> bool {
         let Self { text, labels, kind, state, region } = self;
-        let any = text.is_some() || kind.is_some() || state.is_some() || region.is_some();
-        !any && labels.is_empty()
+        let has_criteria = text.is_some() || kind.is_some() || state.is_some() || region.is_some();
+        !has_criteria && labels.is_empty()
     }
 
     /// Returns `true` if the monitor in `row` matches. `text` must already be lowercase.
@@ -152,19 +152,19 @@ impl Filter {
             return Ok(true);
         }
 
-        let spec: Searched = row.json("open_spec")?;
-        let holds = |part: &str| text.is_none_or(|text| part.to_lowercase().contains(text));
+        let spec: SearchableSpec = row.json("open_spec")?;
+        let contains_text = |field: &str| text.is_none_or(|text| field.to_lowercase().contains(text));
         Ok(self.kind.is_none_or(|kind| kind == spec.kind)
             && has_labels(&spec.labels, &self.labels)
             && self.region.as_ref().is_none_or(|region| spec.is_checked_from(region))
-            && (holds(name)
-                || spec.title.as_deref().is_some_and(holds)
-                || holds(&spec.target)
-                || spec.labels.values().any(|value| holds(value))))
+            && (contains_text(name)
+                || spec.title.as_deref().is_some_and(contains_text)
+                || contains_text(&spec.target)
+                || spec.labels.values().any(|value| contains_text(value))))
     }
 }
 
-impl Searched {
+impl SearchableSpec {
     /// Returns `true` if the monitor runs in `region`. The wildcard `*` matches any region that has
     /// had an agent and is neither retired nor private.
     fn is_checked_from(&self, region: &Region) -> bool {

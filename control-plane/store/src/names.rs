@@ -27,15 +27,15 @@ macro_rules! names {
     };
 }
 
-pub const MONITORS: Names = names!("monitors", "name", slug);
-pub const CHANNELS: Names = names!("channels", "name", slug);
-pub const ROUTES: Names = names!("routes", "name", slug);
-pub const OBJECTIVES: Names = names!("objectives", "name", slug);
-pub const REPORT_SCHEDULES: Names = names!("report_schedules", "name", slug);
-pub const STATUS_PAGES: Names = names!("status_pages", "name", slug);
-pub const REGIONS: Names = names!("regions", "name", slug);
-pub const SECRETS: Names = names!("secrets", "lower_name", lower);
-pub const PEOPLE: Names = names!("users", "email", lower);
+pub const MONITORS: Names = names!("monitors", "name", slugify);
+pub const CHANNELS: Names = names!("channels", "name", slugify);
+pub const ROUTES: Names = names!("routes", "name", slugify);
+pub const OBJECTIVES: Names = names!("objectives", "name", slugify);
+pub const REPORT_SCHEDULES: Names = names!("report_schedules", "name", slugify);
+pub const STATUS_PAGES: Names = names!("status_pages", "name", slugify);
+pub const REGIONS: Names = names!("regions", "name", slugify);
+pub const SECRETS: Names = names!("secrets", "lower_name", trim_and_lowercase);
+pub const USERS: Names = names!("users", "email", trim_and_lowercase);
 /// Maintenance window names need not be unique. A name resolves to the window that ends last.
 pub const MAINTENANCE_WINDOWS: Names = Names {
     id: "SELECT id FROM suppressions WHERE organisation_id = $1 AND text = $2
@@ -43,17 +43,17 @@ pub const MAINTENANCE_WINDOWS: Names = Names {
     ..names!("suppressions", "text", |name| name.trim().to_owned())
 };
 
-fn slug(name: &str) -> String {
+fn slugify(name: &str) -> String {
     to_slug(name.to_owned())
 }
 
-fn lower(name: &str) -> String {
+fn trim_and_lowercase(name: &str) -> String {
     name.trim().to_lowercase()
 }
 
 impl Names {
     /// Returns the ID of the resource with the given name.
-    pub async fn id<I: Id>(
+    pub async fn find_id<I: Id>(
         &self,
         tx: &mut Tx,
         organisation: OrganisationId,
@@ -69,7 +69,7 @@ impl Names {
     }
 
     /// Returns the name of the resource with the given ID.
-    pub async fn name(
+    pub async fn find_name(
         &self,
         tx: &mut Tx,
         organisation: OrganisationId,

@@ -6,7 +6,7 @@ use hyperverge_control_core::subject::SubjectKind;
 
 /// Returns a monitor's latest target, even if the monitor was deleted. Returns `None` if the
 /// subject is not a monitor.
-pub async fn target(
+pub async fn monitor_target(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     kind: SubjectKind,
@@ -16,6 +16,6 @@ pub async fn target(
     if kind != SubjectKind::Monitor {
         return Ok(None);
     }
-    let specs = monitors::newest_specs(tx, organisation_id, vec![id]).await?;
+    let specs = monitors::latest_specs(tx, organisation_id, vec![id]).await?;
     Ok(specs.into_values().next().map(|spec| spec.target))
 }

@@ -2,8 +2,8 @@
 
 use super::definitions::{self, Definition};
 use super::incidents::Incident;
-use super::{StoreError, Tx, json_text};
-use crate::limits::OBJECTIVE_STATE_MS;
+use super::{StoreError, Tx, to_json_column};
+use crate::limits::MAX_OBJECTIVE_STATE_AGE;
 use crate::params;
 use hyperverge_api_types::ObjectiveState;
 use hyperverge_control_core::ids::{IncidentId, ObjectiveId, OrganisationId};
@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 pub type StoredObjective = Definition<ObjectiveSpec>;
 
 /// Returns the organisations that have an SLO, or an open incident for a deleted SLO.
-pub async fn organisations(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
+pub async fn organisations_to_evaluate(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM objectives
         UNION SELECT organisation_id FROM incidents
             WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND subject_kind = 'objective'";
@@ -24,7 +24,7 @@ pub async fn organisations(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreErro
 
 /// Returns the calculated states of the given SLOs, omitting any that are stale or belong to an
 /// older revision.
-pub async fn states(
+pub async fn load_states(
     tx: &mut Tx,
     organisation: OrganisationId,
     objectives: &[StoredObjective],
@@ -33,8 +33,8 @@ pub async fn states(
     let sql = crate::among!(tx, "SELECT o.id, s.state FROM objectives o JOIN objective_states s
             ON s.organisation_id = o.organisation_id AND s.objective_id = o.id AND s.revision = o.revision
         WHERE o.organisation_id = $1 AND s.calculated_at > $2 AND o.id ", uuids "$3", "");
-    let ids = Vec::from_iter(objectives.iter().map(|it| it.id));
-    let rows = tx.fetch_all(sql, params![organisation, now - OBJECTIVE_STATE_MS, ids]).await?;
+    let ids = Vec::from_iter(objectives.iter().map(|objective| objective.id));
+    let rows = tx.fetch_all(sql, params![organisation, now - MAX_OBJECTIVE_STATE_AGE, ids]).await?;
     rows.iter().map(|row| Ok((row.get("id")?, row.json("state")?))).collect()
 }
 
@@ -48,20 +48,20 @@ pub async fn save_state(
             (organisation_id, objective_id, revision, calculated_at, state) VALUES ($1, $2, $3, $4, $5)
         ON CONFLICT (organisation_id, objective_id) DO UPDATE SET revision = excluded.revision,
             calculated_at = excluded.calculated_at, state = excluded.state";
-    let (at, state) = (state.at.0, json_text("state", state)?);
-    tx.execute(SQL, params![organisation, objective.id, objective.revision, at, state])
+    let (calculated_at, state) = (state.at.0, to_json_column("state", state)?);
+    tx.execute(SQL, params![organisation, objective.id, objective.revision, calculated_at, state])
         .await
         .map(drop)
 }
 
 /// Returns the specifications of the SLOs that the given incidents concern, keyed by subject ID.
-pub async fn of_incidents(
+pub async fn specs_for_incidents(
     tx: &mut Tx,
     organisation: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
 ) -> Result<BTreeMap<String, ObjectiveSpec>, StoreError> {
-    let about_one = incidents.values().filter(|it| it.subject_kind == SubjectKind::Objective);
-    let ids: Vec<ObjectiveId> = about_one.filter_map(|it| it.subject_id.parse().ok()).collect();
+    let slo_incidents = incidents.values().filter(|incident| incident.subject_kind == SubjectKind::Objective);
+    let ids: Vec<ObjectiveId> = slo_incidents.filter_map(|incident| incident.subject_id.parse().ok()).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -69,17 +69,17 @@ pub async fn of_incidents(
     let sql = crate::among!(tx, "SELECT * FROM objectives WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
     rows.iter()
-        .map(|row| definitions::read::<ObjectiveSpec>(row).map(|it| (it.id.to_string(), it.spec)))
+        .map(|row| definitions::read::<ObjectiveSpec>(row).map(|objective| (objective.id.to_string(), objective.spec)))
         .collect()
 }
 
 /// Returns the ID and name of each SLO that notifies `channel`.
-pub async fn naming_channel(
+pub async fn referencing_channel(
     tx: &mut Tx,
     organisation: OrganisationId,
     channel: &str,
 ) -> Result<Vec<(ObjectiveId, String)>, StoreError> {
-    let found: Vec<StoredObjective> = definitions::find(tx, organisation, Some(channel)).await?;
-    let naming = found.into_iter().filter(|it| it.spec.notify.iter().any(|name| name == channel));
-    Ok(naming.map(|it| (it.id, it.spec.name)).collect())
+    let candidates: Vec<StoredObjective> = definitions::find(tx, organisation, Some(channel)).await?;
+    let matching = candidates.into_iter().filter(|objective| objective.spec.notify.iter().any(|name| name == channel));
+    Ok(matching.map(|objective| (objective.id, objective.spec.name)).collect())
 }

@@ -6,43 +6,43 @@
 //! migration and exits.
 
 use super::StoreError;
-use crate::limits::{OLDER_GRACE, OLDER_REMINDER, OLDER_WAIT};
+use crate::limits::{UPGRADE_WARNING_DELAY, UPGRADE_WARNING_INTERVAL, UPGRADE_WAIT_TIMEOUT};
 use hyperverge_control_base::clock;
 use hyperverge_logging::warn;
 use std::time::{Duration, Instant};
 
 /// Version of the latest migration that encrypts secrets.
-pub(super) const SEALED: i64 = 15;
-const LOOK_AGAIN: Duration = Duration::from_millis(250);
+pub(super) const ENCRYPTION_MIGRATION_VERSION: i64 = 15;
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Tracks how long an upgrade has been waiting for older control planes to exit.
-pub(super) struct Wait {
-    began: Instant,
-    named: Option<Instant>,
+pub(super) struct UpgradeWaiter {
+    started_at: Instant,
+    last_warned_at: Option<Instant>,
 }
 
-impl Wait {
-    pub(super) fn begin() -> Self {
-        Self { began: clock::monotonic(), named: None }
+impl UpgradeWaiter {
+    pub(super) fn new() -> Self {
+        Self { started_at: clock::monotonic(), last_warned_at: None }
     }
 
     /// Sleeps for one poll interval, periodically logging the processes listed in `who`.
     ///
     /// Fails once the total wait exceeds the timeout.
-    pub(super) async fn on(&mut self, who: String) -> Result<(), StoreError> {
-        if self.began.elapsed() > OLDER_WAIT {
-            return Err(StoreError::Older(who));
+    pub(super) async fn wait_for(&mut self, who: String) -> Result<(), StoreError> {
+        if self.started_at.elapsed() > UPGRADE_WAIT_TIMEOUT {
+            return Err(StoreError::OlderVersionRunning(who));
         }
 
         // Delay the first warning, because an up-to-date control plane that is starting
         // concurrently appears in the list briefly.
-        let is_due = self.named.is_none_or(|named| named.elapsed() > OLDER_REMINDER);
-        if is_due && self.began.elapsed() > OLDER_GRACE {
-            self.named = Some(clock::monotonic());
+        let is_warning_due = self.last_warned_at.is_none_or(|warned_at| warned_at.elapsed() > UPGRADE_WARNING_INTERVAL);
+        if is_warning_due && self.started_at.elapsed() > UPGRADE_WARNING_DELAY {
+            self.last_warned_at = Some(clock::monotonic());
             warn!(who, "the upgrade waits for control planes of an older version; stop them");
         }
 
-        tokio::time::sleep(LOOK_AGAIN).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         Ok(())
     }
 }

@@ -6,7 +6,7 @@ use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::time::Timestamp;
 
 /// The initial name of the first organisation.
-pub const FIRST_NAME: &str = "default";
+pub const DEFAULT_NAME: &str = "default";
 
 /// Stores a new organisation.
 pub async fn insert(
@@ -53,7 +53,7 @@ pub async fn claim_installation(
 }
 
 /// Returns the IDs of all organisations.
-pub async fn ids(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
+pub async fn list_ids(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM organisations ORDER BY organisation_id";
     let rows = tx.fetch_all(SQL, params![]).await?;
     rows.iter().map(|row| row.get("organisation_id")).collect()
@@ -62,31 +62,31 @@ pub async fn ids(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
 /// Locks the organisation until the transaction ends, to serialise checks of organisation-wide
 /// limits.
 pub async fn lock(tx: &mut Tx, id: OrganisationId) -> Result<(), StoreError> {
-    const PLAIN: &str = "SELECT 1 AS n FROM organisations WHERE organisation_id = $1";
-    const LOCKING: &str = "SELECT 1 AS n FROM organisations WHERE organisation_id = $1 FOR UPDATE";
-    let sql = tx.for_update(PLAIN, LOCKING);
+    const SELECT: &str = "SELECT 1 AS n FROM organisations WHERE organisation_id = $1";
+    const SELECT_FOR_UPDATE: &str = "SELECT 1 AS n FROM organisations WHERE organisation_id = $1 FOR UPDATE";
+    let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     tx.fetch_optional(sql, params![id]).await.map(drop)
 }
 
 /// Returns the ID of the first organisation to register, which administers the installation.
-pub async fn first(tx: &mut Tx) -> Result<Option<OrganisationId>, StoreError> {
+pub async fn primary_id(tx: &mut Tx) -> Result<Option<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM installation";
     tx.fetch_optional(SQL, params![]).await?.map(|row| row.get("organisation_id")).transpose()
 }
 
 /// Returns the IDs of the first organisation and of the user who registered it.
-pub async fn first_owner(tx: &mut Tx) -> Result<Option<(OrganisationId, UserId)>, StoreError> {
+pub async fn installation_owner(tx: &mut Tx) -> Result<Option<(OrganisationId, UserId)>, StoreError> {
     const SQL: &str = "SELECT organisation_id, owner_id FROM installation";
     let Some(row) = tx.fetch_optional(SQL, params![]).await? else { return Ok(None) };
     Ok(Some((row.get("organisation_id")?, row.get("owner_id")?)))
 }
 
 /// Looks up an organisation by ID or name. Returns `None` unless exactly one matches.
-pub async fn find(tx: &mut Tx, named: &str) -> Result<Option<OrganisationId>, StoreError> {
+pub async fn find(tx: &mut Tx, id_or_name: &str) -> Result<Option<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM organisations
         WHERE organisation_id = $1 OR LOWER(name) = LOWER($2) LIMIT 2";
-    match &tx.fetch_all(SQL, params![named.parse::<OrganisationId>().ok(), named]).await?[..] {
-        [only] => only.get("organisation_id").map(Some),
+    match &tx.fetch_all(SQL, params![id_or_name.parse::<OrganisationId>().ok(), id_or_name]).await?[..] {
+        [row] => row.get("organisation_id").map(Some),
         _ => Ok(None),
     }
 }

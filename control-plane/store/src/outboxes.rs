@@ -10,93 +10,93 @@ use hyperverge_control_core::time::Timestamp;
 pub struct Outbox {
     pub table: &'static str,
     /// SQL that selects each pending message as an [`UnsentMessage`].
-    waiting: &'static str,
+    select_pending: &'static str,
     /// SQL that cancels all pending messages. It must reference both `$1` (the current time) and
     /// `$2` (the reason).
-    end: &'static str,
+    cancel_pending: &'static str,
 }
 
 /// All outbox tables. A test checks that every table with an `attempts` column is listed here.
 pub const OUTBOXES: [Outbox; 4] = [
     Outbox {
         table: "deliveries",
-        waiting: "SELECT d.kind, i.subject_name AS subject, c.name AS channel, d.recipient, d.created_at
+        select_pending: "SELECT d.kind, i.subject_name AS subject, c.name AS channel, d.recipient, d.created_at
             FROM deliveries d
             JOIN incidents i ON i.organisation_id = d.organisation_id AND i.id = d.incident_id
             JOIN channels c ON c.organisation_id = d.organisation_id AND c.id = d.channel_id
             WHERE d.state = 'pending'",
-        end: "UPDATE deliveries SET state = 'dead', settled_at = $1, last_error = $2,
+        cancel_pending: "UPDATE deliveries SET state = 'dead', settled_at = $1, last_error = $2,
             lease_holder = NULL, lease_until = NULL WHERE state = 'pending'",
     },
     Outbox {
         table: "page_intents",
-        waiting: "SELECT p.kind, i.subject_name AS subject, CAST(NULL AS TEXT) AS channel, '' AS recipient,
+        select_pending: "SELECT p.kind, i.subject_name AS subject, CAST(NULL AS TEXT) AS channel, '' AS recipient,
                 p.created_at
             FROM page_intents p
             JOIN incidents i ON i.organisation_id = p.organisation_id AND i.id = p.incident_id
             WHERE p.settled_at IS NULL",
-        end: "UPDATE page_intents SET settled_at = $1, outcome = $2 WHERE settled_at IS NULL",
+        cancel_pending: "UPDATE page_intents SET settled_at = $1, outcome = $2 WHERE settled_at IS NULL",
     },
     Outbox {
         table: "status_letters",
-        waiting: "SELECT 'update' AS kind, p.title AS subject, 'its status page' AS channel,
+        select_pending: "SELECT 'update' AS kind, p.title AS subject, 'its status page' AS channel,
                 'subscribers' AS recipient, l.said_at AS created_at
             FROM status_letters l
             JOIN status_posts p ON p.organisation_id = l.organisation_id AND p.id = l.post_id
             GROUP BY p.id, p.title, l.said_at",
-        end: "DELETE FROM status_letters WHERE $1 > 0 AND $2 <> ''",
+        cancel_pending: "DELETE FROM status_letters WHERE $1 > 0 AND $2 <> ''",
     },
     Outbox {
         table: "report_mails",
-        waiting: "SELECT 'report' AS kind, s.name AS subject, 'its schedule' AS channel, m.recipient,
+        select_pending: "SELECT 'report' AS kind, s.name AS subject, 'its schedule' AS channel, m.recipient,
                 m.until_at AS created_at
             FROM report_mails m
             JOIN report_schedules s ON s.organisation_id = m.organisation_id AND s.id = m.schedule_id
             WHERE m.next_at IS NOT NULL",
-        end: "UPDATE report_mails SET next_at = NULL, failure = $2 WHERE next_at IS NOT NULL AND $1 > 0",
+        cancel_pending: "UPDATE report_mails SET next_at = NULL, failure = $2 WHERE next_at IS NOT NULL AND $1 > 0",
     },
 ];
 
 /// A queued message that has not been sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unsent {
+pub struct UnsentMessage {
     /// The message type: `opened`, `widened` or `resolved` for incidents, `update` for status
     /// posts, or `report`.
     pub kind: String,
     /// Name of the incident subject, status post or report schedule.
     pub subject: String,
     /// The channel and recipient, or `None` if no delivery has been created yet.
-    pub to: Option<(String, String)>,
+    pub destination: Option<(String, String)>,
     pub created_at: Timestamp,
 }
 
 /// Returns the pending messages from all outboxes, oldest first.
-pub async fn waiting(tx: &mut Tx) -> Result<Vec<Unsent>, StoreError> {
-    let mut all = Vec::new();
+pub async fn list_pending(tx: &mut Tx) -> Result<Vec<UnsentMessage>, StoreError> {
+    let mut messages = Vec::new();
     for outbox in &OUTBOXES {
-        all.extend(tx.fetch_as(outbox.waiting, params![], read).await?);
+        messages.extend(tx.fetch_as(outbox.select_pending, params![], message_from_row).await?);
     }
-    all.sort_by_key(|unsent| unsent.created_at);
-    Ok(all)
+    messages.sort_by_key(|message| message.created_at);
+    Ok(messages)
 }
 
 /// Cancels all pending messages. Deliveries become dead letters that can only be replayed manually.
-pub async fn end_all(tx: &mut Tx, why: &str, now: Timestamp) -> Result<(), StoreError> {
-    const FOR_GOOD: &str =
+pub async fn cancel_all(tx: &mut Tx, reason: &str, now: Timestamp) -> Result<(), StoreError> {
+    const DISABLE_AUTO_REPLAY: &str =
         "UPDATE deliveries SET revivals = 0 WHERE state = 'dead' AND revivals > 0";
     for outbox in &OUTBOXES {
-        tx.execute(outbox.end, params![now, why]).await?;
+        tx.execute(outbox.cancel_pending, params![now, reason]).await?;
     }
-    tx.execute(FOR_GOOD, params![]).await.map(drop)
+    tx.execute(DISABLE_AUTO_REPLAY, params![]).await.map(drop)
 }
 
-fn read(row: &Row) -> Result<Unsent, StoreError> {
+fn message_from_row(row: &Row) -> Result<UnsentMessage, StoreError> {
     let (channel, recipient): (Option<String>, String) =
         (row.get("channel")?, row.get("recipient")?);
-    Ok(Unsent {
+    Ok(UnsentMessage {
         kind: row.get("kind")?,
         subject: row.get("subject")?,
-        to: channel.map(|channel| (channel, recipient)),
+        destination: channel.map(|channel| (channel, recipient)),
         created_at: row.get("created_at")?,
     })
 }

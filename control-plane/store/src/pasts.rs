@@ -4,7 +4,7 @@ use super::{
     StoreError, Tx, incidents, manual_corrections, monitor_names, record, specs, suppressions,
     uptime,
 };
-use crate::limits::IDENTITIES_READ;
+use crate::limits::NAME_HISTORY_BATCH_SIZE;
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::selection::KnownMonitor;
@@ -16,52 +16,52 @@ use std::ops::Range;
 
 /// Returns each monitor's uptime history within `range`, truncated where its results end. Monitors
 /// with no history may be omitted.
-pub async fn read(
+pub async fn load(
     tx: &mut Tx,
     organisation: OrganisationId,
     ids: &[MonitorId],
     range: &Range<Timestamp>,
 ) -> Result<BTreeMap<MonitorId, MonitorHistory>, StoreError> {
-    let mut pasts: BTreeMap<MonitorId, MonitorHistory> = BTreeMap::new();
-    let mut marks = record::completeness(tx, organisation, ids).await?;
-    for (id, changes) in uptime::changes(tx, organisation, ids.to_vec(), range).await? {
-        pasts.entry(id).or_default().verdicts =
-            marks.remove(&id).unwrap_or_default().timeline(&changes);
+    let mut histories: BTreeMap<MonitorId, MonitorHistory> = BTreeMap::new();
+    let mut completeness = record::load_completeness(tx, organisation, ids).await?;
+    for (id, changes) in uptime::load_changes(tx, organisation, ids.to_vec(), range).await? {
+        histories.entry(id).or_default().verdicts =
+            completeness.remove(&id).unwrap_or_default().timeline(&changes);
     }
 
-    for (id, times) in suppressions::maintenance(tx, organisation, ids.to_vec(), range).await? {
-        pasts.entry(id).or_default().maintenance = times;
+    for (id, windows) in suppressions::maintenance_periods(tx, organisation, ids.to_vec(), range).await? {
+        histories.entry(id).or_default().maintenance = windows;
     }
 
     let corrections =
-        manual_corrections::of_monitors(tx, organisation, ids.to_vec(), range).await?;
+        manual_corrections::list_for_monitors(tx, organisation, ids.to_vec(), range).await?;
     let labelled = corrections.iter().filter(|(.., labels)| !labels.is_empty());
-    let since = labelled.clone().map(|(_, it, _)| it.time.start).min();
+    let since = labelled.clone().map(|(_, correction, _)| correction.time.start).min();
     let identities = match since {
         Some(since) => {
             let ids = labelled.map(|(id, ..)| *id).collect();
-            monitor_names::identities(tx, organisation, ids, &(since..Timestamp::MAX)).await?
+            monitor_names::load_history(tx, organisation, ids, &(since..Timestamp::MAX)).await?
         }
         None => BTreeMap::new(),
     };
 
     for (id, correction, labels) in corrections {
-        let own = &mut pasts.entry(id).or_default().corrections;
+        let monitor_corrections = &mut histories.entry(id).or_default().corrections;
         match identities.get(&id) {
             Some(identities) if !labels.is_empty() => {
-                own.extend(correction.restrict_to_labels(&labels, identities));
+                monitor_corrections.extend(correction.restrict_to_labels(&labels, identities));
             }
-            _ => own.push(correction),
+            _ => monitor_corrections.push(correction),
         }
     }
 
-    pasts.values_mut().for_each(|past| past.corrections.sort_by_key(|it| it.time.start));
-    Ok(pasts)
+    histories.values_mut().for_each(|history| history.corrections.sort_by_key(|entry| entry.time.start));
+    Ok(histories)
 }
 
 /// Returns every monitor that existed at or after `since`, with its name and label history from
 /// that time.
-pub async fn known(
+pub async fn load_known_monitors(
     tx: &mut Tx,
     organisation: OrganisationId,
     since: Timestamp,
@@ -69,19 +69,19 @@ pub async fn known(
     const SQL: &str = "SELECT monitor_id, created_at AS deleted_at FROM monitor_revisions
             WHERE organisation_id = $1 AND deleted AND created_at >= $2
         UNION ALL SELECT id, NULL FROM monitors WHERE organisation_id = $1";
-    let mut known = Vec::new();
+    let mut monitors = Vec::new();
     for row in tx.fetch_all(SQL, params![organisation, since]).await? {
         let (id, deleted_at) = (row.get("monitor_id")?, row.get("deleted_at")?);
-        known.push(KnownMonitor { id, deleted_at, identities: Vec::new() });
+        monitors.push(KnownMonitor { id, deleted_at, identities: Vec::new() });
     }
 
-    for some in known.chunks_mut(IDENTITIES_READ) {
-        let ids = some.iter().map(|it| it.id).collect();
-        let mut found =
-            monitor_names::identities(tx, organisation, ids, &(since..Timestamp::MAX)).await?;
-        some.iter_mut().for_each(|it| it.identities = found.remove(&it.id).unwrap_or_default());
+    for batch in monitors.chunks_mut(NAME_HISTORY_BATCH_SIZE) {
+        let ids = batch.iter().map(|monitor| monitor.id).collect();
+        let mut identities =
+            monitor_names::load_history(tx, organisation, ids, &(since..Timestamp::MAX)).await?;
+        batch.iter_mut().for_each(|monitor| monitor.identities = identities.remove(&monitor.id).unwrap_or_default());
     }
-    Ok(known)
+    Ok(monitors)
 }
 
 /// Returns the specification that each monitor had just before `until`.
@@ -97,8 +97,8 @@ pub async fn specs_before(
         " GROUP BY monitor_id) n CROSS JOIN monitor_revisions r
         WHERE r.organisation_id = $1 AND r.monitor_id = n.monitor_id AND r.revision = n.revision");
     let rows = tx.fetch_all(sql, params![organisation, until, ids.to_vec()]).await?;
-    let readable = rows.iter().filter_map(|row| Some((row, specs::read(row).ok()?)));
-    readable.map(|(row, spec)| Ok((row.get("monitor_id")?, spec))).collect()
+    let parsed = rows.iter().filter_map(|row| Some((row, specs::redacted_from_row(row).ok()?)));
+    parsed.map(|(row, spec)| Ok((row.get("monitor_id")?, spec))).collect()
 }
 
 /// Returns the incidents overlapping `range` in which each monitor was down, oldest first.
@@ -123,15 +123,15 @@ pub async fn outage_incidents(
             AND i.subject_id ", texts "$4", " ORDER BY i.subject_id, i.id");
 
     let subjects = Vec::from_iter(ids.iter().map(MonitorId::to_string));
-    let mut found: BTreeMap<MonitorId, Vec<OutageIncident>> = BTreeMap::new();
+    let mut by_monitor: BTreeMap<MonitorId, Vec<OutageIncident>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation, range.start, range.end, subjects]).await? {
         let time = row.get("started_at")?
             ..row.get::<Option<Timestamp>>("ended_at")?.unwrap_or(Timestamp::MAX);
-        let is_unrecovered = incidents::details(row)?.end.is_some_and(|end| end.reason.is_some());
-        found.entry(row.word("subject_id")?).or_default().push(from_row!(row => OutageIncident {
+        let is_unrecovered = incidents::details_from_row(row)?.end.is_some_and(|end| end.reason.is_some());
+        by_monitor.entry(row.parse("subject_id")?).or_default().push(from_row!(row => OutageIncident {
             get: id, acknowledged_at, cause, is_notified, is_open;
             .. time: time, is_unrecovered: is_unrecovered
         }));
     }
-    Ok(found)
+    Ok(by_monitor)
 }

@@ -11,89 +11,89 @@ use std::ops::Range;
 
 /// Maximum number of uptime periods to load. A new period begins on each process start and after
 /// each pause.
-const RUNS: i64 = 10_000;
+const MAX_PERIODS: i64 = 10_000;
 /// How far back to load gateway uptime periods.
-const RECENT_MS: TimeDelta = TimeDelta::from_days(1);
-const DELAY: &str = "delayed_heartbeats";
+const GATEWAY_LOOKBACK: TimeDelta = TimeDelta::from_days(1);
+const HEARTBEAT_DELAY_KEY: &str = "delayed_heartbeats";
 
 /// Records that a service instance is alive at `now`.
 ///
 /// After a pause, or if the clock went backwards, this starts a new uptime period and returns when
 /// any instance of the service was last alive. Otherwise it returns `None`.
-pub async fn hear(
+pub async fn record_alive(
     tx: &mut Tx,
     role: Role,
-    run: ProcessId,
+    run_id: ProcessId,
     now: Timestamp,
 ) -> Result<Option<Timestamp>, StoreError> {
-    const GO_ON: &str = "UPDATE presence SET heard_at = $3
+    const EXTEND_PERIOD: &str = "UPDATE presence SET heard_at = $3
         WHERE role = $1 AND run = $2 AND heard_at BETWEEN $3 - $4 AND $3";
-    const LAST: &str =
+    const SELECT_LAST_ALIVE: &str =
         "SELECT MAX(heard_at) AS at FROM presence WHERE role = $1 AND heard_at <= $2";
-    const BEGIN: &str = "INSERT INTO presence (role, run, since, heard_at) VALUES ($1, $2, $3, $3)
+    const START_PERIOD: &str = "INSERT INTO presence (role, run, since, heard_at) VALUES ($1, $2, $3, $3)
         ON CONFLICT (role, run, since) DO UPDATE SET heard_at = excluded.heard_at";
 
-    if tx.execute(GO_ON, params![role.as_str(), run, now, GATEWAY_TIMEOUT]).await? > 0 {
+    if tx.execute(EXTEND_PERIOD, params![role.as_str(), run_id, now, GATEWAY_TIMEOUT]).await? > 0 {
         return Ok(None);
     }
 
-    let last = tx.fetch_optional(LAST, params![role.as_str(), now + GATEWAY_TIMEOUT]).await?;
-    tx.execute(BEGIN, params![role.as_str(), run, now]).await?;
+    let last = tx.fetch_optional(SELECT_LAST_ALIVE, params![role.as_str(), now + GATEWAY_TIMEOUT]).await?;
+    tx.execute(START_PERIOD, params![role.as_str(), run_id, now]).await?;
     last.map_or(Ok(None), |row| row.get("at"))
 }
 
 /// Records that a gateway has received agent heartbeats that it has not yet been able to write.
-pub async fn note_delay(tx: &mut Tx) -> Result<(), StoreError> {
-    leases::stamp(tx, DELAY).await
+pub async fn record_heartbeat_delay(tx: &mut Tx) -> Result<(), StoreError> {
+    leases::write_timestamp(tx, HEARTBEAT_DELAY_KEY).await
 }
 
 /// Returns the later of `since` and the last time that heartbeat writes were delayed.
-pub async fn undelayed_since(
+pub async fn heartbeats_reliable_since(
     tx: &mut Tx,
     since: Timestamp,
     now: Timestamp,
 ) -> Result<Timestamp, StoreError> {
     // Ignore a future timestamp, which was written before the clock went backwards.
-    let delayed_at = leases::stamped_at(tx, DELAY).await?.filter(|at| *at <= now + GATEWAY_TIMEOUT);
+    let delayed_at = leases::read_timestamp(tx, HEARTBEAT_DELAY_KEY).await?.filter(|at| *at <= now + GATEWAY_TIMEOUT);
     Ok(delayed_at.map_or(since, |at| at.min(now).max(since)))
 }
 
 /// Returns the recent uptime periods of gateways.
-pub async fn listeners(tx: &mut Tx, now: Timestamp) -> Result<Vec<GatewayRun>, StoreError> {
-    runs(tx, Role::Gateway, now - RECENT_MS).await
+pub async fn recent_gateway_periods(tx: &mut Tx, now: Timestamp) -> Result<Vec<GatewayRun>, StoreError> {
+    load_uptime_periods(tx, Role::Gateway, now - GATEWAY_LOOKBACK).await
 }
 
 /// Returns the periods after `since` in which no process was running `role`, oldest first.
-pub async fn absences(
+pub async fn downtime_periods(
     tx: &mut Tx,
     role: Role,
     since: Timestamp,
     now: Timestamp,
 ) -> Result<Vec<Range<Timestamp>>, StoreError> {
-    Ok(liveness::downtime_periods(&runs(tx, role, since).await?, now))
+    Ok(liveness::downtime_periods(&load_uptime_periods(tx, role, since).await?, now))
 }
 
 /// Returns when the gateways last came back from downtime, if that was after `since`.
 ///
 /// If no gateway is running, the API's downtime is used instead to determine whether the control
 /// plane has just started.
-pub async fn returned_at(
+pub async fn last_resumed_at(
     tx: &mut Tx,
     since: Timestamp,
     now: Timestamp,
 ) -> Result<Option<Timestamp>, StoreError> {
-    let mut last = absences(tx, Role::Gateway, since, now).await?.pop();
-    if last.as_ref().is_some_and(|absence| absence.end == now) {
-        last = absences(tx, Role::Api, since, now).await?.pop();
+    let mut last_downtime = downtime_periods(tx, Role::Gateway, since, now).await?.pop();
+    if last_downtime.as_ref().is_some_and(|absence| absence.end == now) {
+        last_downtime = downtime_periods(tx, Role::Api, since, now).await?.pop();
     }
-    Ok(last.filter(|it| it.end > since && it.end - it.start > GATEWAY_TIMEOUT).map(|it| it.end))
+    Ok(last_downtime.filter(|downtime| downtime.end > since && downtime.end - downtime.start > GATEWAY_TIMEOUT).map(|downtime| downtime.end))
 }
 
 /// Returns the uptime periods that ended after `since`, plus the period immediately before them.
-async fn runs(tx: &mut Tx, role: Role, since: Timestamp) -> Result<Vec<GatewayRun>, StoreError> {
+async fn load_uptime_periods(tx: &mut Tx, role: Role, since: Timestamp) -> Result<Vec<GatewayRun>, StoreError> {
     const SQL: &str = "SELECT since, heard_at FROM presence WHERE role = $1 AND heard_at >=
             COALESCE((SELECT MAX(heard_at) FROM presence WHERE role = $1 AND heard_at < $2), 0)
         ORDER BY heard_at DESC LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![role.as_str(), since, RUNS]).await?;
+    let rows = tx.fetch_all(SQL, params![role.as_str(), since, MAX_PERIODS]).await?;
     rows.iter().map(|row: &Row| Ok(from_row!(row => GatewayRun { get: since, heard_at; }))).collect()
 }

@@ -10,9 +10,9 @@ use std::time::Instant;
 #[derive(Debug)]
 pub(super) struct Profile {
     caller: &'static Location<'static>,
-    writes: bool,
-    asked: Instant,
-    began: Option<Instant>,
+    is_write: bool,
+    requested_at: Instant,
+    started_at: Option<Instant>,
     statements: Vec<Statement>,
 }
 
@@ -28,28 +28,28 @@ struct Statement {
 impl Profile {
     /// Starts profiling a transaction requested by `caller`. Returns `None` if transaction tracing
     /// is disabled.
-    pub(super) fn start(caller: &'static Location<'static>, writes: bool) -> Option<Box<Self>> {
-        let asked = enabled!(target: "transactions", Level::TRACE).then(clock::monotonic)?;
-        Some(Box::new(Self { caller, writes, asked, began: None, statements: Vec::new() }))
+    pub(super) fn start(caller: &'static Location<'static>, is_write: bool) -> Option<Box<Self>> {
+        let requested_at = enabled!(target: "transactions", Level::TRACE).then(clock::monotonic)?;
+        Some(Box::new(Self { caller, is_write, requested_at, started_at: None, statements: Vec::new() }))
     }
 
     /// Records that the transaction has acquired its connection and, on SQLite, the write lock.
-    pub(super) fn handle_begun(&mut self) {
-        self.began = Some(clock::monotonic());
+    pub(super) fn mark_started(&mut self) {
+        self.started_at = Some(clock::monotonic());
     }
 
-    pub(super) fn add(&mut self, sql: &'static str, rows: u64, began: Instant) {
-        self.statements.push(Statement { sql, rows, seconds: began.elapsed().as_secs_f64() });
+    pub(super) fn record_statement(&mut self, sql: &'static str, rows: u64, started_at: Instant) {
+        self.statements.push(Statement { sql, rows, seconds: started_at.elapsed().as_secs_f64() });
     }
 }
 
 impl Drop for Profile {
     fn drop(&mut self) {
         let caller = self.caller.to_string();
-        let began = self.began.unwrap_or_else(clock::monotonic);
-        let (waited, seconds) = ((began - self.asked).as_secs_f64(), began.elapsed().as_secs_f64());
+        let started_at = self.started_at.unwrap_or_else(clock::monotonic);
+        let (waited, seconds) = ((started_at - self.requested_at).as_secs_f64(), started_at.elapsed().as_secs_f64());
         let statements = serde_json::to_string(&self.statements).unwrap_or_default();
-        let writes = self.writes;
+        let writes = self.is_write;
         trace!(target: "transactions", caller, writes, waited, seconds, statements, "transaction");
     }
 }

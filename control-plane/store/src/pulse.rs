@@ -8,7 +8,7 @@ use hyperverge_control_core::watchdog::{STALL_THRESHOLD, PipelineHealth};
 
 /// Loads the health indicators at `now`. The outbox age is left at zero, because each process
 /// measures that itself.
-pub async fn read(tx: &mut Tx, now: Timestamp) -> Result<PipelineHealth, StoreError> {
+pub async fn load(tx: &mut Tx, now: Timestamp) -> Result<PipelineHealth, StoreError> {
     const SQL: &str = "SELECT
             (SELECT MAX(held_until) FROM leases
                 WHERE organisation_id = $1 AND name = 'liveness') AS scheduled_until,
@@ -21,14 +21,14 @@ pub async fn read(tx: &mut Tx, now: Timestamp) -> Result<PipelineHealth, StoreEr
 
     let values = params![OrganisationId::nil(), now, STALL_THRESHOLD];
     let Some(row) = tx.fetch_optional(SQL, values).await? else { return Ok(PipelineHealth::default()) };
-    let until: Option<Timestamp> = row.get("scheduled_until")?;
-    let through: Option<Timestamp> = row.get("reported_through")?;
+    let scheduled_until: Option<Timestamp> = row.get("scheduled_until")?;
+    let reported_through: Option<Timestamp> = row.get("reported_through")?;
     Ok(PipelineHealth {
-        has_scheduler: until.is_some_and(|until| until > now),
+        has_scheduler: scheduled_until.is_some_and(|until| until > now),
         overdue_notifications: row.get("overdue")?,
-        results_age: through.map(|through| now - through),
+        results_age: reported_through.map(|through| now - through),
         outbox_age: TimeDelta::ZERO,
-        all_deliveries_failing: reaches_nobody(tx, now).await?,
+        all_deliveries_failing: are_all_deliveries_failing(tx, now).await?,
     })
 }
 
@@ -37,10 +37,10 @@ pub async fn read(tx: &mut Tx, now: Timestamp) -> Result<PipelineHealth, StoreEr
 ///
 /// A dead letter counts as stuck while its channel is failing, or while the channel is disabled and
 /// the incident is open.
-async fn reaches_nobody(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
-    const ACCEPTED: &str = "SELECT settled_at FROM deliveries
+async fn are_all_deliveries_failing(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
+    const SELECT_LAST_ACCEPTED: &str = "SELECT settled_at FROM deliveries
         WHERE settled_at IS NOT NULL AND state = 'delivered' ORDER BY settled_at DESC LIMIT 1";
-    const FAILING: &str = "SELECT 1 AS found FROM channels c CROSS JOIN deliveries d
+    const SELECT_FAILING: &str = "SELECT 1 AS found FROM channels c CROSS JOIN deliveries d
         WHERE (c.failing_since IS NOT NULL OR c.state <> 'active')
             AND d.organisation_id = c.organisation_id AND d.channel_id = c.id
             AND d.created_at > $1 AND d.created_at < $2 AND d.state IN ('pending', 'dead')
@@ -48,8 +48,8 @@ async fn reaches_nobody(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError>
                 WHERE i.organisation_id = d.organisation_id AND i.id = d.incident_id AND i.resolved_at IS NULL))
         LIMIT 1";
 
-    let accepted = tx.fetch_optional(ACCEPTED, params![]).await?;
+    let accepted = tx.fetch_optional(SELECT_LAST_ACCEPTED, params![]).await?;
     let accepted_at: Timestamp =
         accepted.map_or(Ok(Timestamp::UNIX_EPOCH), |row| row.get("settled_at"))?;
-    Ok(tx.fetch_optional(FAILING, params![accepted_at, now - STALL_THRESHOLD]).await?.is_some())
+    Ok(tx.fetch_optional(SELECT_FAILING, params![accepted_at, now - STALL_THRESHOLD]).await?.is_some())
 }

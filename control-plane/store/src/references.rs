@@ -23,23 +23,23 @@ pub struct Candidates {
 }
 
 /// Returns the resources that may reference the monitor `name`, or any monitor if `name` is `None`.
-pub async fn candidates(
+pub async fn find_candidates(
     tx: &mut Tx,
     organisation: OrganisationId,
     name: Option<&str>,
     now: Timestamp,
 ) -> Result<Candidates, StoreError> {
-    const PAGES: &str = "SELECT * FROM status_pages
+    const SELECT_PAGES: &str = "SELECT * FROM status_pages
         WHERE organisation_id = $1 AND parts LIKE $2 ORDER BY id LIMIT $3";
-    const SUPPRESSIONS: &str = "SELECT * FROM suppressions
+    const SELECT_SUPPRESSIONS: &str = "SELECT * FROM suppressions
         WHERE organisation_id = $1 AND matchers LIKE $2 AND ends_at > $3 ORDER BY id LIMIT $4";
 
-    let pattern = pattern(name.unwrap_or(ANY_NAME));
-    let pages = tx.fetch_all(PAGES, params![organisation, &pattern, limits::STATUS_PAGES]).await?;
+    let pattern = like_pattern(name.unwrap_or(ANY_NAME));
+    let pages = tx.fetch_all(SELECT_PAGES, params![organisation, &pattern, limits::MAX_STATUS_PAGES]).await?;
     let pages = pages.iter().map(STATUS_PAGES.read).collect::<Result<_, _>>()?;
 
-    let limit = limits::SILENCES + limits::MAINTENANCE_WINDOWS;
-    let rows = tx.fetch_all(SUPPRESSIONS, params![organisation, pattern, now, limit]).await?;
+    let limit = limits::MAX_SILENCES + limits::MAX_MAINTENANCE_WINDOWS;
+    let rows = tx.fetch_all(SELECT_SUPPRESSIONS, params![organisation, pattern, now, limit]).await?;
     Ok(Candidates {
         pages,
         suppressions: rows.iter().map(SILENCES.read).collect::<Result<_, _>>()?,
@@ -47,32 +47,32 @@ pub async fn candidates(
 }
 
 /// Returns the ID and name of each monitor that depends on the named monitor, ordered by name.
-pub async fn dependents(
+pub async fn find_dependents(
     tx: &mut Tx,
     organisation: OrganisationId,
     monitor: &str,
 ) -> Result<Vec<(MonitorId, String)>, StoreError> {
     const SQL: &str = "SELECT id, open_spec FROM monitors
         WHERE organisation_id = $1 AND name <> $2 AND open_spec LIKE $3 ORDER BY name";
-    let mut found = Vec::new();
-    for row in &tx.fetch_all(SQL, params![organisation, monitor, pattern(monitor)]).await? {
-        let spec = specs::read(row)?;
+    let mut dependents = Vec::new();
+    for row in &tx.fetch_all(SQL, params![organisation, monitor, like_pattern(monitor)]).await? {
+        let spec = specs::redacted_from_row(row)?;
         if spec.depends_on.iter().any(|name| name == monitor) {
-            found.push((row.get("id")?, spec.name));
+            dependents.push((row.get("id")?, spec.name));
         }
     }
-    Ok(found)
+    Ok(dependents)
 }
 
 /// Returns the `depends_on` list of each monitor that has dependencies, keyed by monitor name.
-pub async fn parents(
+pub async fn load_dependencies(
     tx: &mut Tx,
     organisation: OrganisationId,
 ) -> Result<BTreeMap<String, Vec<String>>, StoreError> {
     const SQL: &str =
         "SELECT open_spec FROM monitors WHERE organisation_id = $1 AND open_spec LIKE $2";
-    let rows = tx.fetch_all(SQL, params![organisation, pattern("depends_on")]).await?;
-    rows.iter().map(|row| specs::read(row).map(|spec| (spec.name, spec.depends_on))).collect()
+    let rows = tx.fetch_all(SQL, params![organisation, like_pattern("depends_on")]).await?;
+    rows.iter().map(|row| specs::redacted_from_row(row).map(|spec| (spec.name, spec.depends_on))).collect()
 }
 
 /// Prevents the named monitors from being renamed or deleted until the transaction ends.
@@ -80,19 +80,19 @@ pub async fn parents(
 /// The lock is needed because a concurrent rename cannot see uncommitted references. Only pass
 /// newly added references: a rename locks the rows containing existing references, which could
 /// deadlock.
-pub async fn hold(
+pub async fn lock_referenced_monitors(
     tx: &mut Tx,
     organisation: OrganisationId,
     names: Vec<String>,
 ) -> Result<(), StoreError> {
-    const PLAIN: &str = "SELECT id FROM monitors
+    const SELECT: &str = "SELECT id FROM monitors
         WHERE organisation_id = $1 AND name IN (SELECT value FROM json_each($2))";
-    const LOCKING: &str = "SELECT id FROM monitors
+    const SELECT_FOR_KEY_SHARE: &str = "SELECT id FROM monitors
         WHERE organisation_id = $1 AND name = ANY($2) ORDER BY id FOR KEY SHARE";
     if names.is_empty() {
         return Ok(());
     }
-    let sql = tx.for_update(PLAIN, LOCKING);
+    let sql = tx.for_update(SELECT, SELECT_FOR_KEY_SHARE);
     tx.fetch_all(sql, params![organisation, names]).await.map(drop)
 }
 
@@ -103,23 +103,23 @@ pub async fn rename_open_incidents(
     tx: &mut Tx,
     organisation: OrganisationId,
     monitor: MonitorId,
-    (from, to): (&str, &str),
+    (old_name, new_name): (&str, &str),
 ) -> Result<(), StoreError> {
     // An incident's summary starts with the monitor name, so replace that prefix too.
-    const INCIDENTS: &str = "UPDATE incidents SET subject_name = $3,
+    const UPDATE_INCIDENTS: &str = "UPDATE incidents SET subject_name = $3,
             summary = $3 || SUBSTR(summary, LENGTH(subject_name) + 1)
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
             AND resolved_at IS NULL";
-    const GROUPS: &str = "UPDATE incident_groups SET cause_value = $3,
+    const UPDATE_GROUPS: &str = "UPDATE incident_groups SET cause_value = $3,
             summary = CASE WHEN summary LIKE $2 || ' is %'
                 THEN $3 || SUBSTR(summary, LENGTH($2) + 1)
                 ELSE REPLACE(summary, ' depend on ' || $2, ' depend on ' || $3) END
         WHERE organisation_id = $1 AND state = 'open' AND cause_kind = 'parent' AND cause_value = $2";
-    tx.execute(INCIDENTS, params![organisation, monitor.to_string(), to]).await?;
-    tx.execute(GROUPS, params![organisation, from, to]).await.map(drop)
+    tx.execute(UPDATE_INCIDENTS, params![organisation, monitor.to_string(), new_name]).await?;
+    tx.execute(UPDATE_GROUPS, params![organisation, old_name, new_name]).await.map(drop)
 }
 
-pub(super) fn pattern(name: &str) -> String {
+pub(super) fn like_pattern(name: &str) -> String {
     format!("%\"{name}\"%")
 }
 

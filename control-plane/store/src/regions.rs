@@ -52,7 +52,7 @@ pub async fn insert(
 }
 
 /// Returns the sorted names of all regions that are not retired.
-pub async fn names(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<String>, StoreError> {
+pub async fn list_names(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<String>, StoreError> {
     const SQL: &str = "SELECT name FROM regions WHERE organisation_id = $1 AND retired_at IS NULL";
     let rows = tx.fetch_all(SQL, params![organisation]).await?;
     let mut names: Vec<String> =
@@ -63,7 +63,7 @@ pub async fn names(tx: &mut Tx, organisation: OrganisationId) -> Result<Vec<Stri
 }
 
 /// Returns the region with the given name, creating it if necessary.
-pub async fn ensure(
+pub async fn get_or_insert(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: RegionId,
@@ -74,18 +74,18 @@ pub async fn ensure(
             (organisation_id, id, name, created_at, first_agent_at, retired_at)
         VALUES ($1, $2, $3, $4, NULL, NULL) ON CONFLICT DO NOTHING";
     tx.execute(SQL, params![organisation, id, name, now]).await?;
-    by_name(tx, organisation, name).await
+    find_by_name(tx, organisation, name).await
 }
 
 /// Looks up a region by name, including retired regions.
-pub async fn by_name(
+pub async fn find_by_name(
     tx: &mut Tx,
     organisation: OrganisationId,
     name: &str,
 ) -> Result<Option<Region>, StoreError> {
     const SQL: &str = select!("r.name = $2");
     let row = tx.fetch_optional(SQL, params![organisation, name]).await?;
-    row.map(|row| read(&row)).transpose()
+    row.map(|row| region_from_row(&row)).transpose()
 }
 
 /// Looks up a region by ID, including retired regions.
@@ -96,11 +96,11 @@ pub async fn get(
 ) -> Result<Option<Region>, StoreError> {
     const SQL: &str = select!("r.id = $2");
     let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
-    row.map(|row| read(&row)).transpose()
+    row.map(|row| region_from_row(&row)).transpose()
 }
 
 /// Returns a page of regions in name order, excluding retired regions.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
     after: &str,
@@ -108,7 +108,7 @@ pub async fn page(
 ) -> Result<Vec<Region>, StoreError> {
     const SQL: &str = select!("r.name > $2 AND r.retired_at IS NULL ORDER BY r.name LIMIT $3");
     let rows = tx.fetch_all(SQL, params![organisation, after, limit]).await?;
-    rows.iter().map(read).collect()
+    rows.iter().map(region_from_row).collect()
 }
 
 /// Returns the number of regions in an organisation, excluding retired regions.
@@ -146,25 +146,25 @@ pub async fn rename(
     tx: &mut Tx,
     organisation: OrganisationId,
     region: &Region,
-    to: &str,
+    new_name: &str,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const REGION: &str = "UPDATE regions SET name = $3 WHERE organisation_id = $1 AND id = $2";
-    const FORMER: &str =
+    const UPDATE_REGION: &str = "UPDATE regions SET name = $3 WHERE organisation_id = $1 AND id = $2";
+    const INSERT_FORMER_NAME: &str =
         "INSERT INTO former_region_names (organisation_id, region_id, name, until_at)
         VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
-    const SUBJECT: &str = "UPDATE incidents SET subject_name = $3 WHERE organisation_id = $1
+    const UPDATE_SUBJECT_NAMES: &str = "UPDATE incidents SET subject_name = $3 WHERE organisation_id = $1
         AND subject_kind IN ('region', 'latency') AND subject_id LIKE $2 || '%'
         AND resolved_at IS NULL";
-    const INCIDENTS: &str = "UPDATE incidents
+    const UPDATE_INCIDENT_REGIONS: &str = "UPDATE incidents
         SET regions = REPLACE(regions, $2, $3), details = REPLACE(details, $2, $3)
         WHERE organisation_id = $1 AND resolved_at IS NULL AND regions LIKE '%' || $2 || '%'";
 
-    tx.execute(REGION, params![organisation, region.id, to]).await?;
-    tx.execute(FORMER, params![organisation, region.id, &region.name, now]).await?;
-    tx.execute(SUBJECT, params![organisation, region.id.to_string(), to]).await?;
-    let [from, to] = [&region.name, to].map(|name| format!("\"region\":\"{name}\""));
-    tx.execute(INCIDENTS, params![organisation, from, to]).await.map(drop)
+    tx.execute(UPDATE_REGION, params![organisation, region.id, new_name]).await?;
+    tx.execute(INSERT_FORMER_NAME, params![organisation, region.id, &region.name, now]).await?;
+    tx.execute(UPDATE_SUBJECT_NAMES, params![organisation, region.id.to_string(), new_name]).await?;
+    let [old_json, new_json] = [&region.name, new_name].map(|name| format!("\"region\":\"{name}\""));
+    tx.execute(UPDATE_INCIDENT_REGIONS, params![organisation, old_json, new_json]).await.map(drop)
 }
 
 /// A previous name of a renamed region.
@@ -198,15 +198,15 @@ pub async fn set_private(
     is_private: bool,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const PRIVATE: &str = "UPDATE regions SET private_from = $3, private_until = NULL
+    const MAKE_PRIVATE: &str = "UPDATE regions SET private_from = $3, private_until = NULL
         WHERE organisation_id = $1 AND id = $2 AND (private_from IS NULL OR private_until IS NOT NULL)";
-    const PUBLIC: &str = "UPDATE regions SET private_until = $3
+    const MAKE_PUBLIC: &str = "UPDATE regions SET private_until = $3
         WHERE organisation_id = $1 AND id = $2 AND private_from IS NOT NULL AND private_until IS NULL";
-    let sql = if is_private { PRIVATE } else { PUBLIC };
+    let sql = if is_private { MAKE_PRIVATE } else { MAKE_PUBLIC };
     tx.execute(sql, params![organisation, id, now]).await.map(drop)
 }
 
-fn read(row: &Row) -> Result<Region, StoreError> {
+fn region_from_row(row: &Row) -> Result<Region, StoreError> {
     let from: Option<Timestamp> = row.get("private_from")?;
     let until: Option<Timestamp> = row.get("private_until")?;
     Ok(from_row!(row => Region {

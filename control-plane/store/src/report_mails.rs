@@ -14,7 +14,7 @@ pub type StoredSchedule = Definition<ScheduleSpec>;
 
 /// A report email that has been claimed for sending.
 #[derive(Debug, Clone)]
-pub struct QueuedMail {
+pub struct QueuedEmail {
     pub organisation_id: OrganisationId,
     pub schedule_id: ReportScheduleId,
     pub id: DeliveryId,
@@ -24,7 +24,7 @@ pub struct QueuedMail {
     pub attempts: i64,
 }
 
-impl QueuedMail {
+impl QueuedEmail {
     /// Returns when the email was queued.
     pub fn queued_at(&self) -> Timestamp {
         // The first 48 bits of the ID are its creation timestamp.
@@ -40,24 +40,24 @@ pub async fn any_due(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
 }
 
 /// Queues the report for one due schedule. Returns `false` if no schedule is due.
-pub async fn queue_due(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
-    const PLAIN: &str = "SELECT * FROM report_schedules WHERE due_at <= $1 LIMIT 1";
-    const LOCKING: &str =
+pub async fn enqueue_next_due(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError> {
+    const SELECT: &str = "SELECT * FROM report_schedules WHERE due_at <= $1 LIMIT 1";
+    const SELECT_FOR_UPDATE: &str =
         "SELECT * FROM report_schedules WHERE due_at <= $1 LIMIT 1 FOR UPDATE SKIP LOCKED";
-    let sql = tx.for_update(PLAIN, LOCKING);
+    let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     let Some(row) = tx.fetch_optional(sql, params![now]).await? else { return Ok(false) };
 
     let (schedule, organisation): (StoredSchedule, _) =
         (definitions::read(&row)?, row.get("organisation_id")?);
     let (period, due_at) =
         schedule.spec.next_report(row.get::<Timestamp>("due_at")? - TimeDelta::MILLISECOND);
-    queue(tx, organisation, &schedule, &period, now).await?;
-    plan_next(tx, organisation, &schedule, due_at).await?;
+    enqueue(tx, organisation, &schedule, &period, now).await?;
+    schedule_next(tx, organisation, &schedule, due_at).await?;
     Ok(true)
 }
 
 /// Sets the schedule's due time to its first occurrence later than `after`.
-pub async fn plan_next(
+pub async fn schedule_next(
     tx: &mut Tx,
     organisation: OrganisationId,
     schedule: &StoredSchedule,
@@ -73,7 +73,7 @@ pub async fn plan_next(
 /// period.
 ///
 /// The caller must have locked the schedule.
-pub async fn queue(
+pub async fn enqueue(
     tx: &mut Tx,
     organisation: OrganisationId,
     schedule: &StoredSchedule,
@@ -86,10 +86,10 @@ pub async fn queue(
         "INSERT INTO report_mails (organisation_id, schedule_id, from_at, until_at,
         id, recipient, next_at, attempts) VALUES ($1, $2, $3, $4, $5, $6, $7, 0)";
 
-    let key = || params![organisation, schedule.id, period.start, period.end];
-    tx.execute(DELETE, key()).await?;
+    let key_params = || params![organisation, schedule.id, period.start, period.end];
+    tx.execute(DELETE, key_params()).await?;
     for recipient in &schedule.spec.to {
-        let mut values = key();
+        let mut values = key_params();
         values.extend(params![clock::new_id::<DeliveryId>(), recipient, now]);
         tx.execute(INSERT, values).await?;
     }
@@ -101,62 +101,62 @@ pub async fn queue(
 pub async fn claim(
     tx: &mut Tx,
     now: Timestamp,
-    until: Timestamp,
-) -> Result<Option<QueuedMail>, StoreError> {
+    lease_until: Timestamp,
+) -> Result<Option<QueuedEmail>, StoreError> {
     const SQL: &str = "UPDATE report_mails SET next_at = $2, attempts = attempts + 1
         WHERE next_at <= $1 AND id = (SELECT id FROM report_mails WHERE next_at <= $1
             ORDER BY next_at, id LIMIT 1) RETURNING *";
-    let Some(row) = tx.fetch_optional(SQL, params![now, until]).await? else { return Ok(None) };
-    Ok(Some(from_row!(row => QueuedMail {
+    let Some(row) = tx.fetch_optional(SQL, params![now, lease_until]).await? else { return Ok(None) };
+    Ok(Some(from_row!(row => QueuedEmail {
         get: organisation_id, schedule_id, id, recipient, attempts;
         .. period: row.get("from_at")?..row.get("until_at")?
     })))
 }
 
 /// Postpones a claimed email until `retry_at`, without counting a delivery attempt.
-pub async fn postpone(tx: &mut Tx, mail: &QueuedMail, at: Timestamp) -> Result<(), StoreError> {
+pub async fn postpone(tx: &mut Tx, email: &QueuedEmail, retry_at: Timestamp) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE report_mails SET next_at = $4, attempts = attempts - 1
         WHERE organisation_id = $1 AND schedule_id = $2 AND id = $3";
-    tx.execute(SQL, params![mail.organisation_id, mail.schedule_id, mail.id, at]).await.map(drop)
+    tx.execute(SQL, params![email.organisation_id, email.schedule_id, email.id, retry_at]).await.map(drop)
 }
 
 /// Records the outcome of sending an email: either the send time, or the error and an optional
 /// retry time.
-pub async fn finish(
+pub async fn finish_attempt(
     tx: &mut Tx,
-    mail: &QueuedMail,
-    sent: Result<Timestamp, (String, Option<Timestamp>)>,
+    email: &QueuedEmail,
+    outcome: Result<Timestamp, (String, Option<Timestamp>)>,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE report_mails SET sent_at = $4, failure = $5, next_at = $6
         WHERE organisation_id = $1 AND schedule_id = $2 AND id = $3";
-    let (sent_at, failure, next_at) = match sent {
+    let (sent_at, failure, next_at) = match outcome {
         Ok(at) => (Some(at), None, None),
-        Err((why, next_at)) => (None, Some(why), next_at),
+        Err((error, next_at)) => (None, Some(error), next_at),
     };
     let values =
-        params![mail.organisation_id, mail.schedule_id, mail.id, sent_at, failure, next_at];
+        params![email.organisation_id, email.schedule_id, email.id, sent_at, failure, next_at];
     tx.execute(SQL, values).await.map(drop)
 }
 
 /// Returns the latest email for each of a schedule's recipients.
-pub async fn newest(
+pub async fn latest_per_recipient(
     tx: &mut Tx,
     organisation: OrganisationId,
     schedule: &StoredSchedule,
 ) -> Result<Vec<ReportMail>, StoreError> {
     const SQL: &str = "SELECT * FROM report_mails WHERE organisation_id = $1 AND schedule_id = $2 ORDER BY id DESC";
-    let read = |row: &Row| {
-        let time =
+    let parse_row = |row: &Row| {
+        let read_time =
             |column| row.get::<Option<Timestamp>>(column).map(|at| at.map(ApiTimestamp::from));
         Ok(from_row!(row => ReportMail {
             get: recipient, failure;
             .. from: ApiTimestamp(row.get("from_at")?), to: ApiTimestamp(row.get("until_at")?),
-            sent_at: time("sent_at")?, next_at: time("next_at")?
+            sent_at: read_time("sent_at")?, next_at: read_time("next_at")?
         }))
     };
 
     let rows = tx.fetch_all(SQL, params![organisation, schedule.id]).await?;
-    let mails = rows.iter().map(read).collect::<Result<Vec<_>, StoreError>>()?;
-    let newest = |to: &String| mails.iter().find(|mail| mail.recipient == *to).cloned();
-    Ok(schedule.spec.to.iter().filter_map(newest).collect())
+    let emails = rows.iter().map(parse_row).collect::<Result<Vec<_>, StoreError>>()?;
+    let latest_for = |recipient: &String| emails.iter().find(|email| email.recipient == *recipient).cloned();
+    Ok(schedule.spec.to.iter().filter_map(latest_for).collect())
 }

@@ -22,7 +22,7 @@ pub struct UnnotifiedIncident {
 
 /// Returns the open incidents whose first notification is still pending, and has not been delivered
 /// directly or through a group.
-pub async fn unnotified(tx: &mut Tx) -> Result<Vec<UnnotifiedIncident>, StoreError> {
+pub async fn list_unnotified(tx: &mut Tx) -> Result<Vec<UnnotifiedIncident>, StoreError> {
     const SQL: &str = "WITH alone AS (SELECT * FROM incidents i WHERE i.resolved_at IS NULL
             AND ((NOT i.paged AND EXISTS (SELECT 1 FROM page_intents p
                     WHERE p.organisation_id = i.organisation_id AND p.incident_id = i.id
@@ -47,42 +47,42 @@ pub async fn unnotified(tx: &mut Tx) -> Result<Vec<UnnotifiedIncident>, StoreErr
         .map(|row| {
             Ok(from_row!(row => UnnotifiedIncident {
                 get: organisation_id, id, subject_id, subject_name;
-                word: subject_kind;
+                parse: subject_kind;
             }))
         })
         .collect()
 }
 
 /// Resets an incident to the unnotified state, and closes any group that it leads.
-pub async fn unpage(
+pub async fn reset_notification_state(
     tx: &mut Tx,
-    unnotified: &UnnotifiedIncident,
+    incident: &UnnotifiedIncident,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const INCIDENT: &str =
+    const RESET_INCIDENT: &str =
         "UPDATE incidents SET paged = FALSE, told_quietly = FALSE, announced_at = NULL
         WHERE organisation_id = $1 AND id = $2";
-    const GROUP: &str = "UPDATE incident_groups SET state = 'resolved', resolved_at = $3
+    const CLOSE_GROUP: &str = "UPDATE incident_groups SET state = 'resolved', resolved_at = $3
         WHERE organisation_id = $1 AND lead_incident_id = $2 AND state = 'open'";
-    const ALERTS: &str =
+    const DELETE_ALERT_MEMBERS: &str =
         "DELETE FROM alert_members WHERE organisation_id = $1 AND incident_id = $2";
 
-    let (organisation_id, id) = (unnotified.organisation_id, unnotified.id);
-    tx.execute(INCIDENT, params![organisation_id, id]).await?;
-    tx.execute(ALERTS, params![organisation_id, id]).await?;
-    tx.execute(GROUP, params![organisation_id, id, now]).await.map(drop)
+    let (organisation_id, id) = (incident.organisation_id, incident.id);
+    tx.execute(RESET_INCIDENT, params![organisation_id, id]).await?;
+    tx.execute(DELETE_ALERT_MEMBERS, params![organisation_id, id]).await?;
+    tx.execute(CLOSE_GROUP, params![organisation_id, id, now]).await.map(drop)
 }
 
 /// Invalidates sessions, links and tokens that may have been used or revoked since the backup.
 ///
 /// Also forces new assignment sets to be issued, and expires the leases and gateway presence of
 /// processes that were running at backup time.
-pub async fn forget_the_past(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
-    const ENDED: [&str; 2] = [
+pub async fn invalidate_stale_state(tx: &mut Tx, now: Timestamp) -> Result<(), StoreError> {
+    const EXPIRE_STATEMENTS: [&str; 2] = [
         "UPDATE sessions SET revoked_at = $1 WHERE revoked_at IS NULL",
         "UPDATE enrollment_tokens SET expires_at = $1 WHERE used < uses AND expires_at > $1",
     ];
-    const FORGOTTEN: [&str; 5] = [
+    const RESET_STATEMENTS: [&str; 5] = [
         "UPDATE users SET generation = generation + 1",
         "DELETE FROM links",
         "UPDATE assignment_sets SET issued_at = 0",
@@ -90,19 +90,19 @@ pub async fn forget_the_past(tx: &mut Tx, now: Timestamp) -> Result<(), StoreErr
         "DROP TABLE IF EXISTS hyperverge_backup",
     ];
 
-    for sql in ENDED {
+    for sql in EXPIRE_STATEMENTS {
         tx.execute(sql, params![now]).await?;
     }
 
-    const AWAY: &str = "UPDATE presence SET heard_at = $1 WHERE role = 'gateway' AND heard_at > $1";
-    tx.execute(AWAY, params![now - GATEWAY_TIMEOUT - TimeDelta::MILLISECOND]).await?;
+    const MARK_GATEWAYS_OFFLINE: &str = "UPDATE presence SET heard_at = $1 WHERE role = 'gateway' AND heard_at > $1";
+    tx.execute(MARK_GATEWAYS_OFFLINE, params![now - GATEWAY_TIMEOUT - TimeDelta::MILLISECOND]).await?;
 
     // The SSO provider may reject refresh tokens from the backup, so give users a day to sign in
     // again before revalidating.
-    const POSTPONE: &str = "UPDATE identities SET check_at = $1 WHERE check_at IS NOT NULL";
-    tx.execute(POSTPONE, params![now + crate::limits::PROVIDER_CHECK_MS]).await?;
+    const POSTPONE_REVALIDATION: &str = "UPDATE identities SET check_at = $1 WHERE check_at IS NOT NULL";
+    tx.execute(POSTPONE_REVALIDATION, params![now + crate::limits::SSO_REVALIDATION_INTERVAL]).await?;
 
-    for sql in FORGOTTEN {
+    for sql in RESET_STATEMENTS {
         tx.execute(sql, params![]).await?;
     }
     Ok(())

@@ -9,7 +9,7 @@ use hyperverge_control_core::time::Timestamp;
 #[derive(Debug)]
 pub struct RetentionRule {
     pub name: &'static str,
-    pub kept: RetentionPeriod,
+    pub period: RetentionPeriod,
     sql: &'static str,
 }
 
@@ -18,11 +18,11 @@ pub struct RetentionRule {
 pub enum RetentionPeriod {
     Days(u32),
     /// Uses the `[retention] results_days` setting.
-    AsResults,
+    Results,
     /// Uses the `[retention] uptime_days` setting.
-    AsUptime,
+    Uptime,
     /// Uses the longer of `results_days` and `uptime_days`.
-    AsHistory,
+    History,
 }
 
 impl RetentionRule {
@@ -47,167 +47,167 @@ macro_rules! of_old_incident {
 }
 
 /// All retention rules. `tests/all/growth.rs` explains why each remaining table needs no rule.
-pub const TABLES: &[&RetentionRule] = &[
+pub const RULES: &[&RetentionRule] = &[
     &RetentionRule {
         name: "manual_corrections",
-        kept: RetentionPeriod::AsUptime,
+        period: RetentionPeriod::Uptime,
         sql: "DELETE FROM manual_corrections WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM manual_corrections WHERE ends_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "corrected_monitors",
-        kept: RetentionPeriod::AsUptime,
+        period: RetentionPeriod::Uptime,
         sql: "DELETE FROM corrected_monitors WHERE (organisation_id, monitor_id, correction_id) IN
             (SELECT organisation_id, monitor_id, correction_id FROM corrected_monitors WHERE ends_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "slow_days",
-        kept: RetentionPeriod::AsUptime,
+        period: RetentionPeriod::Uptime,
         sql: "DELETE FROM slow_days WHERE (organisation_id, monitor_id, limit_ms, day) IN
             (SELECT organisation_id, monitor_id, limit_ms, day FROM slow_days WHERE day < $1 / 86400000 LIMIT $2)",
     },
     &RetentionRule {
         name: "objective_states",
-        kept: RetentionPeriod::Days(1),
+        period: RetentionPeriod::Days(1),
         sql: "DELETE FROM objective_states WHERE (organisation_id, objective_id) IN
             (SELECT organisation_id, objective_id FROM objective_states WHERE calculated_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "report_mails",
-        kept: RetentionPeriod::Days(90),
+        period: RetentionPeriod::Days(90),
         sql: "DELETE FROM report_mails WHERE (organisation_id, schedule_id, id) IN
             (SELECT organisation_id, schedule_id, id FROM report_mails WHERE next_at IS NULL AND until_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "slowdowns",
-        kept: RetentionPeriod::AsUptime,
+        period: RetentionPeriod::Uptime,
         sql: "DELETE FROM slowdowns WHERE (organisation_id, monitor_id, region_id, started_at) IN
             (SELECT organisation_id, monitor_id, region_id, started_at
              FROM slowdowns WHERE resolved_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "missed_slots",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM missed_slots WHERE (organisation_id, monitor_id, region_id, revision, first_slot) IN
             (SELECT organisation_id, monitor_id, region_id, revision, first_slot
              FROM missed_slots WHERE received_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "audit_log",
-        kept: RetentionPeriod::AsUptime,
+        period: RetentionPeriod::Uptime,
         sql: "DELETE FROM audit_log WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM audit_log WHERE at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "agent_batches",
-        kept: RetentionPeriod::Days(2),
+        period: RetentionPeriod::Days(2),
         sql: "DELETE FROM agent_batches WHERE (organisation_id, agent_id, lane, number) IN
             (SELECT organisation_id, agent_id, lane, number FROM agent_batches WHERE received_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "assignments",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM assignments WHERE (organisation_id, monitor_id, region_id, revision, agent_id, first_slot) IN
             (SELECT organisation_id, monitor_id, region_id, revision, agent_id, first_slot
              FROM assignments WHERE ended_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "discredits",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM discredits WHERE (organisation_id, agent_id, lost_at) IN
             (SELECT organisation_id, agent_id, lost_at FROM discredits WHERE regained_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "silences",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM suppressions WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM suppressions WHERE kind = 'silence' AND ends_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "maintenance_windows",
-        kept: RetentionPeriod::AsUptime,
+        period: RetentionPeriod::Uptime,
         sql: "DELETE FROM suppressions WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM suppressions WHERE kind = 'maintenance' AND ends_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "trials",
-        kept: RetentionPeriod::Days(1),
+        period: RetentionPeriod::Days(1),
         sql: "DELETE FROM trials WHERE (organisation_id, id, agent_id) IN
             (SELECT organisation_id, id, agent_id FROM trials WHERE asked_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "traces",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM traces WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM traces WHERE asked_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "incident_traces",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM incident_traces WHERE (organisation_id, incident_id, region, number) IN
             (SELECT organisation_id, incident_id, region, number
              FROM incident_traces WHERE asked_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "burst_orders",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM burst_orders WHERE (organisation_id, burst_id, region_id) IN
             (SELECT organisation_id, burst_id, region_id FROM burst_orders WHERE expires_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "bursts",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM bursts WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM bursts WHERE asked_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "presence",
-        kept: RetentionPeriod::AsUptime,
+        period: RetentionPeriod::Uptime,
         sql: "DELETE FROM presence WHERE (role, run, since) IN
             (SELECT role, run, since FROM presence WHERE heard_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "corrections",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM corrections WHERE (organisation_id, monitor_id, from_at, corrected_at) IN
             (SELECT organisation_id, monitor_id, from_at, corrected_at
             FROM corrections WHERE until_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "revocations",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM revocations WHERE (organisation_id, region_id, from_at) IN
             (SELECT organisation_id, region_id, from_at FROM revocations WHERE until_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "bursts_kept_back",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM bursts_kept_back WHERE (organisation_id, monitor_id, kept_at, region_id) IN
             (SELECT organisation_id, monitor_id, kept_at, region_id
              FROM bursts_kept_back WHERE kept_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "sessions",
-        kept: RetentionPeriod::Days(1),
+        period: RetentionPeriod::Days(1),
         sql: "DELETE FROM sessions WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM sessions WHERE expires_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "idempotency_keys",
-        kept: RetentionPeriod::Days(1),
+        period: RetentionPeriod::Days(1),
         sql: "DELETE FROM idempotency_keys WHERE (organisation_id, idempotency_key) IN
             (SELECT organisation_id, idempotency_key FROM idempotency_keys WHERE created_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "deliveries",
-        kept: RetentionPeriod::AsHistory,
+        period: RetentionPeriod::History,
         sql: concat!("DELETE FROM deliveries WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM deliveries o
                 WHERE settled_at < $1 AND state NOT IN ('pending', 'dead')", of_old_incident!(), " LIMIT $2)"),
     },
     &RetentionRule {
         name: "page_intents",
-        kept: RetentionPeriod::AsHistory,
+        period: RetentionPeriod::History,
         sql: concat!("DELETE FROM page_intents WHERE (organisation_id, incident_id, event_number) IN
             (SELECT organisation_id, incident_id, event_number FROM page_intents o
                 WHERE settled_at < $1", of_old_incident!(), " LIMIT $2)"),
@@ -215,7 +215,7 @@ pub const TABLES: &[&RetentionRule] = &[
     // A revision's age is measured from when the next revision replaced it.
     &RetentionRule {
         name: "monitor_revisions",
-        kept: RetentionPeriod::AsHistory,
+        period: RetentionPeriod::History,
         sql: "DELETE FROM monitor_revisions WHERE (organisation_id, monitor_id, revision) IN
             (SELECT o.organisation_id, o.monitor_id, o.revision
                 FROM monitor_revisions n CROSS JOIN monitor_revisions o
@@ -232,7 +232,7 @@ pub const TABLES: &[&RetentionRule] = &[
     // verdicts of all other monitors.
     &RetentionRule {
         name: "verdicts",
-        kept: RetentionPeriod::AsUptime,
+        period: RetentionPeriod::Uptime,
         sql: "DELETE FROM verdicts WHERE (organisation_id, monitor_id, since) IN
             (SELECT organisation_id, monitor_id, since FROM verdicts o WHERE since < $1
                 AND NOT EXISTS (SELECT 1 FROM series s
@@ -245,19 +245,19 @@ pub const TABLES: &[&RetentionRule] = &[
     },
     &RetentionRule {
         name: "links",
-        kept: RetentionPeriod::Days(1),
+        period: RetentionPeriod::Days(1),
         sql: "DELETE FROM links WHERE token_hash IN
             (SELECT token_hash FROM links WHERE expires_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "enrollment_tokens",
-        kept: RetentionPeriod::AsHistory,
+        period: RetentionPeriod::History,
         sql: "DELETE FROM enrollment_tokens WHERE secret_hash IN
             (SELECT secret_hash FROM enrollment_tokens WHERE expires_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "assignment_sets",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM assignment_sets WHERE (organisation_id, agent_id) IN
             (SELECT s.organisation_id, s.agent_id FROM agents a CROSS JOIN assignment_sets s
                 WHERE s.organisation_id = a.organisation_id AND s.agent_id = a.id AND a.state = 'revoked'
@@ -265,7 +265,7 @@ pub const TABLES: &[&RetentionRule] = &[
     },
     &RetentionRule {
         name: "assignment_set_parts",
-        kept: RetentionPeriod::AsResults,
+        period: RetentionPeriod::Results,
         sql: "DELETE FROM assignment_set_parts WHERE (organisation_id, agent_id) IN
             (SELECT s.organisation_id, s.agent_id FROM agents a CROSS JOIN assignment_set_parts s
                 WHERE s.organisation_id = a.organisation_id AND s.agent_id = a.id AND a.state = 'revoked'
@@ -274,16 +274,16 @@ pub const TABLES: &[&RetentionRule] = &[
 ];
 
 /// Looks up a retention rule by name.
-pub fn table(name: &str) -> Option<&'static RetentionRule> {
-    TABLES.iter().copied().find(|table| table.name == name)
+pub fn find_rule(name: &str) -> Option<&'static RetentionRule> {
+    RULES.iter().copied().find(|rule| rule.name == name)
 }
 
 /// Applies `rule`, deleting up to `limit` rows older than `before`.
-pub async fn forget(
+pub async fn delete_expired(
     tx: &mut Tx,
-    table: &RetentionRule,
+    rule: &RetentionRule,
     before: Timestamp,
-    rows: i64,
+    limit: i64,
 ) -> Result<u64, StoreError> {
-    tx.execute(table.sql, params![before, rows]).await
+    tx.execute(rule.sql, params![before, limit]).await
 }

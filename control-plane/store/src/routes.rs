@@ -1,6 +1,6 @@
 //! Storage for routes, which select channels to notify in addition to those listed on a monitor.
 
-use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
+use super::{Record, Row, StoreError, Table, Tx, Value, to_json_column};
 use crate::limits;
 use crate::params;
 use hyperverge_control_core::ids::{OrganisationId, RouteId};
@@ -34,28 +34,28 @@ pub const ROUTES: Table<StoredRoute> = Table {
 };
 
 /// Returns all of the organisation's notification routes, ordered by name.
-pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Vec<Route>, StoreError> {
-    Ok(stored(tx, organisation_id).await?.into_iter().map(|row| row.route).collect())
+pub async fn list_all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Vec<Route>, StoreError> {
+    Ok(load_stored_routes(tx, organisation_id).await?.into_iter().map(|row| row.route).collect())
 }
 
-async fn stored(
+async fn load_stored_routes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<Vec<StoredRoute>, StoreError> {
     const SQL: &str = "SELECT * FROM routes WHERE organisation_id = $1 ORDER BY name LIMIT $2";
-    tx.fetch_as(SQL, params![organisation_id, limits::ROUTES], read).await
+    tx.fetch_as(SQL, params![organisation_id, limits::MAX_ROUTES], route_from_row).await
 }
 
 /// Returns the ID and name of each route that uses `channel`, ordered by name.
-pub async fn naming_channel(
+pub async fn referencing_channel(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     channel: &str,
 ) -> Result<Vec<(RouteId, String)>, StoreError> {
-    let naming = stored(tx, organisation_id).await?.into_iter().filter(|row| {
+    let matching = load_stored_routes(tx, organisation_id).await?.into_iter().filter(|row| {
         row.route.channel_lists().flat_map(|(_, names)| names).any(|name| name == channel)
     });
-    Ok(naming.map(|row| (row.id, row.route.name)).collect())
+    Ok(matching.map(|row| (row.id, row.route.name)).collect())
 }
 
 /// Deletes a route. Returns whether it existed.
@@ -65,11 +65,11 @@ pub async fn delete(
     id: RouteId,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM routes WHERE organisation_id = $1 AND id = $2";
-    super::alerts::marks::all(tx, organisation_id).await?;
+    super::alerts::marks::mark_all_open(tx, organisation_id).await?;
     Ok(tx.execute(SQL, params![organisation_id, id]).await? == 1)
 }
 
-fn read(row: &Row) -> Result<StoredRoute, StoreError> {
+fn route_from_row(row: &Row) -> Result<StoredRoute, StoreError> {
     Ok(StoredRoute {
         id: row.get("id")?,
         route: Route {
@@ -88,7 +88,7 @@ fn read(row: &Row) -> Result<StoredRoute, StoreError> {
 impl Record for StoredRoute {
     type Id = RouteId;
 
-    const ROUTES_ALERTS: bool = true;
+    const AFFECTS_ALERT_ROUTING: bool = true;
 
     fn id(&self) -> RouteId {
         self.id
@@ -98,20 +98,20 @@ impl Record for StoredRoute {
         self.revision
     }
 
-    fn revise(&mut self, now: Timestamp) {
+    fn bump_revision(&mut self, now: Timestamp) {
         self.revision += 1;
         self.updated_at = now;
     }
 
-    fn values(&self) -> Result<Vec<Value>, StoreError> {
-        let matches = json_text("matches", &self.route.matcher)?;
-        let channels = json_text("channels", &self.route.channels)?;
+    fn column_values(&self) -> Result<Vec<Value>, StoreError> {
+        let matches = to_json_column("matches", &self.route.matcher)?;
+        let channels = to_json_column("channels", &self.route.channels)?;
         let (revision, created_at, updated_at) = (self.revision, self.created_at, self.updated_at);
         let mut values =
             params![self.id, &self.route.name, matches, channels, revision, created_at, updated_at];
         values.extend(params![
-            json_text("escalate", &self.route.escalate)?,
-            json_text("hours", &self.route.hours)?
+            to_json_column("escalate", &self.route.escalate)?,
+            to_json_column("hours", &self.route.hours)?
         ]);
         Ok(values)
     }

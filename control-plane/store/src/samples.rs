@@ -1,13 +1,13 @@
 //! Samples an organisation's monitors when reading all of them would be too slow.
 
 use super::{StoreError, Tx, monitors};
-use crate::limits::{SAMPLED_FAILURES, SAMPLED_MONITORS, SAMPLED_OF_AGENT, UNSAMPLED_MONITORS};
+use crate::limits::{RECENT_FAILURE_SAMPLES, TARGET_SAMPLE_SIZE, SAMPLES_PER_AGENT, SAMPLING_THRESHOLD};
 use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// How far back to look for recent confirmation rounds.
-const RECENT_MS: TimeDelta = TimeDelta::from_mins(1);
+const CONFIRMATION_LOOKBACK: TimeDelta = TimeDelta::from_mins(1);
 
 /// An evenly distributed sample of an organisation's monitors.
 #[derive(Debug, Clone)]
@@ -20,7 +20,7 @@ pub struct Sample {
 
 /// Returns `true` if the organisation has enough monitors to require sampling.
 pub async fn is_needed(tx: &mut Tx, organisation_id: OrganisationId) -> Result<bool, StoreError> {
-    Ok(monitors::count(tx, organisation_id).await? > UNSAMPLED_MONITORS)
+    Ok(monitors::count(tx, organisation_id).await? > SAMPLING_THRESHOLD)
 }
 
 /// Draws a sample of monitors that changes every second. For a small organisation, returns all
@@ -31,41 +31,41 @@ pub async fn draw(
     now: Timestamp,
 ) -> Result<Sample, StoreError> {
     let count = monitors::count(tx, organisation_id).await?;
-    let weight = if count > UNSAMPLED_MONITORS { count / SAMPLED_MONITORS } else { 1 };
-    let ids = one_in(tx, organisation_id, weight, now.as_secs() % (count + 1)).await?;
+    let weight = if count > SAMPLING_THRESHOLD { count / TARGET_SAMPLE_SIZE } else { 1 };
+    let ids = sample_ids(tx, organisation_id, weight, now.as_secs() % (count + 1)).await?;
     Ok(Sample { ids, weight: u32::try_from(weight).unwrap_or(u32::MAX) })
 }
 
 /// Returns the IDs of all of the organisation's monitors.
-pub async fn all(
+pub async fn all_monitor_ids(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<Vec<MonitorId>, StoreError> {
-    one_in(tx, organisation_id, 1, 0).await
+    sample_ids(tx, organisation_id, 1, 0).await
 }
 
-async fn one_in(
+async fn sample_ids(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     weight: i64,
-    shift: i64,
+    offset: i64,
 ) -> Result<Vec<MonitorId>, StoreError> {
     // Use Fibonacci hashing rather than a fixed stride, which could coincide with a pattern in
     // generated monitors.
     const SQL: &str = "SELECT id FROM (SELECT id, ROW_NUMBER() OVER (ORDER BY id) AS place
             FROM monitors WHERE organisation_id = $1) AS numbered
         WHERE (place + $3) * 2654435761 % 4294967296 < 4294967296 / $2";
-    tx.fetch_as(SQL, params![organisation_id, weight, shift], |row| row.get("id")).await
+    tx.fetch_as(SQL, params![organisation_id, weight, offset], |row| row.get("id")).await
 }
 
 /// Returns monitors that reveal a faulty agent sooner than a uniform sample would: a few from each
 /// agent, plus the latest failures.
-pub async fn witnesses(
+pub async fn draw_targeted(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<Vec<MonitorId>, StoreError> {
-    const OF_AGENTS: &str = "WITH RECURSIVE firsts (agent_id, monitor_id, place) AS (
+    const SELECT_PER_AGENT: &str = "WITH RECURSIVE firsts (agent_id, monitor_id, place) AS (
             SELECT id, $2, 0 FROM agents WHERE organisation_id = $1 AND state = 'enrolled'
             UNION ALL SELECT f.agent_id, (SELECT a.monitor_id FROM assignments a
                     WHERE a.organisation_id = $1 AND a.agent_id = f.agent_id
@@ -73,17 +73,17 @@ pub async fn witnesses(
                     ORDER BY a.monitor_id LIMIT 1), f.place + 1
                 FROM firsts f WHERE f.monitor_id IS NOT NULL AND f.place < $3)
         SELECT DISTINCT monitor_id FROM firsts WHERE monitor_id > $2";
-    const CONFIRMED: &str = "SELECT monitor_id FROM bursts
+    const SELECT_RECENTLY_CONFIRMED: &str = "SELECT monitor_id FROM bursts
         WHERE organisation_id = $1 AND asked_at >= $2 ORDER BY asked_at DESC LIMIT $3";
-    const OPENED: &str = "SELECT subject_id FROM incidents
+    const SELECT_OPEN_INCIDENTS: &str = "SELECT subject_id FROM incidents
         WHERE organisation_id = $1 AND subject_kind || '' = 'monitor' AND resolved_at IS NULL
         ORDER BY id DESC LIMIT $2";
 
-    let values = params![organisation_id, SAMPLED_FAILURES];
-    let mut ids: Vec<MonitorId> = tx.fetch_as(OPENED, values, |row| row.word("subject_id")).await?;
+    let values = params![organisation_id, RECENT_FAILURE_SAMPLES];
+    let mut ids: Vec<MonitorId> = tx.fetch_as(SELECT_OPEN_INCIDENTS, values, |row| row.parse("subject_id")).await?;
     for (sql, values) in [
-        (OF_AGENTS, params![organisation_id, MonitorId::nil(), SAMPLED_OF_AGENT]),
-        (CONFIRMED, params![organisation_id, now - RECENT_MS, SAMPLED_FAILURES]),
+        (SELECT_PER_AGENT, params![organisation_id, MonitorId::nil(), SAMPLES_PER_AGENT]),
+        (SELECT_RECENTLY_CONFIRMED, params![organisation_id, now - CONFIRMATION_LOOKBACK, RECENT_FAILURE_SAMPLES]),
     ] {
         ids.extend(tx.fetch_as(sql, values, |row| row.get::<MonitorId>("monitor_id")).await?);
     }

@@ -7,12 +7,12 @@ use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::second_factor::TotpSecret;
 
 /// Returns the encryption context that binds an encrypted 2FA secret to its user.
-pub fn sealed_factor_place(organisation: OrganisationId, user: UserId) -> String {
+pub fn factor_encryption_context(organisation: OrganisationId, user: UserId) -> String {
     format!("second-factor/{organisation}/{user}")
 }
 
 /// Stores a 2FA secret. It takes effect only once the user confirms it.
-pub async fn put(
+pub async fn set_secret(
     tx: &mut Tx,
     keys: &Keys,
     (organisation, user): (OrganisationId, UserId),
@@ -20,8 +20,8 @@ pub async fn put(
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE users SET sealed_factor = $3, factor_step = NULL
         WHERE organisation_id = $1 AND id = $2";
-    let sealed = keys.seal(sealed_factor_place(organisation, user).as_bytes(), factor.as_bytes());
-    tx.execute(SQL, params![organisation, user, sealed]).await.map(drop)
+    let encrypted = keys.encrypt(factor_encryption_context(organisation, user).as_bytes(), factor.as_bytes());
+    tx.execute(SQL, params![organisation, user, encrypted]).await.map(drop)
 }
 
 /// Returns the user's 2FA secret and the time step of the last code used. The step is `None` until
@@ -37,17 +37,17 @@ pub async fn get(
         return Ok(None);
     };
 
-    let sealed: Vec<u8> = row.get("sealed_factor")?;
-    let place = sealed_factor_place(organisation, user);
+    let encrypted: Vec<u8> = row.get("sealed_factor")?;
+    let context = factor_encryption_context(organisation, user);
     let secret = keys
-        .open_sealed(place.as_bytes(), &sealed)
+        .decrypt(context.as_bytes(), &encrypted)
         .map_err(|error| StoreError::Column { column: "sealed_factor", source: Box::new(error) })?;
     Ok(Some((TotpSecret::from_bytes(secret), row.get("factor_step")?)))
 }
 
 /// Records the time step of a used code. Returns `false` if that step or a later step was already
 /// used.
-pub async fn used(
+pub async fn mark_step_used(
     tx: &mut Tx,
     (organisation, user): (OrganisationId, UserId),
     step: i64,
@@ -66,28 +66,28 @@ pub async fn remove(
     const SQL: &str = "UPDATE users SET sealed_factor = NULL, factor_step = NULL
         WHERE organisation_id = $1 AND id = $2";
     tx.execute(SQL, params![organisation, user]).await?;
-    put_codes(tx, organisation, user, Vec::new()).await
+    replace_recovery_codes(tx, organisation, user, Vec::new()).await
 }
 
 /// Replaces the recovery codes.
-pub async fn put_codes(
+pub async fn replace_recovery_codes(
     tx: &mut Tx,
     organisation: OrganisationId,
     user: UserId,
     hashes: Vec<Vec<u8>>,
 ) -> Result<(), StoreError> {
-    const FORGET: &str = "DELETE FROM recovery_codes WHERE organisation_id = $1 AND user_id = $2";
-    const SQL: &str = "INSERT INTO recovery_codes (organisation_id, user_id, code_hash)
+    const DELETE: &str = "DELETE FROM recovery_codes WHERE organisation_id = $1 AND user_id = $2";
+    const INSERT: &str = "INSERT INTO recovery_codes (organisation_id, user_id, code_hash)
         VALUES ($1, $2, $3)";
-    tx.execute(FORGET, params![organisation, user]).await?;
+    tx.execute(DELETE, params![organisation, user]).await?;
     for hash in hashes {
-        tx.execute(SQL, params![organisation, user, hash]).await?;
+        tx.execute(INSERT, params![organisation, user, hash]).await?;
     }
     Ok(())
 }
 
 /// Consumes a single-use recovery code. Returns whether it was valid.
-pub async fn take_code(
+pub async fn redeem_recovery_code(
     tx: &mut Tx,
     (organisation, user): (OrganisationId, UserId),
     hash: Vec<u8>,

@@ -11,7 +11,7 @@ use std::ops::RangeInclusive;
 #[derive(Debug)]
 pub struct PackedDay {
     pub day: i64,
-    checks: i64,
+    check_count: i64,
     segment: Vec<u8>,
     summary: Vec<u8>,
 }
@@ -21,7 +21,7 @@ impl PackedDay {
     pub fn new(day: i64, content: &DaySegment) -> Self {
         Self {
             day,
-            checks: content.checks().len() as i64,
+            check_count: content.checks().len() as i64,
             segment: content.pack(),
             summary: DaySummary::from_segment(content).pack(),
         }
@@ -29,48 +29,48 @@ impl PackedDay {
 }
 
 /// Inserts or replaces a day's segment and summary.
-pub async fn put(tx: &mut Tx, series: i64, packed: PackedDay) -> Result<(), StoreError> {
-    const SEGMENT: &str = "INSERT INTO segments (series, day, checks, body) VALUES ($1, $2, $3, $4)
+pub async fn upsert(tx: &mut Tx, series: i64, packed: PackedDay) -> Result<(), StoreError> {
+    const UPSERT_SEGMENT: &str = "INSERT INTO segments (series, day, checks, body) VALUES ($1, $2, $3, $4)
         ON CONFLICT (series, day) DO UPDATE SET checks = excluded.checks, body = excluded.body";
-    const SUMMARY: &str = "INSERT INTO summaries (series, day, body) VALUES ($1, $2, $3)
+    const UPSERT_SUMMARY: &str = "INSERT INTO summaries (series, day, body) VALUES ($1, $2, $3)
         ON CONFLICT (series, day) DO UPDATE SET body = excluded.body";
-    let PackedDay { day, checks, segment, summary } = packed;
-    tx.execute(SEGMENT, params![series, day, checks, segment]).await?;
-    tx.execute(SUMMARY, params![series, day, summary]).await?;
+    let PackedDay { day, check_count, segment, summary } = packed;
+    tx.execute(UPSERT_SEGMENT, params![series, day, check_count, segment]).await?;
+    tx.execute(UPSERT_SUMMARY, params![series, day, summary]).await?;
     Ok(())
 }
 
 /// Loads and unpacks the segment for one day.
 pub async fn get(tx: &mut Tx, series: i64, day: i64) -> Result<Option<DaySegment>, StoreError> {
-    let found = next(tx, series, day..=day, Direction::OldestFirst).await?;
-    Ok(found.map(|(_, day)| day))
+    let segment = first_in_range(tx, series, day..=day, Direction::OldestFirst).await?;
+    Ok(segment.map(|(_, day)| day))
 }
 
 /// Returns the first segment in `days`, searching in the given direction.
-pub async fn next(
+pub async fn first_in_range(
     tx: &mut Tx,
     series: i64,
     days: RangeInclusive<i64>,
     direction: Direction,
 ) -> Result<Option<(i64, DaySegment)>, StoreError> {
-    const OLDEST: &str = "SELECT day, body FROM segments
+    const SELECT_OLDEST: &str = "SELECT day, body FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day LIMIT 1";
-    const NEWEST: &str = "SELECT day, body FROM segments
+    const SELECT_LATEST: &str = "SELECT day, body FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day DESC LIMIT 1";
     let sql = match direction {
-        Direction::OldestFirst => OLDEST,
-        Direction::NewestFirst => NEWEST,
+        Direction::OldestFirst => SELECT_OLDEST,
+        Direction::NewestFirst => SELECT_LATEST,
     };
     let row = tx.fetch_optional(sql, params![series, *days.start(), *days.end()]).await?;
     row.map(|row| {
         let body: Vec<u8> = row.get("body")?;
-        Ok((row.get("day")?, DaySegment::unpack(&body).map_err(unreadable)?))
+        Ok((row.get("day")?, DaySegment::unpack(&body).map_err(body_column_error)?))
     })
     .transpose()
 }
 
 /// Returns all segments in `days`, oldest first.
-pub async fn span(
+pub async fn load_range(
     tx: &mut Tx,
     series: i64,
     days: RangeInclusive<i64>,
@@ -78,11 +78,11 @@ pub async fn span(
     const SQL: &str = "SELECT body FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day";
     let rows = tx.fetch_all(SQL, params![series, *days.start(), *days.end()]).await?;
-    rows.iter().map(|row| DaySegment::unpack(&row.get::<Vec<u8>>("body")?).map_err(unreadable)).collect()
+    rows.iter().map(|row| DaySegment::unpack(&row.get::<Vec<u8>>("body")?).map_err(body_column_error)).collect()
 }
 
 /// Returns the daily summaries in `days`, oldest first.
-pub async fn summaries(
+pub async fn load_summaries(
     tx: &mut Tx,
     series: i64,
     days: RangeInclusive<i64>,
@@ -93,11 +93,11 @@ pub async fn summaries(
     rows.iter()
         .map(|row| {
             let body: Vec<u8> = row.get("body")?;
-            Ok((row.get("day")?, DaySummary::unpack(&body).map_err(unreadable)?))
+            Ok((row.get("day")?, DaySummary::unpack(&body).map_err(body_column_error)?))
         })
         .collect()
 }
 
-pub(super) fn unreadable(error: UnpackError) -> StoreError {
+pub(super) fn body_column_error(error: UnpackError) -> StoreError {
     StoreError::Column { column: "body", source: Box::new(error) }
 }

@@ -2,7 +2,7 @@
 //!
 //! Result rows refer to their series and agent by numeric ID.
 
-use super::{StoreError, Tx, gather, gathered, listed_id, rows_text};
+use super::{StoreError, Tx, fetch_json_rows, gathered, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Micros;
@@ -21,19 +21,19 @@ pub struct Series {
 }
 
 /// Returns a monitor's series ordered by region name, optionally limited to one region.
-pub async fn of_monitor(
+pub async fn list_for_monitor(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     region: Option<&str>,
 ) -> Result<Vec<Series>, StoreError> {
-    let mut found = of_monitors(tx, organisation_id, vec![monitor_id]).await?;
-    found.retain(|series| region.is_none_or(|name| name.is_empty() || series.region == name));
-    Ok(found)
+    let mut all_series = list_for_monitors(tx, organisation_id, vec![monitor_id]).await?;
+    all_series.retain(|series| region.is_none_or(|name| name.is_empty() || series.region == name));
+    Ok(all_series)
 }
 
 /// Returns the series of the given monitors, ordered by region name.
-pub async fn of_monitors(
+pub async fn list_for_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -50,70 +50,70 @@ pub async fn of_monitors(
 }
 
 /// Returns the series ID for a monitor and region, if the series exists.
-pub async fn find(
+pub async fn find_id(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     region_id: RegionId,
 ) -> Result<Option<i64>, StoreError> {
-    let found = known(tx, organisation_id, region_id, &BTreeSet::from([monitor_id])).await?;
-    Ok(found.get(&monitor_id).map(|known| known.id))
+    let by_monitor = load_existing(tx, organisation_id, region_id, &BTreeSet::from([monitor_id])).await?;
+    Ok(by_monitor.get(&monitor_id).map(|series| series.id))
 }
 
 /// Returns the series ID for a monitor and region, creating the series if necessary.
-pub async fn find_or_add(
+pub async fn get_or_insert(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     region_id: RegionId,
 ) -> Result<i64, StoreError> {
-    add(tx, organisation_id, region_id, &BTreeSet::from([monitor_id])).await?;
-    let found = find(tx, organisation_id, monitor_id, region_id).await?;
-    found.ok_or(StoreError::Conflict)
+    insert_missing(tx, organisation_id, region_id, &BTreeSet::from([monitor_id])).await?;
+    let series_id = find_id(tx, organisation_id, monitor_id, region_id).await?;
+    series_id.ok_or(StoreError::Conflict)
 }
 
 /// A series ID and the baseline values that incoming results are compared with.
 #[derive(Debug)]
-pub(super) struct KnownSeries {
+pub(super) struct SeriesInfo {
     pub(super) id: i64,
-    pub(super) limit_us: Option<Micros>,
+    pub(super) limit: Option<Micros>,
     pub(super) certificate_expires_s: Option<i64>,
 }
 
 /// Returns each monitor's series in a region, creating any that are missing.
-pub(super) async fn numbers(
+pub(super) async fn get_or_insert_many(
     tx: &mut Tx,
     (organisation_id, region_id): (OrganisationId, RegionId),
     monitor_ids: BTreeSet<MonitorId>,
-) -> Result<HashMap<MonitorId, KnownSeries>, StoreError> {
-    let mut series = known(tx, organisation_id, region_id, &monitor_ids).await?;
+) -> Result<HashMap<MonitorId, SeriesInfo>, StoreError> {
+    let mut series = load_existing(tx, organisation_id, region_id, &monitor_ids).await?;
     if series.len() < monitor_ids.len() {
         let missing: BTreeSet<MonitorId> =
             monitor_ids.into_iter().filter(|id| !series.contains_key(id)).collect();
-        add(tx, organisation_id, region_id, &missing).await?;
-        series.extend(known(tx, organisation_id, region_id, &missing).await?);
+        insert_missing(tx, organisation_id, region_id, &missing).await?;
+        series.extend(load_existing(tx, organisation_id, region_id, &missing).await?);
     }
     Ok(series)
 }
 
-async fn known(
+async fn load_existing(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: RegionId,
     monitor_ids: &BTreeSet<MonitorId>,
-) -> Result<HashMap<MonitorId, KnownSeries>, StoreError> {
+) -> Result<HashMap<MonitorId, SeriesInfo>, StoreError> {
     let sql = gathered!(tx, "id, limit_us, certificate_expires_s", bytes [], uuids ["monitor_id"],
         "FROM series s LEFT JOIN bands b ON b.series = s.id
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", among "$3");
     let ids: Vec<MonitorId> = monitor_ids.iter().copied().collect();
-    let rows = gather(tx, sql, params![organisation_id, region_id, ids]).await?;
-    let read = |(id, limit_us, certificate_expires_s, monitor_id)| {
-        (monitor_id, KnownSeries { id, limit_us, certificate_expires_s })
+    let rows = fetch_json_rows(tx, sql, params![organisation_id, region_id, ids]).await?;
+    let to_entry = |(id, limit, certificate_expires_s, monitor_id)| {
+        (monitor_id, SeriesInfo { id, limit, certificate_expires_s })
     };
-    Ok(rows.into_iter().map(read).collect())
+    Ok(rows.into_iter().map(to_entry).collect())
 }
 
-async fn add(
+async fn insert_missing(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: RegionId,
@@ -124,12 +124,12 @@ async fn add(
         "INSERT INTO series (organisation_id, monitor_id, region_id, compacted_at)
         SELECT $1, l.id, $3, $4 FROM listed l WHERE TRUE ORDER BY l.id ON CONFLICT DO NOTHING");
     let now = tx.now().await?;
-    let rows = rows_text(monitor_ids.iter().map(|id| json!({ "id": listed_id(*id) })));
+    let rows = encode_json_rows(monitor_ids.iter().map(|id| json!({ "id": encode_json_uuid(*id) })));
     tx.execute(sql, params![organisation_id, rows, region_id, now]).await?;
 
-    let bands = crate::among!(tx, "INSERT INTO bands (series) SELECT id FROM series
+    let insert_baselines = crate::among!(tx, "INSERT INTO bands (series) SELECT id FROM series
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3",
         " ON CONFLICT DO NOTHING");
     let ids: Vec<MonitorId> = monitor_ids.iter().copied().collect();
-    tx.execute(bands, params![organisation_id, region_id, ids]).await.map(drop)
+    tx.execute(insert_baselines, params![organisation_id, region_id, ids]).await.map(drop)
 }

@@ -11,11 +11,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the IP address at which each region last reached each monitor's target, ignoring results
 /// due before `since_us`.
-pub async fn addresses(
+pub async fn latest_addresses(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-    since_us: TimestampMicros,
+    since: TimestampMicros,
 ) -> Result<BTreeMap<MonitorId, BTreeSet<String>>, StoreError> {
     let sql = crate::among!(tx, "SELECT DISTINCT a.monitor_id, (SELECT c.address FROM checks c
             WHERE c.series = (SELECT s.id FROM series s WHERE s.organisation_id = $1
@@ -24,25 +24,25 @@ pub async fn addresses(
             ORDER BY c.due_us DESC LIMIT 1) AS address
         FROM assignments a WHERE a.organisation_id = $1 AND a.ended_at IS NULL
             AND a.monitor_id ", uuids "$3", "");
-    let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("address")?));
+    let parse_row = |row: &Row| Ok((row.get("monitor_id")?, row.get("address")?));
     let rows: Vec<(MonitorId, Option<String>)> =
-        tx.fetch_as(sql, params![organisation_id, since_us, monitor_ids], read).await?;
+        tx.fetch_as(sql, params![organisation_id, since, monitor_ids], parse_row).await?;
 
-    let mut found: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
+    let mut by_monitor: BTreeMap<MonitorId, BTreeSet<String>> = BTreeMap::new();
     for (monitor_id, address) in rows {
         if let Some(address) = address {
-            found.entry(monitor_id).or_default().insert(address);
+            by_monitor.entry(monitor_id).or_default().insert(address);
         }
     }
-    Ok(found)
+    Ok(by_monitor)
 }
 
 /// Returns each monitor's latest non-empty wire `Details`, ignoring results due before `since_us`.
-pub async fn details(
+pub async fn latest_details(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-    since_us: TimestampMicros,
+    since: TimestampMicros,
 ) -> Result<Vec<(MonitorId, Vec<u8>)>, StoreError> {
     // Skip details that are exactly 9 bytes long, because they contain only the seed of a traced
     // check.
@@ -56,23 +56,23 @@ pub async fn details(
             WHERE s.organisation_id = m.organisation_id AND s.monitor_id = m.id
             ORDER BY c.due_us DESC LIMIT 1) AS details
         FROM monitors m WHERE m.organisation_id = $1 AND m.id ", uuids "$3", "");
-    let values = params![organisation_id, since_us, monitor_ids, trace_seed_key, failure_key];
+    let values = params![organisation_id, since, monitor_ids, trace_seed_key, failure_key];
     let rows = tx.fetch_all(sql, values).await?;
 
-    let mut found = Vec::new();
+    let mut entries = Vec::new();
     for row in &rows {
         if let Some(details) = row.get::<Option<Vec<u8>>>("details")? {
-            found.push((row.get("id")?, details));
+            entries.push((row.get("id")?, details));
         }
     }
-    Ok(found)
+    Ok(entries)
 }
 
 /// Maximum age of a confirmation round whose results are still considered.
-const ANSWERS_MS: TimeDelta = TimeDelta::from_mins(5);
+const MAX_CONFIRMATION_AGE: TimeDelta = TimeDelta::from_mins(5);
 
 /// Returns the assigned agent and current state for each region of the given monitors.
-pub async fn seats(
+pub async fn load_agent_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -84,18 +84,18 @@ pub async fn seats(
             AND a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2",
         " ORDER BY a.monitor_id, a.region_id");
 
-    let rows = super::states::rows(tx, organisation_id, monitor_ids.clone()).await?;
+    let rows = super::states::load_region_states(tx, organisation_id, monitor_ids.clone()).await?;
     let mut states =
         rows.into_iter().map(|(monitor, region, row)| ((monitor, region), row)).collect();
-    let answered = answered(tx, organisation_id).await?;
-    tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| seat(row, &mut states, &answered))
+    let successes = load_confirmation_successes(tx, organisation_id).await?;
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| agent_region_from_row(row, &mut states, &successes))
         .await
 }
 
 /// Time of the latest successful confirmation check, keyed by monitor, region, revision and agent.
-type Answered = BTreeMap<(MonitorId, RegionId, i64, String), Timestamp>;
+type ConfirmationSuccesses = BTreeMap<(MonitorId, RegionId, i64, String), Timestamp>;
 
-async fn answered(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Answered, StoreError> {
+async fn load_confirmation_successes(tx: &mut Tx, organisation_id: OrganisationId) -> Result<ConfirmationSuccesses, StoreError> {
     const SQL: &str = "SELECT b.monitor_id, o.region_id, b.revision, o.agent_id,
             MAX(b.asked_at) AS at
         FROM bursts b JOIN burst_orders o
@@ -103,7 +103,7 @@ async fn answered(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Answer
         WHERE b.organisation_id = $1 AND b.asked_at >= $2 AND o.successes > 0
         GROUP BY b.monitor_id, o.region_id, b.revision, o.agent_id";
 
-    let since = tx.now().await? - ANSWERS_MS;
+    let since = tx.now().await? - MAX_CONFIRMATION_AGE;
     let rows = tx.fetch_all(SQL, params![organisation_id, since]).await?;
     rows.iter()
         .map(|row| {
@@ -114,22 +114,22 @@ async fn answered(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Answer
         .collect()
 }
 
-fn seat(
+fn agent_region_from_row(
     row: &Row,
     states: &mut BTreeMap<(MonitorId, RegionId), StateRow>,
-    answered: &Answered,
+    successes: &ConfirmationSuccesses,
 ) -> Result<AssignmentState, StoreError> {
     let (monitor_id, region_id) = (row.get("monitor_id")?, row.get("region_id")?);
     let (revision, agent_id): (i64, String) = (row.get("revision")?, row.get("agent_id")?);
     Ok(AssignmentState {
         monitor_id,
         region_id,
-        confirmed_healthy_at: answered.get(&(monitor_id, region_id, revision, agent_id.clone())).copied(),
+        confirmed_healthy_at: successes.get(&(monitor_id, region_id, revision, agent_id.clone())).copied(),
         agent_id,
         assignment: RegionAssignment {
             revision,
             first_slot: row.get("first_slot")?,
-            slots: super::assignments::slots(row)?,
+            slots: super::assignments::slots_from_row(row)?,
             predecessor_complete_through: None,
             complete_through: row.get("complete_through")?,
             distrusted: row.get::<Option<Timestamp>>("discredited_at")?.is_some(),
@@ -142,11 +142,11 @@ fn seat(
 ///
 /// This is the case if an agent is distrusted, a distrust incident is open, or an agent reports
 /// failures for at least `min_failing` monitors.
-pub async fn suspicious(
+pub async fn needs_trust_evaluation(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     cause: &str,
-    failing: i64,
+    min_failing: i64,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT 1 AS n WHERE EXISTS (SELECT 1 FROM agents
                 WHERE organisation_id = $1 AND discredited_at IS NOT NULL AND state = 'enrolled')
@@ -160,6 +160,6 @@ pub async fn suspicious(
                     AND r.organisation_id = $1 AND r.streak_began IS NOT NULL AND r.failures > 0
                 GROUP BY a.agent_id HAVING COUNT(*) >= $3)";
 
-    let values = params![organisation_id, cause, failing, crate::limits::SUSPICIOUS_FAILURES];
+    let values = params![organisation_id, cause, min_failing, crate::limits::MASS_FAILURE_THRESHOLD];
     Ok(tx.fetch_optional(SQL, values).await?.is_some())
 }

@@ -1,6 +1,6 @@
 //! Caches, per UTC day, the periods in which a monitor exceeded a response time limit.
 
-use super::{StoreError, Tx, json_text};
+use super::{StoreError, Tx, to_json_column};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::TimeDelta;
@@ -10,10 +10,10 @@ use std::ops::RangeInclusive;
 
 /// Identifies a monitor and an SLO's response time limit.
 #[derive(Debug, Clone, Copy)]
-pub struct SlowKey {
+pub struct SlowDayKey {
     pub organisation: OrganisationId,
     pub monitor: MonitorId,
-    pub limit_ms: TimeDelta,
+    pub limit: TimeDelta,
 }
 
 /// The periods within one day in which a monitor exceeded the response time limit.
@@ -26,14 +26,14 @@ pub struct SlowDay {
 }
 
 /// Returns the cached entries within `days`, keyed by day.
-pub async fn read(
+pub async fn load(
     tx: &mut Tx,
-    key: SlowKey,
+    key: SlowDayKey,
     days: &RangeInclusive<i64>,
 ) -> Result<BTreeMap<i64, SlowDay>, StoreError> {
     const SQL: &str = "SELECT day, checks, timeline FROM slow_days
         WHERE organisation_id = $1 AND monitor_id = $2 AND limit_ms = $3 AND day BETWEEN $4 AND $5";
-    let values = params![key.organisation, key.monitor, key.limit_ms, *days.start(), *days.end()];
+    let values = params![key.organisation, key.monitor, key.limit, *days.start(), *days.end()];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter()
         .map(|row| {
@@ -45,7 +45,7 @@ pub async fn read(
 /// Counts the monitor's stored checks for each day, including compacted checks.
 pub async fn check_counts(
     tx: &mut Tx,
-    key: SlowKey,
+    key: SlowDayKey,
     days: &RangeInclusive<i64>,
 ) -> Result<BTreeMap<i64, i64>, StoreError> {
     const SQL: &str = "SELECT day, CAST(SUM(checks) AS BIGINT) AS checks FROM (
@@ -61,13 +61,13 @@ pub async fn check_counts(
     rows.iter().map(|row| Ok((row.get("day")?, row.get("checks")?))).collect()
 }
 
-pub async fn put(tx: &mut Tx, key: SlowKey, day: &SlowDay) -> Result<(), StoreError> {
+pub async fn upsert(tx: &mut Tx, key: SlowDayKey, day: &SlowDay) -> Result<(), StoreError> {
     const SQL: &str =
         "INSERT INTO slow_days (organisation_id, monitor_id, limit_ms, day, checks, timeline)
         VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (organisation_id, monitor_id, limit_ms, day)
         DO UPDATE SET checks = excluded.checks, timeline = excluded.timeline";
-    let timeline = json_text("timeline", &day.timeline)?;
+    let timeline = to_json_column("timeline", &day.timeline)?;
     let values =
-        params![key.organisation, key.monitor, key.limit_ms, day.day, day.checks, timeline];
+        params![key.organisation, key.monitor, key.limit, day.day, day.checks, timeline];
     tx.execute(SQL, values).await.map(drop)
 }

@@ -1,6 +1,6 @@
 //! Tracks which configuration source owns each resource that is managed as code.
 
-use super::{Column, StoreError, Tx, Value, json_text, listed_id, rows_text};
+use super::{Column, StoreError, Tx, Value, to_json_column, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{Id, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 /// A resource that is managed by a configuration source.
 #[derive(Debug)]
-pub struct Owned {
+pub struct ManagedResource {
     pub kind: String,
     pub resource_id: Uuid,
     pub repository: Option<String>,
@@ -27,7 +27,7 @@ pub struct Owner {
 }
 
 /// Records the owner of the given resources and the paths that they were applied from.
-pub async fn set(
+pub async fn set_owner(
     tx: &mut Tx,
     organisation: OrganisationId,
     (kind, ids): (&str, &[impl Id]),
@@ -45,15 +45,15 @@ pub async fn set(
             WHERE sources.source <> excluded.source OR sources.paths <> excluded.paths
                 OR sources.repository IS DISTINCT FROM excluded.repository");
 
-    let ids = rows_text(ids.iter().map(|id| json!({ "id": listed_id(*id) })));
-    let (repository, paths) = (owner.repository.as_deref(), json_text("paths", &paths)?);
+    let ids = encode_json_rows(ids.iter().map(|id| json!({ "id": encode_json_uuid(*id) })));
+    let (repository, paths) = (owner.repository.as_deref(), to_json_column("paths", &paths)?);
     tx.execute(sql, params![organisation, kind, ids, &owner.source, repository, paths])
         .await
         .map(drop)
 }
 
 /// Returns the subset of `ids` that already have this owner and these paths.
-pub async fn unmoved<I: Id + Column>(
+pub async fn find_unchanged<I: Id + Column>(
     tx: &mut Tx,
     organisation: OrganisationId,
     (kind, ids): (&str, Vec<I>),
@@ -62,14 +62,14 @@ pub async fn unmoved<I: Id + Column>(
     let sql = crate::among!(tx, "SELECT resource_id FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND source = $4 AND paths = $6
             AND ($5 IS NULL OR repository = $5) AND resource_id ", uuids "$3", "");
-    let (repository, paths) = (owner.repository.as_deref(), json_text("paths", &paths)?);
+    let (repository, paths) = (owner.repository.as_deref(), to_json_column("paths", &paths)?);
     let values = params![organisation, kind, Value::ids(ids), &owner.source, repository, paths];
     tx.fetch_all(sql, values).await?.iter().map(|row| row.get("resource_id")).collect()
 }
 
 /// Returns each resource's source name, keyed by resource ID. Manually created resources are
 /// omitted.
-pub async fn owners<I: Id + Column>(
+pub async fn load_source_names<I: Id + Column>(
     tx: &mut Tx,
     organisation: OrganisationId,
     kind: &str,
@@ -82,7 +82,7 @@ pub async fn owners<I: Id + Column>(
 }
 
 /// Returns a resource's owner, or `None` if it is not managed as code.
-pub async fn owner(
+pub async fn find_owner(
     tx: &mut Tx,
     organisation: OrganisationId,
     kind: &str,
@@ -95,23 +95,23 @@ pub async fn owner(
 }
 
 /// Returns the resources managed by `source`.
-pub async fn of(
+pub async fn list_resources(
     tx: &mut Tx,
     organisation: OrganisationId,
     source: &str,
-) -> Result<Vec<Owned>, StoreError> {
+) -> Result<Vec<ManagedResource>, StoreError> {
     const SQL: &str = "SELECT kind, resource_id, repository, paths FROM sources
         WHERE organisation_id = $1 AND source = $2 ORDER BY kind, resource_id";
     let rows = tx.fetch_all(SQL, params![organisation, source]).await?;
     rows.iter()
-        .map(|row| Ok(from_row!(row => Owned { get: kind, resource_id, repository; json: paths; })))
+        .map(|row| Ok(from_row!(row => ManagedResource { get: kind, resource_id, repository; json: paths; })))
         .collect()
 }
 
 /// Counts the resources managed by each source.
 ///
 /// Manually deleted resources are excluded, although their rows remain until the next prune.
-pub async fn counted(
+pub async fn count_by_source(
     tx: &mut Tx,
     organisation: OrganisationId,
     now: Timestamp,
@@ -143,7 +143,7 @@ pub async fn rename(
 }
 
 /// Removes the ownership records of deleted resources.
-pub async fn forget(
+pub async fn delete(
     tx: &mut Tx,
     organisation: OrganisationId,
     (kind, ids): (&str, Vec<impl Id>),
@@ -154,13 +154,13 @@ pub async fn forget(
 }
 
 /// Transfers a resource's ownership record to its replacement.
-pub async fn pass_on<I: Id>(
+pub async fn transfer<I: Id>(
     tx: &mut Tx,
     organisation: OrganisationId,
-    from: I,
-    to: I,
+    old_id: I,
+    new_id: I,
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "UPDATE sources SET resource_id = $3 WHERE organisation_id = $1 AND resource_id = $2";
-    tx.execute(SQL, params![organisation, from.as_uuid(), to.as_uuid()]).await.map(drop)
+    tx.execute(SQL, params![organisation, old_id.as_uuid(), new_id.as_uuid()]).await.map(drop)
 }

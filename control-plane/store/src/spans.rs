@@ -1,7 +1,7 @@
 //! Database support for OpenTelemetry: resource names and the trace context of incident events.
 
 use super::incidents::EventKey;
-use super::{StoreError, Tx, listed_id, rows_text};
+use super::{StoreError, Tx, encode_json_uuid, encode_json_rows};
 use crate::params;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use serde_json::json;
@@ -20,14 +20,14 @@ pub async fn set_traceparents(
             AND incident_events.number = l.number",
         hint "incident_events.incident_id IN (SELECT incident_id FROM listed)");
     let rows = events.iter().map(|(event, traceparent)| {
-        let incident_id = listed_id(event.incident_id);
+        let incident_id = encode_json_uuid(event.incident_id);
         json!({ "incident_id": incident_id, "number": event.number, "traceparent": traceparent })
     });
-    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 
 /// Returns the `traceparent` of `event`, falling back to the closest earlier event that has one.
-pub async fn traceparent(
+pub async fn find_traceparent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     event: EventKey,
@@ -40,7 +40,7 @@ pub async fn traceparent(
 }
 
 /// Returns the names of the given monitors and of all regions, keyed by ID.
-pub async fn names(
+pub async fn load_names(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,

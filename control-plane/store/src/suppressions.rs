@@ -3,7 +3,7 @@
 //! Expired rows are kept for as long as the results that they covered, because [`list_historical`]
 //! needs them.
 
-use super::{Record, Row, StoreError, Table, Tx, Value, json_text, monitor_names};
+use super::{Record, Row, StoreError, Table, Tx, Value, to_json_column, monitor_names};
 use crate::limits;
 use crate::params;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId, SuppressionId, UserId};
@@ -30,12 +30,12 @@ pub struct StoredSuppression {
 
 impl StoredSuppression {
     /// Returns when the last occurrence ends.
-    pub fn over_at(&self) -> Timestamp {
+    pub fn expires_at(&self) -> Timestamp {
         self.repeats.as_ref().map_or(self.suppression.ends_at, |repeats| repeats.until)
     }
 
     /// Ends the suppression, including any future occurrences, at the given time.
-    pub fn end(&mut self, at: Timestamp) {
+    pub fn expire(&mut self, at: Timestamp) {
         match &mut self.repeats {
             Some(repeats) => repeats.until = at,
             None => self.suppression.ends_at = at,
@@ -49,7 +49,7 @@ impl StoredSuppression {
     }
 
     /// Returns the time range of each occurrence within `range`, in chronological order.
-    pub fn times(&self, range: &Range<Timestamp>) -> Vec<Range<Timestamp>> {
+    pub fn occurrences(&self, range: &Range<Timestamp>) -> Vec<Range<Timestamp>> {
         let first = self.suppression.starts_at..self.suppression.ends_at;
         let Some(repeats) = &self.repeats else { return Vec::from([first]) };
         // Clamp to the creation time, so that an occurrence already in progress doesn't apply
@@ -60,13 +60,13 @@ impl StoredSuppression {
     }
 
     /// Expands this into one `Suppression` per occurrence within `range`.
-    fn each(self, range: &Range<Timestamp>) -> Vec<Suppression> {
-        let each = |time: Range<Timestamp>| Suppression {
+    fn expand(self, range: &Range<Timestamp>) -> Vec<Suppression> {
+        let to_suppression = |time: Range<Timestamp>| Suppression {
             starts_at: time.start,
             ends_at: time.end,
             ..self.suppression.clone()
         };
-        self.times(range).into_iter().map(each).collect()
+        self.occurrences(range).into_iter().map(to_suppression).collect()
     }
 }
 
@@ -118,40 +118,40 @@ pub const SILENCES: Table<StoredSuppression> = table!("silence");
 pub const MAINTENANCE_WINDOWS: Table<StoredSuppression> = table!("maintenance");
 
 /// Returns the suppressions that are active at time `at`, using current monitor names.
-pub async fn active(
+pub async fn list_active(
     tx: &mut Tx,
     organisation: OrganisationId,
     at: Timestamp,
 ) -> Result<Vec<Suppression>, StoreError> {
-    within(tx, organisation, &(at..at + TimeDelta::MILLISECOND)).await
+    list_in_range(tx, organisation, &(at..at + TimeDelta::MILLISECOND)).await
 }
 
 /// Like [`list_active`], but for a time range. Each occurrence is returned as a separate
 /// suppression.
-pub async fn within(
+pub async fn list_in_range(
     tx: &mut Tx,
     organisation: OrganisationId,
     range: &Range<Timestamp>,
 ) -> Result<Vec<Suppression>, StoreError> {
     let rows = active_rows(tx, organisation, range).await?;
-    Ok(rows.into_iter().flat_map(|row| row.each(range)).collect())
+    Ok(rows.into_iter().flat_map(|row| row.expand(range)).collect())
 }
 
 /// Like [`list_active`], but uses the names that the monitors had at time `at`.
-pub async fn active_then(
+pub async fn list_historical(
     tx: &mut Tx,
     organisation: OrganisationId,
     at: Timestamp,
 ) -> Result<Vec<Suppression>, StoreError> {
-    let (moment, mut found) = (at..at + TimeDelta::MILLISECOND, Vec::new());
-    for mut row in active_rows(tx, organisation, &moment).await? {
-        if let Some((_, then)) = row.name_changes.periods(&row.suppression.matchers, &moment).pop()
+    let (instant, mut suppressions) = (at..at + TimeDelta::MILLISECOND, Vec::new());
+    for mut row in active_rows(tx, organisation, &instant).await? {
+        if let Some((_, past_matchers)) = row.name_changes.periods(&row.suppression.matchers, &instant).pop()
         {
-            row.suppression.matchers = then;
+            row.suppression.matchers = past_matchers;
         }
-        found.extend(row.each(&moment));
+        suppressions.extend(row.expand(&instant));
     }
-    Ok(found)
+    Ok(suppressions)
 }
 
 async fn active_rows(
@@ -160,12 +160,12 @@ async fn active_rows(
     range: &Range<Timestamp>,
 ) -> Result<Vec<StoredSuppression>, StoreError> {
     const SQL: &str = select!("starts_at < $3 AND ends_at > $2 ORDER BY id LIMIT $4");
-    let limit = limits::SILENCES + limits::MAINTENANCE_WINDOWS;
+    let limit = limits::MAX_SILENCES + limits::MAX_MAINTENANCE_WINDOWS;
     tx.fetch_as(SQL, params![organisation, range.start, range.end, limit], read).await
 }
 
 /// Returns the periods of incident-specific silences that overlap `range`, keyed by incident ID.
-pub async fn of_incidents(
+pub async fn incident_silence_periods(
     tx: &mut Tx,
     organisation: OrganisationId,
     range: &Range<Timestamp>,
@@ -174,18 +174,18 @@ pub async fn of_incidents(
         WHERE organisation_id = $1 AND incident_id IS NOT NULL AND starts_at < $3 AND ends_at > $2
         ORDER BY starts_at, id LIMIT $4";
 
-    let values = params![organisation, range.start, range.end, limits::PAST_MAINTENANCE_WINDOWS];
-    let mut found: BTreeMap<IncidentId, Vec<Range<Timestamp>>> = BTreeMap::new();
+    let values = params![organisation, range.start, range.end, limits::MAX_PAST_MAINTENANCE_WINDOWS];
+    let mut periods: BTreeMap<IncidentId, Vec<Range<Timestamp>>> = BTreeMap::new();
     for row in &tx.fetch_all(SQL, values).await? {
         let time = row.get("starts_at")?..row.get("ends_at")?;
-        found.entry(row.get("incident_id")?).or_default().push(time);
+        periods.entry(row.get("incident_id")?).or_default().push(time);
     }
-    Ok(found)
+    Ok(periods)
 }
 
 /// Returns each monitor's maintenance periods within `range`, matching on the name and labels that
 /// it had at the time.
-pub async fn maintenance(
+pub async fn maintenance_periods(
     tx: &mut Tx,
     organisation: OrganisationId,
     monitors: Vec<MonitorId>,
@@ -194,61 +194,61 @@ pub async fn maintenance(
     const SQL: &str = select!(
         "kind = 'maintenance' AND starts_at < $3 AND ends_at > $2 ORDER BY starts_at, id LIMIT $4"
     );
-    covered_times(tx, SQL, organisation, monitors, range).await
+    load_matching_periods(tx, SQL, organisation, monitors, range).await
 }
 
 /// Returns the periods within `range` in which each monitor was silenced or in maintenance,
 /// matching on its name and labels at the time.
 ///
 /// The periods are sorted and don't overlap.
-pub async fn covering(
+pub async fn suppressed_periods(
     tx: &mut Tx,
     organisation: OrganisationId,
     monitors: Vec<MonitorId>,
     range: &Range<Timestamp>,
 ) -> Result<BTreeMap<MonitorId, Vec<Range<Timestamp>>>, StoreError> {
     const SQL: &str = select!("starts_at < $3 AND ends_at > $2 ORDER BY starts_at, id LIMIT $4");
-    covered_times(tx, SQL, organisation, monitors, range).await
+    load_matching_periods(tx, SQL, organisation, monitors, range).await
 }
 
-async fn covered_times(
+async fn load_matching_periods(
     tx: &mut Tx,
     sql: &'static str,
     organisation: OrganisationId,
     monitors: Vec<MonitorId>,
     range: &Range<Timestamp>,
 ) -> Result<BTreeMap<MonitorId, Vec<Range<Timestamp>>>, StoreError> {
-    let values = params![organisation, range.start, range.end, limits::PAST_MAINTENANCE_WINDOWS];
+    let values = params![organisation, range.start, range.end, limits::MAX_PAST_MAINTENANCE_WINDOWS];
     let mut coverage = Vec::new();
     for row in &tx.fetch_all(sql, values).await? {
-        let row = read(row)?;
-        let matchers = &row.suppression.matchers;
-        coverage.extend(Coverage::from_suppression(matchers, &row.name_changes, &row.times(range), range));
+        let stored = read(row)?;
+        let matchers = &stored.suppression.matchers;
+        coverage.extend(Coverage::from_suppression(matchers, &stored.name_changes, &stored.occurrences(range), range));
     }
 
     if coverage.is_empty() {
         return Ok(BTreeMap::new());
     }
-    let identities = monitor_names::identities(tx, organisation, monitors, range).await?;
+    let identities = monitor_names::load_history(tx, organisation, monitors, range).await?;
     Ok(identities.iter().map(|(id, identities)| (*id, covered_periods(&coverage, identities))).collect())
 }
 
 fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
-    let over_at: Timestamp = row.get("ends_at")?;
+    let expires_at: Timestamp = row.get("ends_at")?;
     let repeats = match row.get::<Option<String>>("repeats")? {
-        Some(_) => Some(Recurrence { until: over_at, ..row.json("repeats")? }),
+        Some(_) => Some(Recurrence { until: expires_at, ..row.json("repeats")? }),
         None => None,
     };
 
     Ok(StoredSuppression {
         suppression: Suppression {
             id: row.get("id")?,
-            kind: row.word("kind")?,
+            kind: row.parse("kind")?,
             text: row.get("text")?,
             matchers: row.json("matchers")?,
             incident_id: row.get("incident_id")?,
             starts_at: row.get("starts_at")?,
-            ends_at: row.get::<Option<Timestamp>>("first_ends_at")?.unwrap_or(over_at),
+            ends_at: row.get::<Option<Timestamp>>("first_ends_at")?.unwrap_or(expires_at),
         },
         repeats,
         name_changes: row.json("name_changes")?,
@@ -261,7 +261,7 @@ fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
 impl Record for StoredSuppression {
     type Id = SuppressionId;
 
-    const ROUTES_ALERTS: bool = true;
+    const AFFECTS_ALERT_ROUTING: bool = true;
 
     fn id(&self) -> SuppressionId {
         self.suppression.id
@@ -271,15 +271,15 @@ impl Record for StoredSuppression {
         self.revision
     }
 
-    fn revise(&mut self, _: Timestamp) {
+    fn bump_revision(&mut self, _: Timestamp) {
         self.revision += 1;
     }
 
-    fn values(&self) -> Result<Vec<Value>, StoreError> {
+    fn column_values(&self) -> Result<Vec<Value>, StoreError> {
         let Suppression { id, kind, text, matchers, incident_id, starts_at, ends_at } =
             &self.suppression;
-        let matchers = json_text("matchers", matchers)?;
-        let repeats = self.repeats.as_ref().map(|one| json_text("repeats", one)).transpose()?;
+        let matchers = to_json_column("matchers", matchers)?;
+        let repeats = self.repeats.as_ref().map(|rule| to_json_column("repeats", rule)).transpose()?;
         let first_ends_at = self.repeats.as_ref().map(|_| *ends_at);
 
         Ok(params![
@@ -288,13 +288,13 @@ impl Record for StoredSuppression {
             text,
             matchers,
             *starts_at,
-            self.over_at(),
+            self.expires_at(),
             first_ends_at,
             repeats,
             self.revision,
             self.created_by,
             self.created_at,
-            json_text("name_changes", &self.name_changes)?,
+            to_json_column("name_changes", &self.name_changes)?,
             *incident_id
         ])
     }

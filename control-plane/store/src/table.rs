@@ -17,12 +17,12 @@ pub trait Record: Clone + PartialEq + Send + Sync + 'static {
     /// Returns the revision number, which starts at 1 and is also used as the ETag.
     fn revision(&self) -> i64;
     /// Increments the revision number.
-    fn revise(&mut self, now: Timestamp);
+    fn bump_revision(&mut self, now: Timestamp);
     /// Whether changing this resource can affect which channels an open incident notifies.
-    const ROUTES_ALERTS: bool = false;
+    const AFFECTS_ALERT_ROUTING: bool = false;
     /// Returns the column values in the order expected by [`Table::insert`], excluding the
     /// organisation ID.
-    fn values(&self) -> Result<Vec<Value>, StoreError>;
+    fn column_values(&self) -> Result<Vec<Value>, StoreError>;
 }
 
 /// The SQL statements for one resource table. In every statement, `$1` is the organisation ID.
@@ -71,7 +71,7 @@ impl<R: Record> Table<R> {
     }
 
     /// Like [`Self::lock`], but returns `None` if `id` is `None`.
-    pub async fn lock_some(
+    pub async fn lock_optional(
         &self,
         tx: &mut Tx,
         organisation: OrganisationId,
@@ -90,8 +90,8 @@ impl<R: Record> Table<R> {
         limit: i64,
         filter: Vec<Value>,
     ) -> Result<Vec<R>, StoreError> {
-        let first = if self.newest_first { Uuid::max() } else { Uuid::nil() };
-        let mut values = params![organisation, after.map_or(first, Id::as_uuid), limit];
+        let initial_cursor = if self.newest_first { Uuid::max() } else { Uuid::nil() };
+        let mut values = params![organisation, after.map_or(initial_cursor, Id::as_uuid), limit];
         values.extend(filter);
         tx.fetch_all(self.list, values).await?.iter().map(self.read).collect()
     }
@@ -138,10 +138,10 @@ impl<R: Record> Table<R> {
         row: &R,
     ) -> Result<(), StoreError> {
         let mut values = params![organisation];
-        values.extend(row.values()?);
+        values.extend(row.column_values()?);
         tx.execute(sql, values).await?;
-        if R::ROUTES_ALERTS {
-            super::alerts::marks::all(tx, organisation).await?;
+        if R::AFFECTS_ALERT_ROUTING {
+            super::alerts::marks::mark_all_open(tx, organisation).await?;
         }
         Ok(())
     }

@@ -39,7 +39,7 @@ pub struct NewToken {
     pub created_by: UserId,
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
-    pub uses: i64,
+    pub max_uses: i64,
     pub is_ephemeral: bool,
     /// Fingerprints of the control plane keys embedded in the token.
     pub trusted_keys: Fingerprints,
@@ -62,7 +62,7 @@ pub async fn insert(
         token.created_at,
         token.created_by,
         token.expires_at,
-        token.uses,
+        token.max_uses,
         token.is_ephemeral,
         token.trusted_keys.to_string(),
     ];
@@ -71,7 +71,7 @@ pub async fn insert(
 
 /// The token fields needed to enrol an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Claimable {
+pub struct LockedToken {
     pub organisation: OrganisationId,
     pub id: EnrollmentTokenId,
     pub region_id: RegionId,
@@ -90,32 +90,32 @@ pub struct Claimable {
 pub async fn lock_by_secret(
     tx: &mut Tx,
     secret_hash: Vec<u8>,
-) -> Result<Option<Claimable>, StoreError> {
-    const PLAIN: &str = "SELECT * FROM enrollment_tokens WHERE secret_hash = $1";
-    const LOCKING: &str = "SELECT * FROM enrollment_tokens WHERE secret_hash = $1 FOR UPDATE";
-    let sql = tx.for_update(PLAIN, LOCKING);
+) -> Result<Option<LockedToken>, StoreError> {
+    const SELECT: &str = "SELECT * FROM enrollment_tokens WHERE secret_hash = $1";
+    const SELECT_FOR_UPDATE: &str = "SELECT * FROM enrollment_tokens WHERE secret_hash = $1 FOR UPDATE";
+    let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     let Some(row) = tx.fetch_optional(sql, params![secret_hash]).await? else { return Ok(None) };
-    Ok(Some(from_row!(row => Claimable {
+    Ok(Some(from_row!(row => LockedToken {
         get: id, region_id, expires_at, used_by, uses, used, is_ephemeral;
-        word: trusted_keys;
+        parse: trusted_keys;
         .. organisation: row.get("organisation_id")?,
     })))
 }
 
 /// Records that an agent enrolled using a locked token.
-pub async fn spend(
+pub async fn record_use(
     tx: &mut Tx,
-    token: &Claimable,
+    token: &LockedToken,
     agent_id: &str,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const TOKEN: &str = "UPDATE enrollment_tokens SET used = used + 1, used_at = $4, used_by = $3
+    const UPDATE_TOKEN: &str = "UPDATE enrollment_tokens SET used = used + 1, used_at = $4, used_by = $3
         WHERE organisation_id = $1 AND id = $2";
-    const AGENT: &str = "UPDATE agents SET token_id = $2, is_ephemeral = $4
+    const UPDATE_AGENT: &str = "UPDATE agents SET token_id = $2, is_ephemeral = $4
         WHERE organisation_id = $1 AND id = $3";
-    tx.execute(TOKEN, params![token.organisation, token.id, agent_id, now]).await?;
+    tx.execute(UPDATE_TOKEN, params![token.organisation, token.id, agent_id, now]).await?;
     let values = params![token.organisation, token.id, agent_id, token.is_ephemeral];
-    tx.execute(AGENT, values).await.map(drop)
+    tx.execute(UPDATE_AGENT, values).await.map(drop)
 }
 
 macro_rules! select {
@@ -131,7 +131,7 @@ macro_rules! select {
 }
 
 /// Returns a page of tokens with an ID lower than `before`, most recent first.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
     before: EnrollmentTokenId,
@@ -139,17 +139,17 @@ pub async fn page(
 ) -> Result<Vec<EnrollmentToken>, StoreError> {
     const SQL: &str = select!("t.id < $2 ORDER BY t.id DESC LIMIT $3");
     let rows = tx.fetch_all(SQL, params![organisation, before, limit]).await?;
-    rows.iter().map(read).collect()
+    rows.iter().map(token_from_row).collect()
 }
 
 /// Returns the tokens that are neither expired nor used up, most recent first.
-pub async fn open(
+pub async fn list_usable(
     tx: &mut Tx,
     organisation: OrganisationId,
     now: Timestamp,
 ) -> Result<Vec<EnrollmentToken>, StoreError> {
     const SQL: &str = select!("t.used < t.uses AND t.expires_at > $2 ORDER BY t.id DESC");
-    tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(token_from_row).collect()
 }
 
 /// Expires a token immediately.
@@ -165,7 +165,7 @@ pub async fn expire(
 }
 
 /// Returns the number of tokens that are neither expired nor used up.
-pub async fn count_open(
+pub async fn count_usable(
     tx: &mut Tx,
     organisation: OrganisationId,
     now: Timestamp,
@@ -186,10 +186,10 @@ pub async fn delete(
     Ok(tx.execute(SQL, params![organisation, id]).await? == 1)
 }
 
-fn read(row: &Row) -> Result<EnrollmentToken, StoreError> {
+fn token_from_row(row: &Row) -> Result<EnrollmentToken, StoreError> {
     Ok(from_row!(row => EnrollmentToken {
         get: id, region, created_at, created_by, expires_at, used_at, used_by, uses, used,
             is_ephemeral;
-        word: trusted_keys;
+        parse: trusted_keys;
     }))
 }

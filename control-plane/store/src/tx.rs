@@ -28,13 +28,13 @@ impl Tx {
 
     pub(super) fn with_profile(mut self, profile: Option<Box<Profile>>) -> Self {
         self.profile = profile;
-        self.profile.iter_mut().for_each(|profile| profile.handle_begun());
+        self.profile.iter_mut().for_each(|profile| profile.mark_started());
         self
     }
 
     /// Records a completed statement if profiling is enabled.
-    pub(super) fn measured(&mut self, sql: &'static str, rows: u64, began: Instant) {
-        self.profile.iter_mut().for_each(|profile| profile.add(sql, rows, began));
+    pub(super) fn profile_statement(&mut self, sql: &'static str, rows: u64, started_at: Instant) {
+        self.profile.iter_mut().for_each(|profile| profile.record_statement(sql, rows, started_at));
     }
 
     /// Returns the SQL dialect of the underlying database.
@@ -52,12 +52,12 @@ impl Tx {
         params: Vec<Value>,
     ) -> BoxFuture<'_, Result<u64, StoreError>> {
         Box::pin(async move {
-            let began = clock::monotonic();
+            let started_at = clock::monotonic();
             let rows = match &mut self.kind {
                 TxKind::Sqlite(tx) => tx.execute(sql, params).await?,
                 TxKind::Postgres(tx) => tx.execute(sql, params).await?,
             };
-            self.measured(sql, rows, began);
+            self.profile_statement(sql, rows, started_at);
             Ok(rows)
         })
     }
@@ -78,19 +78,19 @@ impl Tx {
         &'a mut self,
         sql: &'static str,
         params: Vec<Value>,
-        add: &'a mut (dyn FnMut(Row) + Send),
+        on_row: &'a mut (dyn FnMut(Row) + Send),
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         Box::pin(async move {
-            let (began, mut rows) = (clock::monotonic(), 0);
-            let mut add = |row: Row| {
-                rows += 1;
-                add(row);
+            let (started_at, mut row_count) = (clock::monotonic(), 0);
+            let mut count_and_forward = |row: Row| {
+                row_count += 1;
+                on_row(row);
             };
             match &mut self.kind {
-                TxKind::Sqlite(tx) => tx.fetch(sql, params, &mut add).await?,
-                TxKind::Postgres(tx) => tx.fetch(sql, params, &mut add).await?,
+                TxKind::Sqlite(tx) => tx.fetch(sql, params, &mut count_and_forward).await?,
+                TxKind::Postgres(tx) => tx.fetch(sql, params, &mut count_and_forward).await?,
             }
-            self.measured(sql, rows, began);
+            self.profile_statement(sql, row_count, started_at);
             Ok(())
         })
     }
@@ -101,11 +101,11 @@ impl Tx {
         &mut self,
         sql: &'static str,
         params: Vec<Value>,
-        mut read: impl FnMut(&Row) -> Result<T, StoreError> + Send,
+        mut parse_row: impl FnMut(&Row) -> Result<T, StoreError> + Send,
     ) -> Result<Vec<T>, StoreError> {
-        let mut found = Vec::new();
-        self.fetch(sql, params, &mut |row| found.push(read(&row))).await?;
-        found.into_iter().collect()
+        let mut results = Vec::new();
+        self.fetch(sql, params, &mut |row| results.push(parse_row(&row))).await?;
+        results.into_iter().collect()
     }
 
     /// Runs a query that returns at most one row.
@@ -121,7 +121,7 @@ impl Tx {
     pub async fn now(&mut self) -> Result<Timestamp, StoreError> {
         if self.dialect() == Dialect::Sqlite {
             // SQLite runs in this process and uses the same clock.
-            return Ok(clock::wall_ms());
+            return Ok(clock::wall());
         }
         let rows = self.fetch_all(postgres::NOW, Vec::new()).await?;
         rows.first().ok_or(StoreError::Database(sqlx::Error::RowNotFound))?.get("now")
@@ -144,13 +144,13 @@ impl Tx {
     /// the caller must check the outcome.
     pub fn commit(self) -> BoxFuture<'static, Result<(), StoreError>> {
         Box::pin(async move {
-            let (Self { kind, profile }, began) = (self, clock::monotonic());
+            let (Self { kind, profile }, started_at) = (self, clock::monotonic());
             match kind {
                 TxKind::Sqlite(tx) => tx.commit().await?,
                 TxKind::Postgres(tx) => tx.commit().await?,
             }
             if let Some(mut profile) = profile {
-                profile.add("COMMIT", 0, began);
+                profile.record_statement("COMMIT", 0, started_at);
             }
             Ok(())
         })

@@ -10,7 +10,7 @@ pub const DEGRADED_AND_UNKNOWN: &str = "degraded-and-unknown";
 pub const CERTIFICATE_WARNINGS: &str = "certificate-warnings";
 
 /// Returns when the migration for `change` was applied.
-pub async fn made_at(tx: &mut Tx, change: &str) -> Result<Option<Timestamp>, StoreError> {
+pub async fn applied_at(tx: &mut Tx, change: &str) -> Result<Option<Timestamp>, StoreError> {
     const SQL: &str = "SELECT at FROM upgrades WHERE change = $1";
     tx.fetch_optional(SQL, params![change]).await?.map(|row| row.get("at")).transpose()
 }

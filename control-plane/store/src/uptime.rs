@@ -1,7 +1,7 @@
 //! Storage for verdict changes, from which uptime is calculated.
 
-use super::history::{Span, listed_spans};
-use super::{Dialect, StoreError, Tx, gather, gathered, listed_id, rows_text};
+use super::history::{MonitorSpan, spans_to_json};
+use super::{Dialect, StoreError, Tx, fetch_json_rows, gathered, encode_json_uuid, encode_json_rows};
 use crate::params;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -12,13 +12,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The verdict stored for periods in which no agent checked the monitor.
-const UNWATCHED: &str = "unwatched";
+const UNMONITORED: &str = "unwatched";
 
 /// Returns the verdict changes that affect `range`, oldest first. This also works for deleted
 /// monitors.
 ///
 /// If the verdict is unknown at the start of the range, the last known verdict is included too.
-pub async fn changes(
+pub async fn load_changes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     mut monitor_ids: Vec<MonitorId>,
@@ -52,18 +52,18 @@ pub async fn changes(
         Dialect::Postgres => select!("SELECT unnest($4::uuid[]) AS monitor_id"),
     };
     let values = params![organisation_id, range.start, range.end, monitor_ids];
-    let rows: Vec<(Timestamp, String, MonitorId)> = gather(tx, sql, values).await?;
+    let rows: Vec<(Timestamp, String, MonitorId)> = fetch_json_rows(tx, sql, values).await?;
 
-    let mut found: BTreeMap<MonitorId, Vec<VerdictChange>> = BTreeMap::new();
-    for (since, word, monitor_id) in rows {
-        found.entry(monitor_id).or_default().push((since, verdict(&word)?));
+    let mut by_monitor: BTreeMap<MonitorId, Vec<VerdictChange>> = BTreeMap::new();
+    for (since, stored_verdict, monitor_id) in rows {
+        by_monitor.entry(monitor_id).or_default().push((since, parse_verdict(&stored_verdict)?));
     }
-    found.values_mut().for_each(|changes| changes.sort_unstable_by_key(|(since, _)| *since));
-    Ok(found)
+    by_monitor.values_mut().for_each(|changes| changes.sort_unstable_by_key(|(since, _)| *since));
+    Ok(by_monitor)
 }
 
 /// Returns when each of the given monitors was first checked.
-pub async fn watched_since(
+pub async fn monitored_since(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -72,17 +72,17 @@ pub async fn watched_since(
             WHERE v.organisation_id = m.organisation_id AND v.monitor_id = m.monitor_id
                 AND v.verdict <> 'unwatched') AS since
         FROM monitor_states m WHERE m.organisation_id = $1 AND m.monitor_id ", uuids "$2", "");
-    let mut found = BTreeMap::new();
+    let mut start_times = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
         if let Some(since) = row.get::<Option<Timestamp>>("since")? {
-            found.insert(row.get("monitor_id")?, since);
+            start_times.insert(row.get("monitor_id")?, since);
         }
     }
-    Ok(found)
+    Ok(start_times)
 }
 
 /// Inserts the changes that predate the monitor's earliest stored change.
-pub async fn add_earlier(
+pub async fn backfill(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
@@ -94,7 +94,7 @@ pub async fn add_earlier(
         WHERE l.since < COALESCE((SELECT MIN(v.since) FROM verdicts v
             WHERE v.organisation_id = $1 AND v.monitor_id = $2), 9223372036854775807)
         ON CONFLICT (organisation_id, monitor_id, since) DO NOTHING");
-    let rows = rows_text(listed(monitor_id, changes));
+    let rows = encode_json_rows(changes_to_json(monitor_id, changes));
     tx.execute(sql, params![organisation_id, monitor_id, rows]).await?;
     Ok(())
 }
@@ -103,7 +103,7 @@ pub async fn add_earlier(
 pub async fn replace(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    parts: &[(Span, &[VerdictChange])],
+    replacements: &[(MonitorSpan, &[VerdictChange])],
 ) -> Result<(), StoreError> {
     let delete = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
         "DELETE FROM verdicts WHERE (organisation_id, monitor_id, since) IN (
@@ -114,19 +114,19 @@ pub async fn replace(
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, l.id, l.since, l.verdict FROM listed l");
 
-    let spans: Vec<Span> = parts.iter().map(|(span, _)| *span).collect();
-    let rows = rows_text(parts.iter().flat_map(|(span, changes)| listed(span.monitor_id, changes)));
-    tx.execute(delete, params![organisation_id, listed_spans(&spans)]).await?;
+    let spans: Vec<MonitorSpan> = replacements.iter().map(|(span, _)| *span).collect();
+    let rows = encode_json_rows(replacements.iter().flat_map(|(span, changes)| changes_to_json(span.monitor_id, changes)));
+    tx.execute(delete, params![organisation_id, spans_to_json(&spans)]).await?;
     tx.execute(insert, params![organisation_id, rows]).await.map(drop)
 }
 
-fn listed(
+fn changes_to_json(
     monitor_id: MonitorId,
     changes: &[VerdictChange],
 ) -> impl Iterator<Item = serde_json::Value> {
     changes.iter().map(move |(since, verdict)| {
-        let verdict = verdict.map_or(UNWATCHED, Verdict::as_str);
-        json!({ "id": listed_id(monitor_id), "since": since, "verdict": verdict })
+        let verdict = verdict.map_or(UNMONITORED, Verdict::as_str);
+        json!({ "id": encode_json_uuid(monitor_id), "since": since, "verdict": verdict })
     })
 }
 
@@ -144,7 +144,7 @@ pub async fn past_incidents(
 
     let mut incidents: Vec<(MonitorId, LegacyIncident)> = Vec::new();
     for row in &tx.fetch_all(SQL, params![organisation_id, monitor_id.to_string()]).await? {
-        let (id, event) = (row.get("id")?, (row.get("at")?, row.word("verdict")?));
+        let (id, event) = (row.get("id")?, (row.get("at")?, row.parse("verdict")?));
         if let Some((_, last)) = incidents.last_mut().filter(|(last, _)| *last == id) {
             last.verdicts.push(event);
             continue;
@@ -159,12 +159,12 @@ pub async fn past_incidents(
     Ok(incidents.into_iter().map(|(_, incident)| incident).collect())
 }
 
-fn verdict(word: &str) -> Result<Option<Verdict>, StoreError> {
-    let known = |word: &str| {
-        word.parse().map_err(|error| StoreError::Column {
+fn parse_verdict(stored: &str) -> Result<Option<Verdict>, StoreError> {
+    let parse = |text: &str| {
+        text.parse().map_err(|error| StoreError::Column {
             column: "verdict",
             source: Box::new(error) as Box<dyn std::error::Error + Send + Sync>,
         })
     };
-    if word == UNWATCHED { Ok(None) } else { known(word).map(Some) }
+    if stored == UNMONITORED { Ok(None) } else { parse(stored).map(Some) }
 }

@@ -34,12 +34,12 @@ pub async fn insert(tx: &mut Tx, user: &User, password_hash: &str) -> Result<(),
 }
 
 /// Looks up a user by email address, and also returns their password hash.
-pub async fn by_email(tx: &mut Tx, email: &str) -> Result<Option<(User, String)>, StoreError> {
+pub async fn find_by_email(tx: &mut Tx, email: &str) -> Result<Option<(User, String)>, StoreError> {
     const SQL: &str =
         "SELECT organisation_id, id, email, password_hash, role, generation, created_at
         FROM users WHERE email = $1";
     let Some(row) = tx.fetch_optional(SQL, params![email]).await? else { return Ok(None) };
-    Ok(Some((read(&row)?, row.get("password_hash")?)))
+    Ok(Some((user_from_row(&row)?, row.get("password_hash")?)))
 }
 
 /// Looks up a user by ID.
@@ -51,53 +51,53 @@ pub async fn get(
     const SQL: &str = "SELECT organisation_id, id, email, role, generation, created_at
         FROM users WHERE organisation_id = $1 AND id = $2";
     let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
-    row.map(|row| read(&row)).transpose()
+    row.map(|row| user_from_row(&row)).transpose()
 }
 
 /// Returns a user's role, or `None` if the user is suspended or deleted.
-pub async fn present_role(
+pub async fn active_role(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: UserId,
 ) -> Result<Option<Role>, StoreError> {
     const SQL: &str =
         "SELECT role FROM users WHERE organisation_id = $1 AND id = $2 AND suspended_at IS NULL";
-    tx.fetch_optional(SQL, params![organisation, id]).await?.map(|row| row.word("role")).transpose()
+    tx.fetch_optional(SQL, params![organisation, id]).await?.map(|row| row.parse("role")).transpose()
 }
 
 /// Returns display names for the given user, API token or channel IDs, omitting any that no longer
 /// exist.
-pub async fn emails(
+pub async fn display_names(
     tx: &mut Tx,
     organisation: OrganisationId,
     ids: Vec<UserId>,
 ) -> Result<Vec<(UserId, String)>, StoreError> {
-    let people = among!(
+    let select_users = among!(
         tx,
         "SELECT id, email AS name FROM users WHERE organisation_id = $1 AND id ",
         uuids "$2",
         " ORDER BY id"
     );
-    let tokens = among!(
+    let select_tokens = among!(
         tx,
         "SELECT id, 'token ' || name AS name FROM api_tokens WHERE organisation_id = $1 AND id ",
         uuids "$2",
         " ORDER BY id"
     );
     // A channel is the actor when someone follows a link in one of its notifications.
-    let channels = among!(
+    let select_channels = among!(
         tx,
         "SELECT id, 'channel ' || name AS name FROM channels WHERE organisation_id = $1 AND id ",
         uuids "$2",
         " ORDER BY id"
     );
 
-    let mut rows = tx.fetch_all(people, params![organisation, ids.clone()]).await?;
+    let mut rows = tx.fetch_all(select_users, params![organisation, ids.clone()]).await?;
     if rows.len() < ids.len() {
-        rows.extend(tx.fetch_all(tokens, params![organisation, ids.clone()]).await?);
+        rows.extend(tx.fetch_all(select_tokens, params![organisation, ids.clone()]).await?);
     }
     if rows.len() < ids.len() {
-        rows.extend(tx.fetch_all(channels, params![organisation, ids]).await?);
+        rows.extend(tx.fetch_all(select_channels, params![organisation, ids]).await?);
     }
     rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
 }
@@ -108,19 +108,19 @@ pub(super) async fn remove(
     organisation: OrganisationId,
     id: UserId,
 ) -> Result<(), StoreError> {
-    const TABLES: [&str; 3] = [
+    const STATEMENTS: [&str; 3] = [
         "DELETE FROM sessions WHERE organisation_id = $1 AND user_id = $2",
         "DELETE FROM recovery_codes WHERE organisation_id = $1 AND user_id = $2",
         "DELETE FROM users WHERE organisation_id = $1 AND id = $2",
     ];
-    for sql in TABLES {
+    for sql in STATEMENTS {
         tx.execute(sql, params![organisation, id]).await?;
     }
     Ok(())
 }
 
 /// Returns the number of owners. Lock the organisation before adding or removing an owner.
-pub async fn owners(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, StoreError> {
+pub async fn count_owners(tx: &mut Tx, organisation: OrganisationId) -> Result<i64, StoreError> {
     const SQL: &str =
         "SELECT COUNT(*) AS n FROM users WHERE organisation_id = $1 AND role = 'owner'";
     let row = tx.fetch_optional(SQL, params![organisation]).await?;
@@ -140,10 +140,10 @@ pub async fn change_role(
     Ok(tx.execute(SQL, params![organisation, id, role.as_str()]).await? == 1)
 }
 
-pub(super) fn read(row: &Row) -> Result<User, StoreError> {
+pub(super) fn user_from_row(row: &Row) -> Result<User, StoreError> {
     Ok(from_row!(row => User {
         get: id, email, generation, created_at;
-        word: role;
+        parse: role;
         .. organisation: row.get("organisation_id")?,
     }))
 }

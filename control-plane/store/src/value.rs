@@ -175,7 +175,7 @@ impl Row {
     }
 
     /// Parses a text column using `FromStr`.
-    pub fn word<T>(&self, column: &'static str) -> Result<T, StoreError>
+    pub fn parse<T>(&self, column: &'static str) -> Result<T, StoreError>
     where
         T: std::str::FromStr,
         T::Err: std::error::Error + Send + Sync + 'static,
@@ -185,7 +185,7 @@ impl Row {
     }
 
     /// Parses a nullable text column using `FromStr`.
-    pub fn optional_word<T>(&self, column: &'static str) -> Result<Option<T>, StoreError>
+    pub fn parse_optional<T>(&self, column: &'static str) -> Result<Option<T>, StoreError>
     where
         T: std::str::FromStr,
         T::Err: std::error::Error + Send + Sync + 'static,

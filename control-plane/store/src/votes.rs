@@ -1,7 +1,7 @@
 //! Stores the facts that decide whether a region may vote: whether it has been able to check the
 //! target, and whether its agents are revoked.
 
-use super::{Row, StoreError, Tx, listed_id, rows_text};
+use super::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::VoteEligibility;
 use hyperverge_control_core::history::{RegionAbility, Revocation};
@@ -11,19 +11,19 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of historical rows to load. The most recent are kept.
-const PAST: i64 = 10_000;
+const MAX_HISTORY_ROWS: i64 = 10_000;
 
 /// Records whether an agent was able to check each `(monitor ID, revision)`.
 ///
 /// Each value is the start time of the first check that succeeded or failed, or `None` if the agent
 /// rejected the check.
-pub async fn note_abilities(
+pub async fn record_eligibility(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     (region_id, agent_id): (RegionId, &str),
-    shown: &BTreeMap<(MonitorId, i64), Option<Timestamp>>,
+    first_checks: &BTreeMap<(MonitorId, i64), Option<Timestamp>>,
 ) -> Result<(), StoreError> {
-    if shown.is_empty() {
+    if first_checks.is_empty() {
         return Ok(());
     }
 
@@ -34,15 +34,15 @@ pub async fn note_abilities(
             AND assignments.monitor_id = l.monitor_id AND assignments.region_id = $2
             AND assignments.revision = l.revision AND assignments.agent_id = $3",
         hint "assignments.monitor_id IN (SELECT monitor_id FROM listed)");
-    let rows = shown.iter().map(|((monitor_id, revision), able_at)| {
-        json!({ "monitor_id": listed_id(*monitor_id), "revision": revision, "able_at": able_at })
+    let rows = first_checks.iter().map(|((monitor_id, revision), first_check_at)| {
+        json!({ "monitor_id": encode_json_uuid(*monitor_id), "revision": revision, "able_at": first_check_at })
     });
-    tx.execute(sql, params![organisation_id, region_id, agent_id, rows_text(rows)]).await.map(drop)
+    tx.execute(sql, params![organisation_id, region_id, agent_id, encode_json_rows(rows)]).await.map(drop)
 }
 
 /// Returns each region's eligibility to vote on a monitor's current target, keyed by
 /// `(monitor ID, region ID)`.
-pub async fn abilities(
+pub async fn load_eligibility(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -57,7 +57,7 @@ pub async fn abilities(
         FROM monitors m JOIN assignments a ON a.organisation_id = m.organisation_id
             AND a.monitor_id = m.id AND a.revision >= m.target_revision
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " GROUP BY a.monitor_id, a.region_id");
-    let read = |row: &Row| {
+    let parse_row = |row: &Row| {
         let ability = from_row!(row => VoteEligibility {
             get: able_at, assigned_at;
             .. has_refused: row.get::<i64>("refusals")? > 0, is_revoked: false,
@@ -65,11 +65,11 @@ pub async fn abilities(
         Ok(((row.get("monitor_id")?, row.get("region_id")?), ability))
     };
 
-    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
+    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(parse_row).collect()
 }
 
 /// Returns which regions were able to check each revision of the given monitors.
-pub async fn past_abilities(
+pub async fn load_eligibility_history(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -78,14 +78,14 @@ pub async fn past_abilities(
             ROW_NUMBER() OVER (PARTITION BY monitor_id ORDER BY revision DESC) AS place
         FROM assignments WHERE organisation_id = $1 AND (able_at IS NOT NULL OR has_refused)
             AND monitor_id ", uuids "$2", ") a WHERE place <= $3 ORDER BY place");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, PAST]).await?;
-    super::history::by_monitor(&rows, |row| {
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, MAX_HISTORY_ROWS]).await?;
+    super::history::group_by_monitor(&rows, |row| {
         Ok(from_row!(row => RegionAbility { get: region_id, revision, able_at, has_refused; }))
     })
 }
 
 /// Updates a region's revocation state after one of its agents is revoked or enrolled.
-pub async fn follow_agents(
+pub async fn sync_region_revocation(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: RegionId,
@@ -93,10 +93,10 @@ pub async fn follow_agents(
 ) -> Result<(), StoreError> {
     // Lock the region so that concurrent revocations see each other's changes.
     const LOCK: &str = "UPDATE regions SET id = id WHERE organisation_id = $1 AND id = $2";
-    const END: &str = "UPDATE revocations SET until_at = $3
+    const END_REVOCATION: &str = "UPDATE revocations SET until_at = $3
         WHERE organisation_id = $1 AND region_id = $2 AND until_at IS NULL AND EXISTS (SELECT 1
             FROM agents WHERE organisation_id = $1 AND region_id = $2 AND state <> 'revoked')";
-    const BEGIN: &str = "INSERT INTO revocations (organisation_id, region_id, from_at)
+    const START_REVOCATION: &str = "INSERT INTO revocations (organisation_id, region_id, from_at)
         SELECT $1, $2, $3 WHERE NOT EXISTS (SELECT 1
             FROM agents WHERE organisation_id = $1 AND region_id = $2 AND state <> 'revoked')
         AND NOT EXISTS (SELECT 1
@@ -104,12 +104,12 @@ pub async fn follow_agents(
         ON CONFLICT (organisation_id, region_id, from_at) DO UPDATE SET until_at = NULL";
 
     tx.execute(LOCK, params![organisation_id, region_id]).await?;
-    tx.execute(END, params![organisation_id, region_id, now]).await?;
-    tx.execute(BEGIN, params![organisation_id, region_id, now]).await.map(drop)
+    tx.execute(END_REVOCATION, params![organisation_id, region_id, now]).await?;
+    tx.execute(START_REVOCATION, params![organisation_id, region_id, now]).await.map(drop)
 }
 
 /// Returns the region revocations that are ongoing or ended at or after `since`.
-pub async fn revocations(
+pub async fn list_revocations(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     since: Timestamp,
@@ -117,11 +117,11 @@ pub async fn revocations(
     const SQL: &str = "SELECT region_id, from_at, until_at FROM revocations
         WHERE organisation_id = $1 AND (until_at IS NULL OR until_at >= $2)
         ORDER BY from_at DESC LIMIT $3";
-    let read = |row: &Row| {
+    let parse_row = |row: &Row| {
         let (from, until) = (row.get("from_at")?, row.get("until_at")?);
         Ok(Revocation { region_id: row.get("region_id")?, from, until })
     };
-    tx.fetch_all(SQL, params![organisation_id, since, PAST]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![organisation_id, since, MAX_HISTORY_ROWS]).await?.iter().map(parse_row).collect()
 }
 
 /// Returns the regions whose agents are all revoked.
@@ -129,6 +129,6 @@ pub async fn revoked_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<BTreeSet<RegionId>, StoreError> {
-    let open = revocations(tx, organisation_id, Timestamp::MAX).await?;
-    Ok(open.into_iter().map(|revocation| revocation.region_id).collect())
+    let ongoing = list_revocations(tx, organisation_id, Timestamp::MAX).await?;
+    Ok(ongoing.into_iter().map(|revocation| revocation.region_id).collect())
 }

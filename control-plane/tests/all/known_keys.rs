@@ -14,7 +14,7 @@ async fn replica_with_other_keys_names_the_differing_key() {
         known_keys::require_known(&store, &ours).await.unwrap();
         let others = Keys::generate(&mut clock::rng());
         let refused = known_keys::require_known(&store, &others).await.unwrap_err();
-        assert!(matches!(refused, KeyMismatch::Differs { name: "link", .. }), "{refused}");
+        assert!(matches!(refused, KeyMismatch::WrongKey { name: "link", .. }), "{refused}");
         known_keys::require_known(&store, &ours).await.unwrap();
     })
     .await;

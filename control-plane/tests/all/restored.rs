@@ -49,8 +49,8 @@ async fn waiting_alert_is_withheld_and_sent_anew_only_if_still_true() {
         let settled = restored(&scene).await;
         let held: Vec<_> = settled.unsent.iter().map(|one| one.subject.as_str()).collect();
         assert_eq!((settled.count, held), (2, vec!["sent", "soon"]));
-        assert_eq!(settled.unsent[0].to, Some(("hook".into(), String::new())));
-        assert_eq!(settled.unsent[1].to, None);
+        assert_eq!(settled.unsent[0].destination, Some(("hook".into(), String::new())));
+        assert_eq!(settled.unsent[1].destination, None);
         assert!(scene.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
         go_on(&mut scene).await;
         assert_eq!(pending(&scene).await, []);
@@ -60,7 +60,7 @@ async fn waiting_alert_is_withheld_and_sent_anew_only_if_still_true() {
         go_on(&mut scene).await;
         assert_eq!(pending(&scene).await, [(Opened, "soon".to_owned())]);
         let mut tx = scene.begin().await;
-        let dead = deliveries::dead_letters(&mut tx, scene.organisation(), None, 9).await.unwrap();
+        let dead = deliveries::list_dead_letters(&mut tx, scene.organisation(), None, 9).await.unwrap();
         assert_eq!(dead.len(), 1);
         let why = dead[0].last_error.as_deref().unwrap();
         assert!(why.starts_with("not sent: it waited in a backup"), "{why}");

@@ -1,7 +1,7 @@
 //! Helpers for tests of backups and key rotation.
 
 use crate::support::program::{Output, Place};
-use hyperverge_control_base::keys::{self, Absent, Keys};
+use hyperverge_control_base::keys::{self, OnMissingKey, Keys};
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_plane::startup::known_keys;
 use hyperverge_control_store::{Store, params};
@@ -41,7 +41,7 @@ impl Place {
         settings.database.url = Secret::new(database);
         settings.keys.dir = self.at("keys");
         let store = Store::open(database).await.unwrap();
-        let keys = keys::open(&settings, true, Absent::Make).unwrap();
+        let keys = keys::load(&settings, true, OnMissingKey::Create).unwrap();
         known_keys::require_known(&store, &keys).await.unwrap();
         store.close().await;
         (settings, keys)

@@ -91,7 +91,7 @@ fn schedule() -> Value {
 
 /// Returns a correction for the monitor that exists in both [`TenancyFixture`] organisations.
 fn correction() -> Value {
-    let now = clock::wall_ms();
+    let now = clock::wall();
     json!({ "kind": "outage", "monitors": [MONITOR], "starts_at": now - TimeDelta::from_mins(1), "ends_at": now, "reason": "why" })
 }
 
@@ -400,7 +400,7 @@ fn api_token() -> Value {
 
 async fn subscriber(app: &App, organisation_id: OrganisationId) -> SubscriberId {
     let mut tx = app.shared.store.begin().await.unwrap();
-    let (_, page) = status_pages::by_name(&mut tx, STATUS_PAGE).await.unwrap().unwrap();
+    let (_, page) = status_pages::find_by_name(&mut tx, STATUS_PAGE).await.unwrap().unwrap();
     let new = Subscriber {
         organisation_id,
         id: clock::new_id(),

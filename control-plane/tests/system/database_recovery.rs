@@ -61,7 +61,7 @@ async fn a_server_that_refuses_connections_is_named_with_the_cause() {
     let refused = loop {
         let refused = write(&store).await.unwrap_err();
         assert!(refused.is_unavailable(), "{refused:?}");
-        if let StoreError::NoServer(_) = refused {
+        if let StoreError::NoWritableServer(_) = refused {
             break refused.to_string();
         }
     };

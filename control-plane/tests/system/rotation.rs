@@ -2,7 +2,7 @@
 
 use crate::support::program::Place;
 use hyperverge_control_base::clock;
-use hyperverge_control_base::keys::{self, Absent, Keys};
+use hyperverge_control_base::keys::{self, OnMissingKey, Keys};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId, StatusPageId};
 use hyperverge_control_core::notification::{ChannelConfig, WebhookConfig};
@@ -12,7 +12,7 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_plane::startup::known_keys;
 use hyperverge_control_services::notify::SigningSecret;
 use hyperverge_control_store::channels::{self, Channel};
-use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place};
+use hyperverge_control_store::identities::{self, Identity, refresh_token_encryption_context};
 use hyperverge_control_store::status_subscribers::{self, Subscriber};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, heartbeats, monitors, params};
@@ -46,7 +46,7 @@ impl Installation {
             templates: Default::default(),
             signing: Default::default(),
             is_default: true,
-            disabled: None,
+            disabled_reason: None,
             failing_since: None,
             revision: 1,
             created_at: Timestamp::from_millis(1),
@@ -77,7 +77,7 @@ impl Installation {
     /// credential.
     async fn starts_and_reads_the_credential(&self) -> Keys {
         let store = Store::open(self.settings.database.url.expose()).await.unwrap();
-        let keys = keys::open(&self.settings, true, Absent::Refuse).unwrap();
+        let keys = keys::load(&self.settings, true, OnMissingKey::Fail).unwrap();
         let keys = known_keys::after_rotation(&store, &self.settings, keys).await.unwrap();
         known_keys::require_known(&store, &keys).await.unwrap();
 
@@ -211,7 +211,7 @@ async fn new_wrapping_key_keeps_jobs_and_subscribers() {
     let store = Store::open(url).await.unwrap();
     let mut tx = store.begin().await.unwrap();
     monitors::insert(&mut tx, &keys, job.0, job.1, &spec, Timestamp::from_millis(1)).await.unwrap();
-    heartbeats::expect(&mut tx, &keys, job, "the-key", Timestamp::from_millis(1)).await.unwrap();
+    heartbeats::register(&mut tx, &keys, job, "the-key", Timestamp::from_millis(1)).await.unwrap();
     status_subscribers::add(&mut tx, &keys, &subscriber()).await.unwrap();
     tx.commit().await.unwrap();
     store.close().await;
@@ -221,8 +221,8 @@ async fn new_wrapping_key_keeps_jobs_and_subscribers() {
     let keys = installation.starts_and_reads_the_credential().await;
     let store = Store::open(url).await.unwrap();
     let mut tx = store.begin().await.unwrap();
-    assert_eq!(heartbeats::key(&mut tx, &keys, job).await.unwrap().as_deref(), Some("the-key"));
-    assert_eq!(heartbeats::by_key(&mut tx, "the-key").await.unwrap(), Some(job));
+    assert_eq!(heartbeats::load_key(&mut tx, &keys, job).await.unwrap().as_deref(), Some("the-key"));
+    assert_eq!(heartbeats::find_by_key(&mut tx, "the-key").await.unwrap(), Some(job));
     status_subscribers::add(&mut tx, &keys, &subscriber()).await.unwrap();
     let all = tx.fetch_all("SELECT id FROM status_subscribers", params![]).await.unwrap();
     assert_eq!(all.len(), 1, "the address is still recognised");
@@ -233,7 +233,7 @@ async fn new_wrapping_key_keeps_refresh_tokens() {
     let installation = Installation::new(None).await;
     let (organisation, id) = (installation.organisation, clock::new_id());
     let (url, place) =
-        (installation.settings.database.url.expose(), sealed_refresh_place(organisation, id));
+        (installation.settings.database.url.expose(), refresh_token_encryption_context(organisation, id));
     let email = "ann@example.com".to_owned();
     let user = User {
         organisation,
@@ -245,20 +245,20 @@ async fn new_wrapping_key_keeps_refresh_tokens() {
     };
     let keys = installation.starts_and_reads_the_credential().await;
     let mut identity = Identity::new((organisation, id), "https://login.example.com", "1");
-    identity.sealed_refresh = Some(keys.seal(place.as_bytes(), b"the-token"));
+    identity.sealed_refresh = Some(keys.encrypt(place.as_bytes(), b"the-token"));
     let store = Store::open(url).await.unwrap();
     let mut tx = store.begin().await.unwrap();
     users::insert(&mut tx, &user, users::NO_PASSWORD).await.unwrap();
-    identities::put(&mut tx, &identity).await.unwrap();
+    identities::upsert(&mut tx, &identity).await.unwrap();
     tx.commit().await.unwrap();
     store.close().await;
 
     assert_eq!(installation.run(&[]).code, Some(0));
     let keys = installation.starts_and_reads_the_credential().await;
     let mut tx = Store::open(url).await.unwrap().read().await.unwrap();
-    let stored = identities::by_subject(&mut tx, &identity.issuer, "1").await.unwrap().unwrap();
+    let stored = identities::find_by_subject(&mut tx, &identity.issuer, "1").await.unwrap().unwrap();
     assert_eq!(
-        keys.open_sealed(place.as_bytes(), &stored.sealed_refresh.unwrap()).unwrap(),
+        keys.decrypt(place.as_bytes(), &stored.sealed_refresh.unwrap()).unwrap(),
         b"the-token"
     );
 }

@@ -131,7 +131,7 @@ async fn sizes(dir: &std::path::Path) {
             let mut tx = store.begin().await.unwrap();
             for number in 0..days {
                 let packed = packed(&mut random, 20_000 + number, interval);
-                segments::put(&mut tx, series + interval * 1_000, packed).await.unwrap();
+                segments::upsert(&mut tx, series + interval * 1_000, packed).await.unwrap();
             }
             tx.commit().await.unwrap();
         }
@@ -171,7 +171,7 @@ async fn fill(
 
     for monitor in monitors {
         for region in &regions {
-            series::find_or_add(&mut tx, organisation, *monitor, *region).await.unwrap();
+            series::get_or_insert(&mut tx, organisation, *monitor, *region).await.unwrap();
         }
         let state = "INSERT INTO monitor_states (organisation_id, monitor_id, generation, verdict, scope, since)
             VALUES ($1, $2, 1, 'up', NULL, 1)";
@@ -191,7 +191,7 @@ async fn fill(
     for number in today - DAYS..today {
         for different in 0..DIFFERENT as i64 {
             let packed = packed(&mut random, number, 30);
-            segments::put(&mut tx, -1 - different, packed).await.unwrap();
+            segments::upsert(&mut tx, -1 - different, packed).await.unwrap();
         }
     }
     tx.commit().await.unwrap();
@@ -237,8 +237,8 @@ async fn chart(
     points: usize,
 ) {
     let from_us = (until_us - step_us * points as i64).floor(step_us);
-    for series in series::of_monitor(tx, organisation, monitor, None).await.unwrap() {
-        let chart = charts::chart(tx, &series, from_us, step_us, points).await.unwrap();
+    for series in series::list_for_monitor(tx, organisation, monitor, None).await.unwrap() {
+        let chart = charts::load_chart(tx, &series, from_us, step_us, points).await.unwrap();
         assert!(chart.success_and_total_counts().1 > 0);
         std::hint::black_box(chart.into_points());
     }
@@ -284,7 +284,7 @@ async fn charts_of_many(dir: &std::path::Path) {
         let from = until - TimeDelta::from_days(DAYS);
         let began = clock::monotonic();
         let changes =
-            uptime::changes(&mut tx, organisation, some.to_vec(), &(from..until)).await.unwrap();
+            uptime::load_changes(&mut tx, organisation, some.to_vec(), &(from..until)).await.unwrap();
         for changes in changes.values() {
             for day in 0..DAYS {
                 let begin = from + TimeDelta::from_days(day);
@@ -339,7 +339,7 @@ async fn compaction_speed(dir: &std::path::Path) {
     let (mut longest, mut packed_checks) = (Duration::ZERO, 0);
     loop {
         let mut tx = store.read().await.unwrap();
-        let due = compaction::due(&mut tx, now, 50).await.unwrap();
+        let due = compaction::list_due(&mut tx, now, 50).await.unwrap();
         if due.is_empty() {
             break;
         }
@@ -348,7 +348,7 @@ async fn compaction_speed(dir: &std::path::Path) {
         let mut checks = 0;
         for series in &due {
             let one = compaction::pack(&mut tx, series, now.to_micros(), 5_000).await.unwrap();
-            checks += one.checks;
+            checks += one.check_count;
             packed.push(one);
             if checks >= 5_000 {
                 break;

@@ -33,7 +33,7 @@ pub(super) async fn acknowledge(api: &Api, linked: Linked, chosen: &Chosen) -> R
     incidents::acknowledge_as(&mut tx, caller.organisation, named, by, now).await?;
 
     let about = ("incident", incident.id, incident.subject_name.as_str());
-    audit::note(&mut tx, &caller, "acknowledged", about).await?;
+    audit::record_action(&mut tx, &caller, "acknowledged", about).await?;
     Ok(tx.commit().await?)
 }
 
@@ -76,7 +76,7 @@ pub(super) async fn silence(
     };
 
     SILENCES.insert(&mut tx, caller.organisation, &row).await?;
-    audit::note(&mut tx, &caller, "created", ("silence", id, &incident.subject_name)).await?;
+    audit::record_action(&mut tx, &caller, "created", ("silence", id, &incident.subject_name)).await?;
     tx.commit().await?;
     api.shared.wake.correlator.notify_one();
     Ok(())

@@ -171,7 +171,7 @@ async fn find(
     if act == Act::Acknowledge
         && incident.as_ref().is_some_and(|it| it.state != IncidentState::Open)
     {
-        incident = incidents::open_member(&mut tx, organisation, named).await?.or(incident);
+        incident = incidents::find_open_member(&mut tx, organisation, named).await?.or(incident);
     }
 
     let channel = channels::get(&mut tx, organisation, ticket.channel).await?;

@@ -102,7 +102,7 @@ async fn list(
     let before = page.after_id()?.unwrap_or(AuditEntryId::max());
     let filter = filter(query.actor, query.kind, query.subject, (query.from, query.to));
     let mut tx = api.shared.store.read().await?;
-    let rows = audit::page(&mut tx, caller.organisation, &filter, before, page.rows()?).await?;
+    let rows = audit::list_page(&mut tx, caller.organisation, &filter, before, page.rows()?).await?;
     Ok(Paged::new(rows, &page, |entry| entry.id.to_string())?.map(EntryView::from))
 }
 
@@ -122,7 +122,7 @@ async fn export(
     let filter = filter(query.actor, query.kind, query.subject, (query.from, query.to));
 
     let mut tx = api.shared.store.read().await?;
-    let newest = audit::page(&mut tx, caller.organisation, &filter, AuditEntryId::max(), 1).await?;
+    let newest = audit::list_page(&mut tx, caller.organisation, &filter, AuditEntryId::max(), 1).await?;
     // Entries are immutable, so the latest entry's ID can serve as the `ETag` for the whole export.
     let newest = newest.first().map(|entry| entry.id).unwrap_or_default();
     drop(tx);
@@ -134,7 +134,7 @@ async fn export(
         async move {
             let mut tx = shared.store.read().await?;
             let rows = left.min(PAGE_MAX);
-            let entries = audit::page(&mut tx, caller.organisation, &filter, before, rows).await?;
+            let entries = audit::list_page(&mut tx, caller.organisation, &filter, before, rows).await?;
             let next = entries.last().map(|last| (last.id, left - rows));
             let text: String = entries.into_iter().map(|entry| write(&entry.into())).collect();
             Ok::<_, StoreError>(next.map(|next| (text, next)))

@@ -6,7 +6,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::capacity::Forecast;
-use hyperverge_control_store::size::{self, Size};
+use hyperverge_control_store::size::{self, DatabaseSize};
 use serde::{Deserialize, Serialize};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -77,8 +77,8 @@ async fn capacity(
     }
 
     let mut tx = api.shared.store.read().await?;
-    let Size { database_bytes, measured } =
-        size::size(&mut tx, settings.sqlite_file().as_deref()).await?;
+    let DatabaseSize { database_bytes, usage: measured } =
+        size::measure(&mut tx, settings.sqlite_file().as_deref()).await?;
     let view = |results_days: u32, uptime_days: u32| {
         let Forecast { total_bytes: bytes, days_until_full } =
             measured.forecast(i64::from(results_days), i64::from(uptime_days));

@@ -75,10 +75,10 @@ pub(super) async fn unknown_monitors(
     names: &[String],
 ) -> Result<Vec<FieldProblem>, StoreError> {
     let mut unknown = Vec::from_iter(names.iter().take(MAX_MONITOR_NAMES).filter(|it| is_slug(it)).cloned());
-    let present = monitors::ids_of(tx, organisation, unknown.clone()).await?;
+    let present = monitors::ids_by_name(tx, organisation, unknown.clone()).await?;
     unknown.retain(|name| !present.contains_key(name));
     let deleted =
-        monitors::deleted_ids_of(tx, organisation, &unknown, Timestamp::UNIX_EPOCH).await?;
+        monitors::deleted_ids_by_name(tx, organisation, &unknown, Timestamp::UNIX_EPOCH).await?;
     unknown.retain(|name| !deleted.contains_key(name));
 
     let places = (0..names.len()).filter(|place| unknown.contains(&names[*place]));
@@ -101,7 +101,7 @@ pub(super) async fn check_monitors<S: Spec>(
         |name: &String| Some(name).filter(|it| is_slug(it) && !stored.contains(it)).cloned();
     let added =
         Vec::from_iter(names.iter().take(MAX_MONITOR_NAMES).map(|name| added(name).unwrap_or_default()));
-    references::hold(at.tx, at.caller.organisation, added.clone()).await?;
+    references::lock_referenced_monitors(at.tx, at.caller.organisation, added.clone()).await?;
     unknown_monitors(at.tx, at.caller.organisation, &added).await
 }
 
@@ -137,7 +137,7 @@ pub(super) async fn put<S: Spec, V: Defined<S>>(
     body: JsonBody,
     present: Option<S::Id>,
 ) -> Result<Put, Problem> {
-    let present = S::TABLE.lock_some(tx, caller.organisation, present).await?;
+    let present = S::TABLE.lock_optional(tx, caller.organisation, present).await?;
     let read = || body.copied::<S>(&DEFINITION);
     let name = read()?.value.name().to_owned();
     resource::put::<V>((tx, caller), name, present, (read, |_| Ok(read()?.map(SpecChange::Whole))))
@@ -170,7 +170,7 @@ pub(super) async fn follow_rename<S: Spec, V: Defined<S>>(
         if row != before {
             // If a deleted monitor also had the old name, keep that name so that its history is
             // still included.
-            let deleted = monitors::deleted_ids_of(
+            let deleted = monitors::deleted_ids_by_name(
                 at.tx,
                 organisation,
                 &[from.to_owned()],

@@ -86,7 +86,7 @@ async fn list(
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let (before, rows) = (page.after_id()?, page.rows()?);
     let mut tx = api.shared.store.read().await?;
-    let found = deliveries::page(&mut tx, caller.organisation, &filter, before, rows).await?;
+    let found = deliveries::list_page(&mut tx, caller.organisation, &filter, before, rows).await?;
     Ok(Paged::new(found, &page, |one| one.id.to_string())?.map(DeliveryView::from))
 }
 

@@ -122,8 +122,8 @@ async fn history(
     let asked = query.times(now)?;
 
     let first = asked.first_day.min(asked.time.start).min(now - 365 * DAY_MS);
-    let mut pasts = pasts::read(&mut tx, organisation, &ids, &(first..now)).await?;
-    let since = uptime::watched_since(&mut tx, organisation, ids.clone()).await?;
+    let mut pasts = pasts::load(&mut tx, organisation, &ids, &(first..now)).await?;
+    let since = uptime::monitored_since(&mut tx, organisation, ids.clone()).await?;
     let figures = |timeline: &Timeline| UptimeFigures {
         uptime: LAST_DAYS
             .map(|days| (days, timeline.time_spent(now - days * DAY_MS..now).uptime()))
@@ -131,18 +131,18 @@ async fn history(
         time: timeline.time_spent(asked.time.clone()).into(),
     };
 
-    let specs = monitors::newest_specs(&mut tx, organisation, ids.clone()).await?;
+    let specs = monitors::latest_specs(&mut tx, organisation, ids.clone()).await?;
     let (mut items, has_checks) = (Vec::new(), query.checks.unwrap_or(ids.len() == 1));
     for id in ids.into_iter().filter(|id| specs.contains_key(id)) {
         let past = pasts.remove(&id).unwrap_or_default();
         let corrected = past.corrected_timeline();
         let UptimeFigures { uptime, time } = figures(&corrected);
         let last_day = match query.latency {
-            Some(true) => charts::last_day(&mut tx, organisation, id, now).await?,
-            _ => charts::LastDay::default(),
+            Some(true) => charts::load_last_day_medians(&mut tx, organisation, id, now).await?,
+            _ => charts::HalfHourlyMedians::default(),
         };
         let checks = match has_checks {
-            true => Some(charts::counts(&mut tx, (organisation, id), &asked.time, now).await?),
+            true => Some(charts::count_checks(&mut tx, (organisation, id), &asked.time, now).await?),
             false => None,
         };
 
@@ -160,7 +160,7 @@ async fn history(
                 .iter()
                 .map(|us| us.map(|us| us.as_micros() as f64 / 1e3))
                 .collect(),
-            latency_change: max_slowdown_ratios(&last_day.each_region),
+            latency_change: max_slowdown_ratios(&last_day.per_region),
         });
     }
     Ok(Json(HistoryView { items }))

@@ -29,7 +29,7 @@ pub(super) async fn region(
     name: Option<&str>,
 ) -> Result<Option<Region>, Problem> {
     let Some(name) = name else { return Ok(None) };
-    let region = regions::by_name(tx, organisation, &to_slug(name.to_owned())).await?;
+    let region = regions::find_by_name(tx, organisation, &to_slug(name.to_owned())).await?;
     region.map(Some).ok_or_else(|| {
         Problem::field("region", "must name an existing region (see GET /api/v1/regions)")
     })
@@ -43,10 +43,10 @@ pub(super) async fn monitor(
 ) -> Result<Option<MonitorId>, Problem> {
     let Some(given) = given else { return Ok(None) };
     let id = match given.parse() {
-        Ok(id) => monitors::existed(tx, organisation, id).await?.then_some(id),
+        Ok(id) => monitors::ever_existed(tx, organisation, id).await?.then_some(id),
         Err(_) => {
             let name = to_slug(given.to_owned());
-            monitors::by_name(tx, organisation, &name).await?.map(|monitor| monitor.id)
+            monitors::find_by_name(tx, organisation, &name).await?.map(|monitor| monitor.id)
         }
     };
     id.map(Some).ok_or_else(|| {

@@ -63,7 +63,7 @@ impl View for Objective {
     async fn check(at: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
         let mut unknown =
             definitions::check_monitors::<ObjectiveSpec>(at, row.id, &row.spec.monitors).await?;
-        for index in channels::lock_names(at.tx, at.caller.organisation, &row.spec.notify).await? {
+        for index in channels::lock_by_names(at.tx, at.caller.organisation, &row.spec.notify).await? {
             unknown.push(FieldProblem::new(
                 format!("notify[{index}]"),
                 "names a channel that does not exist",
@@ -87,7 +87,7 @@ impl View for Objective {
 
     async fn show(at: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
         let mut owners = at.owners("Objective", &rows).await?;
-        let mut states = objectives::states(at.tx, at.caller.organisation, &rows, at.now).await?;
+        let mut states = objectives::load_states(at.tx, at.caller.organisation, &rows, at.now).await?;
         let show = |StoredObjective { id, spec, revision, created_at, updated_at }| Self {
             id: id.as_uuid(),
             name: spec.name,

@@ -54,8 +54,8 @@ async fn send(
     let schedule = schedule.ok_or_else(|| Problem::not_found(ReportSchedule::NAME))?;
     let now = tx.now().await?;
     let period = schedule.spec.calendar().previous_period(schedule.spec.every, now);
-    report_mails::queue(&mut tx, caller.organisation, &schedule, &period, now).await?;
-    audit::note(&mut tx, &caller, "sent", ("report-schedule", id, &schedule.spec.name)).await?;
+    report_mails::enqueue(&mut tx, caller.organisation, &schedule, &period, now).await?;
+    audit::record_action(&mut tx, &caller, "sent", ("report-schedule", id, &schedule.spec.name)).await?;
     tx.commit().await?;
     ReportSchedule::committed(&api);
     crate::resource::get::<ReportSchedule>(&api, caller, id).await
@@ -98,7 +98,7 @@ impl View for ReportSchedule {
         if before.is_some_and(|before| before.spec.next_report(at.now) == row.spec.next_report(at.now)) {
             return Ok(());
         }
-        report_mails::plan_next(at.tx, at.caller.organisation, row, at.now).await
+        report_mails::schedule_next(at.tx, at.caller.organisation, row, at.now).await
     }
 
     fn committed(api: &Api) {
@@ -108,7 +108,7 @@ impl View for ReportSchedule {
     async fn show(at: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
         let (mut owners, mut shown) = (at.owners("ReportSchedule", &rows).await?, Vec::new());
         for row in rows {
-            let mails = report_mails::newest(at.tx, at.caller.organisation, &row).await?;
+            let mails = report_mails::latest_per_recipient(at.tx, at.caller.organisation, &row).await?;
             shown.push(Self {
                 id: row.id.as_uuid(),
                 state: ReportScheduleState {

@@ -9,7 +9,7 @@ use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::{Source, SourceRename};
-use hyperverge_control_store::audit::{self, Act, Diff, Field};
+use hyperverge_control_store::audit::{self, AuditEvent, Diff, Field};
 use hyperverge_control_store::sources;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -29,7 +29,7 @@ async fn list(
     let (after, rows) = (query.after()?.unwrap_or_default(), query.rows()?);
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let all = sources::counted(&mut tx, caller.organisation, now).await?.into_iter();
+    let all = sources::count_by_source(&mut tx, caller.organisation, now).await?.into_iter();
     let page = all.filter(|(name, _)| *name > after).take(usize::try_from(rows).unwrap_or(0));
     let page = page.map(|(name, resources)| Source { name, resources }).collect();
     Paged::new(page, &query, |source| source.name.clone())
@@ -49,7 +49,7 @@ async fn rename(
 
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let now = tx.now().await?;
-    let known = sources::counted(&mut tx, caller.organisation, now).await?;
+    let known = sources::count_by_source(&mut tx, caller.organisation, now).await?;
     let resources =
         *known.get(&from).ok_or_else(|| Problem::field("from", "must name a source"))?;
     // Don't merge two sources, because pruning either one would then delete the other's resources.
@@ -59,7 +59,7 @@ async fn rename(
 
     sources::rename(&mut tx, caller.organisation, &from, &to).await?;
     let changes = Diff::between(&Field::Name(&from), &Field::Name(&to));
-    let act = Act { action: "changed", kind: "source", id: to.clone(), name: &to, changes };
+    let act = AuditEvent { action: "changed", kind: "source", id: to.clone(), name: &to, changes };
     audit::record(&mut tx, &caller, act).await?;
     tx.commit().await?;
     Ok(Json(Source { name: to, resources }))

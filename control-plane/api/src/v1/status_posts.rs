@@ -76,7 +76,7 @@ async fn defaults(
     };
 
     let mut named =
-        monitors::ids_of(at.tx, at.caller.organisation, Vec::from_iter(page.monitor_names())).await?;
+        monitors::ids_by_name(at.tx, at.caller.organisation, Vec::from_iter(page.monitor_names())).await?;
     named.retain(|_, id| id.to_string() == incident.subject_id);
     let parts =
         page.components().filter(|part| part.monitors.iter().any(|name| named.contains_key(name)));
@@ -108,7 +108,7 @@ async fn tell_subscribers(
         return Ok(());
     }
     let what = (row.page_id, row.post.id);
-    status_subscribers::tell(at.tx, at.caller.organisation, what, said_at, at.now).await
+    status_subscribers::enqueue_update(at.tx, at.caller.organisation, what, said_at, at.now).await
 }
 
 impl View for types::StatusPost {
@@ -118,13 +118,13 @@ impl View for types::StatusPost {
 
     const TABLE: &'static Table<StoredPost> = &STATUS_POSTS;
     const NAME: &'static str = "status post";
-    const LIMIT: (i64, &'static str) = (limits::STATUS_POSTS, "status posts");
+    const LIMIT: (i64, &'static str) = (limits::MAX_STATUS_POSTS, "status posts");
 
     async fn create(
         at: &mut Context<'_>,
         new: types::NewStatusPost,
     ) -> Result<StoredPost, Problem> {
-        let page = status_pages::by_name(at.tx, &new.page).await?;
+        let page = status_pages::find_by_name(at.tx, &new.page).await?;
         let page = page.filter(|(organisation, _)| *organisation == at.caller.organisation);
         let Some((_, page)) = page else {
             return Err(Problem::field("page", "names a status page that does not exist"));
@@ -201,7 +201,7 @@ impl View for types::StatusPost {
 
     async fn show(at: &mut Context<'_>, rows: Vec<StoredPost>) -> Result<Vec<Self>, StoreError> {
         let organisation = at.caller.organisation;
-        let pages = STATUS_PAGES.list(at.tx, organisation, None, limits::STATUS_PAGES, Vec::new());
+        let pages = STATUS_PAGES.list(at.tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new());
         let names: BTreeMap<StatusPageId, String> =
             pages.await?.into_iter().map(|page| (page.id, page.page.name)).collect();
 

@@ -27,7 +27,7 @@ async fn list(
     let (after, rows) = (query.after_id()?, query.rows()?);
     let mut tx = api.shared.store.read().await?;
     let found =
-        status_subscribers::page(&mut tx, &api.shared.keys, caller.organisation, after, rows)
+        status_subscribers::list_page(&mut tx, &api.shared.keys, caller.organisation, after, rows)
             .await?;
     let page = Paged::new(found, &query, |(one, _)| one.id.to_string())?;
     Ok(page.map(|(one, page)| types::StatusSubscriber {
@@ -53,7 +53,7 @@ async fn delete(
         return Err(Problem::not_found(NAME));
     }
     // Leave the name empty to keep the subscriber's address out of the audit log.
-    audit::note(&mut tx, &caller, "deleted", ("status-subscriber", id, "")).await?;
+    audit::record_action(&mut tx, &caller, "deleted", ("status-subscriber", id, "")).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

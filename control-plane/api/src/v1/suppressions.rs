@@ -115,9 +115,9 @@ impl<V: SuppressionView> View for V {
         SuppressionKind::Maintenance => "maintenance window",
     };
     const LIMIT: (i64, &'static str) = match V::KIND {
-        SuppressionKind::Silence => (limits::SILENCES, "silences that have not ended"),
+        SuppressionKind::Silence => (limits::MAX_SILENCES, "silences that have not ended"),
         SuppressionKind::Maintenance => {
-            (limits::MAINTENANCE_WINDOWS, "maintenance windows that have not ended")
+            (limits::MAX_MAINTENANCE_WINDOWS, "maintenance windows that have not ended")
         }
     };
 
@@ -176,7 +176,7 @@ impl<V: SuppressionView> View for V {
     ) -> Result<Vec<FieldProblem>, Problem> {
         // Expired suppressions are immutable, because the `explain` endpoints rely on them as a
         // historical record.
-        if row.over_at() <= now {
+        if row.expires_at() <= now {
             return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
         }
         if change.is_from_file
@@ -231,7 +231,7 @@ impl<V: SuppressionView> View for V {
         // A recurring window's first occurrence is allowed to be in the past.
         let mut problems = one.validate(at.now.min(one.starts_at));
         problems.extend(repeats.validate(&(one.starts_at..one.ends_at)));
-        if row.over_at() <= at.now {
+        if row.expires_at() <= at.now {
             problems.push(FieldProblem::new("repeats.until", "must be in the future"));
         }
         Ok(problems)
@@ -247,13 +247,13 @@ impl<V: SuppressionView> View for V {
     ) -> Result<Vec<Self>, StoreError> {
         let named = rows.iter().flat_map(|row| &row.suppression.matchers.monitors);
         let named = named.collect::<BTreeSet<_>>().into_iter().cloned().collect();
-        let known = monitors::ids_of(at.tx, at.caller.organisation, named).await?;
+        let known = monitors::ids_by_name(at.tx, at.caller.organisation, named).await?;
         let owners = at.owners("MaintenanceWindow", &rows).await?;
         let is_unknown = |name: &&String| *name != ANY && !known.contains_key(*name);
 
         let show = |row: StoredSuppression| {
             let soon = at.now..at.now + MAX_RECURRENCE_GAP;
-            let next = row.times(&soon).into_iter().find(|time| time.end > at.now);
+            let next = row.occurrences(&soon).into_iter().find(|time| time.end > at.now);
             let next_starts_at = next.as_ref().map(|time| ApiTimestamp::from(time.start));
             let Suppression { id, text, matchers, incident_id, starts_at, ends_at, .. } =
                 row.suppression;
@@ -330,10 +330,10 @@ pub(super) async fn end_row<V: SuppressionView>(
     mut row: StoredSuppression,
 ) -> Result<bool, Problem> {
     let now = tx.now().await?;
-    if row.over_at() <= now {
+    if row.expires_at() <= now {
         return Ok(false);
     }
-    row.end(now);
+    row.expire(now);
     row.revision += 1;
     V::TABLE.update(tx, caller.organisation, &row).await?;
     resource::record_end::<V>(tx, caller, row).await?;

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 /// Creates one resource of each editable kind and returns their API paths.
 async fn things(app: &App, token: &str) -> Vec<String> {
     let matchers = json!({ "monitors": ["*"] });
-    let ends_at = ApiTimestamp::from(clock::wall_ms() + TimeDelta::from_hours(1));
+    let ends_at = ApiTimestamp::from(clock::wall() + TimeDelta::from_hours(1));
     let mut paths = Vec::new();
     for (kind, body) in [
         ("monitors", json!({ "name": "shop", "target": "https://example.com/", "timeout": "5s" })),
@@ -188,7 +188,7 @@ async fn other_forms_mean_the_same() {
         let found = app.get("/monitors?region=EU%20West&kind=HTTP", &token).await.expect(200).json();
         assert_eq!(found["items"][0]["id"], made["id"]);
 
-        let ends_at = clock::wall_ms().as_secs() + 3_600;
+        let ends_at = clock::wall().as_secs() + 3_600;
         let silence = json!({ "comment": "a", "matchers": { "monitors": made["id"] }, "ends_at": ends_at });
         let silence = app.post("/api/v1/silences", &token, silence).await.expect(201).json();
         assert_eq!(silence["matchers"]["monitors"], json!(["my-website"]));

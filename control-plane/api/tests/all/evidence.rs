@@ -53,7 +53,7 @@ async fn checked(app: &App, checks: &[(&str, &str)]) -> (String, String, String)
         let mut tx = app.shared.store.begin().await.unwrap();
         let origin = Origin {
             organisation_id: organisation,
-            region_id: regions::by_name(&mut tx, organisation, region).await.unwrap().unwrap().id,
+            region_id: regions::find_by_name(&mut tx, organisation, region).await.unwrap().unwrap().id,
             agent_id,
             undated: false,
             received_at: FIRST_US.to_millis(),

@@ -17,7 +17,7 @@ async fn a_token_carries_what_an_agent_needs_and_is_kept_as_a_hash() {
     let text = made["token"].as_str().unwrap();
     let parsed = EnrollmentToken::parse(text).unwrap();
     assert_eq!((parsed.region.as_str(), parsed.addresses.len()), ("eu-west", 1));
-    let link = hex::encode(app.shared.keys.link().verifying_key().as_bytes());
+    let link = hex::encode(app.shared.keys.link_key().verifying_key().as_bytes());
     assert_eq!(parsed.link_keys, [link]);
 
     let mut tx = app.shared.store.begin().await.unwrap();

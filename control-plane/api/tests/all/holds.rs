@@ -33,7 +33,7 @@ fn hold(text: &str, starts_at: Option<Timestamp>, ends_at: Timestamp) -> Value {
 /// Returns the name or comment of each suppression that the correlator considers active at `time`.
 async fn active(app: &App, organisation: OrganisationId, when: Timestamp) -> Vec<String> {
     let mut tx = app.shared.store.read().await.unwrap();
-    let found = suppressions::active(&mut tx, organisation, when).await.unwrap();
+    let found = suppressions::list_active(&mut tx, organisation, when).await.unwrap();
     found.into_iter().map(|one| one.text).collect()
 }
 

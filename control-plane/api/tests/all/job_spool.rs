@@ -74,7 +74,7 @@ async fn report_that_came_in_time_opens_no_incident_after_its_wait() {
     // Simulate a bulk request that lasted 50 minutes and started 50 minutes after the previous
     // ping.
     let spool = job.app.shared.store.job_spool().unwrap();
-    let mut waiting = spool.oldest().await.unwrap().remove(0);
+    let mut waiting = spool.read_oldest().await.unwrap().remove(0);
     waiting.report.at -= TimeDelta::from_mins(50);
     assert!(spool.add(waiting).await.unwrap());
     for sql in [
@@ -99,7 +99,7 @@ async fn crash_after_commit_stores_no_report_twice() {
     assert_eq!(job.report("fail").await, 200);
     drop(writer);
     let spool = job.app.shared.store.job_spool().unwrap();
-    let left_behind = spool.oldest().await.unwrap().remove(0);
+    let left_behind = spool.read_oldest().await.unwrap().remove(0);
     job.drain().await;
 
     assert!(spool.add(left_behind).await.unwrap());

@@ -72,7 +72,7 @@ async fn a_reader_without_an_account_acknowledges_and_silences_by_a_button() {
     let made = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
     let channel = made["id"].as_str().unwrap().parse().unwrap();
     let (incident, _) = opened(&app, organisation, "shop").await;
-    let now = hyperverge_control_base::clock::wall_ms();
+    let now = hyperverge_control_base::clock::wall();
     let links = links(&app, organisation, channel, &incident, now);
     let [acknowledge, silence] = links.as_slice() else { panic!("{links:?}") };
 
@@ -109,7 +109,7 @@ async fn a_link_that_is_old_or_made_up_does_nothing() {
     let made = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
     let channel = made["id"].as_str().unwrap().parse().unwrap();
     let (incident, _) = opened(&app, organisation, "shop").await;
-    let long_ago = hyperverge_control_base::clock::wall_ms() - TimeDelta::from_days(4);
+    let long_ago = hyperverge_control_base::clock::wall() - TimeDelta::from_days(4);
     let mut links = links(&app, organisation, channel, &incident, long_ago);
     links.extend(["/acknowledge/x".to_owned(), "/silence/%FF".to_owned()]);
 

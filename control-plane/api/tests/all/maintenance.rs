@@ -105,7 +105,7 @@ async fn silence_covers_its_monitor_across_a_rename() {
         let since_then = tx.now().await.unwrap()..range.end;
         let covered = covering(&mut tx, organisation, id(&heir), &since_then).await;
         assert_eq!(covered.unwrap(), []);
-        let then = suppressions::active_then(&mut tx, organisation, range.start).await.unwrap();
+        let then = suppressions::list_historical(&mut tx, organisation, range.start).await.unwrap();
         assert_eq!(then[0].matchers.monitors, ["old"]);
     })
     .await;
@@ -132,7 +132,7 @@ async fn repeating_window_under_way_is_active_from_its_creation() {
         assert_eq!((time(times[0].start), times[0].end), (made["created_at"].clone(), end));
         assert_eq!(times[1], start + day..end + day);
         assert_eq!(
-            suppressions::active(&mut tx, organisation, now - TimeDelta::from_millis(1))
+            suppressions::list_active(&mut tx, organisation, now - TimeDelta::from_millis(1))
                 .await
                 .unwrap(),
             []
@@ -147,6 +147,6 @@ async fn covering(
     monitor: MonitorId,
     range: &std::ops::Range<Timestamp>,
 ) -> Result<Vec<std::ops::Range<Timestamp>>, hyperverge_control_store::StoreError> {
-    let mut times = suppressions::covering(tx, organisation, vec![monitor], range).await?;
+    let mut times = suppressions::suppressed_periods(tx, organisation, vec![monitor], range).await?;
     Ok(times.remove(&monitor).unwrap_or_default())
 }

@@ -69,7 +69,7 @@ async fn maintenance_comes_again_until_it_is_ended() {
 
         let active = async |ms: Timestamp| {
             let mut tx = app.shared.store.read().await.unwrap();
-            suppressions::active(&mut tx, organisation, ms).await.unwrap()
+            suppressions::list_active(&mut tx, organisation, ms).await.unwrap()
         };
         let tenth = now + 10 * DAY_MS + HOUR_MS;
         assert_eq!(active(tenth).await[0].ends_at, tenth + HOUR_MS);

@@ -3,7 +3,7 @@
 use http::Method;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::people::Role;
-use hyperverge_control_store::channel_secrets::sent_config;
+use hyperverge_control_store::channel_secrets::decrypt_resolved_config;
 use hyperverge_control_store::{Store, assignments, channels};
 use hyperverge_test_fixtures::app::{Answer, App};
 use hyperverge_test_servers::back_ends::on_both;
@@ -46,8 +46,8 @@ impl Team {
     /// Returns the monitor revision and the resolved bearer token that would be sent to agents.
     pub(crate) async fn assigned(&self, id: MonitorId) -> (i64, Value) {
         let mut tx = self.app.shared.store.read().await.expect("a transaction");
-        let rows = assignments::planned(&mut tx, self.organisation, vec![id]).await.expect("rows");
-        let json = rows[0].whole_spec(&self.app.shared.keys, self.organisation).expect("readable");
+        let rows = assignments::load_monitors(&mut tx, self.organisation, vec![id]).await.expect("rows");
+        let json = rows[0].decrypt_spec(&self.app.shared.keys, self.organisation).expect("readable");
         let spec: Value = serde_json::from_str(&json).expect("JSON");
         (rows[0].revision, spec["http"]["auth"]["bearer"].clone())
     }
@@ -79,9 +79,9 @@ async fn new_value_reaches_monitors_and_channels() {
             assert_eq!(team.assigned(id).await, (2, json!("second")));
         }
         let mut tx = app.shared.store.read().await.unwrap();
-        let channel = channels::by_name(&mut tx, team.organisation, "hook").await.unwrap().unwrap();
+        let channel = channels::find_by_name(&mut tx, team.organisation, "hook").await.unwrap().unwrap();
         drop(tx);
-        let sent = sent_config(&app.shared.keys, &channel).unwrap();
+        let sent = decrypt_resolved_config(&app.shared.keys, &channel).unwrap();
         assert_eq!(sent.destination(), Some("https://api.test/?key=second"));
 
         team.patch(&format!("/monitors/{id}"), &team.editor, json!({ "name": "b" }))

@@ -1,7 +1,7 @@
 //! Tests for status page URLs, including redirects after a rename.
 
 use http::Method;
-use hyperverge_control_store::limits::FORMER_PAGE_NAMES;
+use hyperverge_control_store::limits::MAX_PAGE_REDIRECTS;
 use hyperverge_test_fixtures::editor::{Editor, page};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
@@ -27,7 +27,7 @@ async fn old_address_redirects_until_another_page_takes_it() {
         editor.delete(&other).await;
         app.get("/status/store", "").await.expect(404);
 
-        for number in 0..FORMER_PAGE_NAMES {
+        for number in 0..MAX_PAGE_REDIRECTS {
             editor.rename(&path, &format!("name-{number}")).await;
         }
         app.get("/status/shop", "").await.expect(404);

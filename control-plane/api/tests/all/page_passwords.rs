@@ -81,7 +81,7 @@ async fn only_the_links_of_subscribers_answer_without_the_password() {
         let feed = ask(app, basic("/status/shop.atom", "wrong"), "").await.expect(401);
         assert!(feed.headers["www-authenticate"].to_str().unwrap().starts_with("Basic"));
 
-        let until = hyperverge_control_base::clock::wall_ms() + TimeDelta::from_days(1);
+        let until = hyperverge_control_base::clock::wall() + TimeDelta::from_days(1);
         let asked = PendingSubscription { page: id(&path), address: "a@example.com".into(), until };
         let confirm = format!("/status/store/confirm/{}", asked.seal(&shared.keys));
         let leaving = Leaving { organisation: editor.organisation, subscriber: id(&path) };

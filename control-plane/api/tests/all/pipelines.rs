@@ -154,7 +154,7 @@ async fn window_applies_again_whatever_the_time() {
     on_both(async |store| {
         let (team, prune) = (Team::new(store).await, json!({ "prune": true }));
         let soon = hyperverge_api_types::Timestamp::from(
-            hyperverge_control_base::clock::wall_ms() + TimeDelta::from_hours(1),
+            hyperverge_control_base::clock::wall() + TimeDelta::from_hours(1),
         );
         let window = |name: &str, starts_at: Value, ends_at: Value, repeats: Value| {
             json!({ "kind": "maintenance-window", "name": name, "matchers": { "monitors": ["*"] },

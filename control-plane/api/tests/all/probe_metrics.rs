@@ -27,7 +27,7 @@ async fn seen(
 ) {
     let agent_id = enrolled(app, organisation_id, region).await;
     let mut tx = app.shared.store.begin().await.unwrap();
-    let region = regions::by_name(&mut tx, organisation_id, region).await.unwrap().unwrap();
+    let region = regions::find_by_name(&mut tx, organisation_id, region).await.unwrap().unwrap();
     let now = tx.now().await.unwrap();
     let assignment = Assignment {
         monitor_id,

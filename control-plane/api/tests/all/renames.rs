@@ -49,7 +49,7 @@ async fn rename_changes_pages_windows_silences_and_dependents() {
         let shared = &editor.app.shared;
         let mut tx = shared.store.read().await.unwrap();
         let child = monitors::get(&mut tx, editor.organisation, id(&child)).await.unwrap().unwrap();
-        let whole = json!(child.whole_spec(&shared.keys, editor.organisation).unwrap());
+        let whole = json!(child.decrypt_spec(&shared.keys, editor.organisation).unwrap());
         assert_eq!(whole["http"]["auth"], http["auth"]);
     })
     .await;

@@ -20,7 +20,7 @@ pub(crate) async fn watched(app: &App, organisation: OrganisationId, token: &str
     for name in ["eu-west", "us-east"] {
         let agent_id = enrolled(app, organisation, name).await;
         let mut tx = app.shared.store.begin().await.unwrap();
-        let region_id = regions::by_name(&mut tx, organisation, name).await.unwrap().unwrap().id;
+        let region_id = regions::find_by_name(&mut tx, organisation, name).await.unwrap().unwrap().id;
         let received_at = tx.now().await.unwrap();
         let origin = Origin {
             organisation_id: organisation,
@@ -129,6 +129,6 @@ async fn a_region_that_nobody_watches_from_is_unknown_and_says_so() {
     let mut tx = app.shared.store.read().await.unwrap();
     let id: MonitorId = id.parse().unwrap();
     let now = tx.now().await.unwrap();
-    let stored = states::monitor_regions(&mut tx, organisation, id, now).await.unwrap().unwrap();
+    let stored = states::load_overview(&mut tx, organisation, id, now).await.unwrap().unwrap();
     assert_eq!(stored.items.len(), items.len());
 }

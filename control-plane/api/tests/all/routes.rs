@@ -58,7 +58,7 @@ async fn a_route_from_its_making_to_its_end() {
             "channels": ["on-call"] });
         app.call(Method::PUT, &path, &token, whole).await.expect(200);
         let mut tx = app.shared.store.read().await.unwrap();
-        let stored = routes::all(&mut tx, organisation).await.unwrap().remove(0);
+        let stored = routes::list_all(&mut tx, organisation).await.unwrap().remove(0);
         assert_eq!((stored.name.as_str(), stored.matcher.labels["team"].as_str()), ("far", "*"));
         drop(tx);
 

@@ -4,7 +4,7 @@
 use http::Method;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::Role;
-use hyperverge_control_store::channel_secrets::whole_config;
+use hyperverge_control_store::channel_secrets::decrypt_config;
 use hyperverge_control_store::channels;
 use hyperverge_test_fixtures::app::App;
 use serde_json::{Value, json};
@@ -53,7 +53,7 @@ impl Made {
         let organisation = row.get("organisation_id").unwrap();
         let monitor = hyperverge_control_store::monitors::get(&mut tx, organisation, id);
         let monitor = monitor.await.unwrap().unwrap();
-        let whole = monitor.whole_spec(&self.app.shared.keys, organisation).unwrap();
+        let whole = monitor.decrypt_spec(&self.app.shared.keys, organisation).unwrap();
         serde_json::to_value(whole).unwrap()
     }
 
@@ -205,7 +205,7 @@ async fn a_slack_webhook_is_secret_as_a_whole() {
         let (id, organisation) = (read["id"].as_str().unwrap().parse().unwrap(), made.organisation);
         let mut tx = made.app.shared.store.read().await.unwrap();
         let stored = channels::get(&mut tx, organisation, id).await.unwrap().unwrap();
-        serde_json::to_value(whole_config(&made.app.shared.keys, &stored).unwrap()).unwrap()
+        serde_json::to_value(decrypt_config(&made.app.shared.keys, &stored).unwrap()).unwrap()
     };
     assert_eq!(whole().await, json!({"url": url}));
 

@@ -67,7 +67,7 @@ async fn token(
         script.refresh_token = Some(format!("{sent}+"));
     }
 
-    let now = clock::wall_ms().as_secs();
+    let now = clock::wall().as_secs();
     let mut claims = json!({ "iss": script.issuer, "aud": "hyperverge", "iat": now, "exp": now + 60, "nonce": script.nonce });
     claims.as_object_mut().unwrap().extend(script.id_token.as_object().unwrap().clone());
     let text = [json!({ "alg": "HS256" }), claims]

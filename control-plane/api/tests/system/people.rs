@@ -97,7 +97,7 @@ async fn a_code_is_good_once_and_a_recovery_code_too() {
     let mut tx = app.shared.store.begin().await.unwrap();
     let stored = second_factors::get(&mut tx, &app.shared.keys, (organisation, id)).await.unwrap();
     let (factor, used): (TotpSecret, Option<i64>) = stored.unwrap();
-    assert_eq!(used, factor.verify(&code, clock::wall_ms()).or(used));
+    assert_eq!(used, factor.verify(&code, clock::wall()).or(used));
     let row = tx.fetch_optional("SELECT sealed_factor FROM users WHERE id = $1", params![id]).await;
     let sealed: Vec<u8> = row.unwrap().unwrap().get("sealed_factor").unwrap();
     assert_ne!(sealed, factor.as_bytes());

@@ -35,7 +35,7 @@ async fn make_page(app: &App, owner: &str, name: &str, addresses: &[String]) {
     let page = json!({ "name": name, "title": name, "published": true });
     app.post("/api/v1/status-pages", owner, page).await.expect(201);
     let mut tx = app.shared.store.begin().await.unwrap();
-    let (organisation_id, page) = status_pages::by_name(&mut tx, name).await.unwrap().unwrap();
+    let (organisation_id, page) = status_pages::find_by_name(&mut tx, name).await.unwrap().unwrap();
     for address in addresses {
         let (kind, address) = SubscriberKind::parse_address(address).unwrap();
         let (id, page_id) = (clock::new_id(), page.id);

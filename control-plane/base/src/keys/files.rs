@@ -7,8 +7,8 @@
 //! The public assignment key is stored separately in `assignment.pub`, so that an API-only process
 //! never has to read the private assignment key.
 
-use super::kind::hexadecimal;
-use super::ring::{Key, Ring};
+use super::kind::parse_hex_keys;
+use super::ring::{Key, KeyRing};
 use super::{KeyFile, KeyKind, Keys, Seed};
 use crate::clock;
 use crate::settings::{Secret, Settings};
@@ -37,116 +37,116 @@ pub enum KeyFileError {
          If it is lost, run `hyperverge-control-plane keys reset`", .0.display()
     )]
     Missing(PathBuf),
-    #[error("{place}: {rule}")]
-    Format { place: String, rule: &'static str },
+    #[error("{location}: {rule}")]
+    Format { location: String, rule: &'static str },
 }
 
-pub(super) const PUBLIC_FILE: &str = "assignment.pub";
-const PUBLIC_RULE: &str = "must be an ed25519 public key, 64 hexadecimal digits";
+pub(super) const PUBLIC_KEY_FILE: &str = "assignment.pub";
+const INVALID_PUBLIC_KEY_MESSAGE: &str = "must be an ed25519 public key, 64 hexadecimal digits";
 
 /// Determines what happens when a key file is missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Absent {
+pub enum OnMissingKey {
     /// Generate the key. Used for a new installation.
-    Make,
+    Create,
     /// Return an error. Used for an existing installation, which would not recognise a new key.
-    Refuse,
+    Fail,
 }
 
 /// Loads all keys, either inline from `settings` or from the key directory.
 ///
 /// If `signs_assignments` is `false`, only the public part of the assignment key is loaded.
-pub fn open(
+pub fn load(
     settings: &Settings,
-    with_assignment: bool,
-    absent: Absent,
+    signs_assignments: bool,
+    on_missing: OnMissingKey,
 ) -> Result<Keys, KeyFileError> {
-    let ring = |kind| ring(settings, kind, with_assignment, absent);
+    let load_kind = |kind| load_ring(settings, kind, signs_assignments, on_missing);
     let [link, assignment, session, wrapping] = KeyKind::ALL;
-    let (link, session, wrapping) = (ring(link)?, ring(session)?, ring(wrapping)?);
-    let keys = Keys::new([link, ring(assignment)?, session, wrapping]);
+    let (link, session, wrapping) = (load_kind(link)?, load_kind(session)?, load_kind(wrapping)?);
+    let keys = Keys::new([link, load_kind(assignment)?, session, wrapping]);
 
     let dir = settings.keys_dir();
-    if !assignment.is_given(&settings.keys) && !dir.join(PUBLIC_FILE).exists() {
-        let seeds = read(settings, assignment)?;
-        create(&dir.join(PUBLIC_FILE), &KeyFile::public(&seeds).text, 0o644)?;
+    if !assignment.is_inline(&settings.keys) && !dir.join(PUBLIC_KEY_FILE).exists() {
+        let seeds = read_seeds(settings, assignment)?;
+        create_if_absent(&dir.join(PUBLIC_KEY_FILE), &KeyFile::for_public_keys(&seeds).text, 0o644)?;
     }
     Ok(keys)
 }
 
 /// Returns the fingerprints of one kind of key. Unlike [`load`], this never creates files.
-pub fn examine(
+pub fn load_fingerprints(
     settings: &Settings,
     kind: KeyKind,
-    with_assignment: bool,
+    signs_assignments: bool,
 ) -> Result<Vec<String>, KeyFileError> {
-    let ring = ring(settings, kind, with_assignment, Absent::Refuse)?;
+    let ring = load_ring(settings, kind, signs_assignments, OnMissingKey::Fail)?;
     Ok(ring.keys.into_iter().map(|key| key.fingerprint).collect())
 }
 
 /// Reads the private keys of one kind from the settings or from the key file.
-pub fn read(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFileError> {
-    let given = &settings.keys;
-    if kind == KeyKind::Session && !given.jwt_secret.is_empty() {
-        return Ok(vec![derived(&given.jwt_secret)]);
+pub fn read_seeds(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFileError> {
+    let key_settings = &settings.keys;
+    if kind == KeyKind::Session && !key_settings.jwt_secret.is_empty() {
+        return Ok(vec![derive_session_seed(&key_settings.jwt_secret)]);
     }
 
-    let path = settings.keys_dir().join(kind.file());
-    let (place, text) = match kind.is_given(given) {
-        true => (format!("keys.{kind}"), kind.given(given).expose().to_owned()),
-        false => (path.display().to_string(), read_private(path)?),
+    let path = settings.keys_dir().join(kind.file_name());
+    let (location, text) = match kind.is_inline(key_settings) {
+        true => (format!("keys.{kind}"), kind.inline_value(key_settings).expose().to_owned()),
+        false => (path.display().to_string(), read_private_file(path)?),
     };
-    kind.parse(&text).ok_or(KeyFileError::Format { place, rule: kind.rule() })
+    kind.parse(&text).ok_or(KeyFileError::Format { location, rule: kind.format_hint() })
 }
 
-fn ring(
+fn load_ring(
     settings: &Settings,
     kind: KeyKind,
-    with_assignment: bool,
-    absent: Absent,
-) -> Result<Ring, KeyFileError> {
-    if kind == KeyKind::Assignment && !with_assignment {
-        return public_assignment_keys(settings).map(Ring::new);
+    signs_assignments: bool,
+    on_missing: OnMissingKey,
+) -> Result<KeyRing, KeyFileError> {
+    if kind == KeyKind::Assignment && !signs_assignments {
+        return public_assignment_keys(settings).map(KeyRing::new);
     }
 
     let dir = settings.keys_dir();
-    if absent == Absent::Make && !kind.is_given(&settings.keys) && !dir.join(kind.file()).exists() {
-        make_dir(&dir)?;
-        create(&dir.join(kind.file()), &kind.text(&[clock::rng().random()]), 0o600)?;
+    if on_missing == OnMissingKey::Create && !kind.is_inline(&settings.keys) && !dir.join(kind.file_name()).exists() {
+        create_private_dir(&dir)?;
+        create_if_absent(&dir.join(kind.file_name()), &kind.encode(&[clock::rng().random()]), 0o600)?;
     }
-    Ok(Ring::of(kind, &read(settings, kind)?))
+    Ok(KeyRing::from_seeds(kind, &read_seeds(settings, kind)?))
 }
 
 fn public_assignment_keys(settings: &Settings) -> Result<Vec<Key>, KeyFileError> {
-    let (kind, path) = (KeyKind::Assignment, settings.keys_dir().join(PUBLIC_FILE));
-    let wrong = |rule| KeyFileError::Format { place: path.display().to_string(), rule };
-    if path.exists() && !kind.is_given(&settings.keys) {
-        let text = fs::read_to_string(&path).map_err(|error| failed(&path, error))?;
-        let keys = hexadecimal(&text).and_then(|raw| identity::public_keys(&raw));
-        return Ok(keys.ok_or(wrong(PUBLIC_RULE))?.into_iter().map(Key::public).collect());
+    let (kind, path) = (KeyKind::Assignment, settings.keys_dir().join(PUBLIC_KEY_FILE));
+    let format_error = |rule| KeyFileError::Format { location: path.display().to_string(), rule };
+    if path.exists() && !kind.is_inline(&settings.keys) {
+        let text = fs::read_to_string(&path).map_err(|error| io_error(&path, error))?;
+        let keys = parse_hex_keys(&text).and_then(|raw| identity::public_keys(&raw));
+        return Ok(keys.ok_or(format_error(INVALID_PUBLIC_KEY_MESSAGE))?.into_iter().map(Key::from_public_key).collect());
     }
 
-    let seeds = read(settings, kind).map_err(|error| match error {
-        KeyFileError::Missing(_) => wrong(
+    let seeds = read_seeds(settings, kind).map_err(|error| match error {
+        KeyFileError::Missing(_) => format_error(
             "is missing: start a process with the role scheduler first, or copy the file from one",
         ),
         other => other,
     })?;
-    Ok(seeds.into_iter().map(|seed| Key { seed: None, ..Key::private(kind, seed) }).collect())
+    Ok(seeds.into_iter().map(|seed| Key { seed: None, ..Key::from_seed(kind, seed) }).collect())
 }
 
-fn read_private(path: PathBuf) -> Result<String, KeyFileError> {
+fn read_private_file(path: PathBuf) -> Result<String, KeyFileError> {
     if !path.exists() {
         return Err(KeyFileError::Missing(path));
     }
-    let mode = fs::metadata(&path).map_err(|e| failed(&path, e))?.permissions().mode() & 0o777;
+    let mode = fs::metadata(&path).map_err(|e| io_error(&path, e))?.permissions().mode() & 0o777;
     if mode & 0o077 != 0 {
         return Err(KeyFileError::Permissions { path, mode });
     }
-    fs::read_to_string(&path).map_err(|error| failed(&path, error))
+    fs::read_to_string(&path).map_err(|error| io_error(&path, error))
 }
 
-fn derived(secret: &Secret) -> Seed {
+fn derive_session_seed(secret: &Secret) -> Seed {
     let mut hash = Sha256::new();
     hash.update(b"hyperverge session key\0");
     hash.update(secret.expose());
@@ -154,39 +154,39 @@ fn derived(secret: &Secret) -> Seed {
 }
 
 /// Atomically creates a file. If another process creates it first, the existing file is kept.
-fn create(path: &Path, text: &str, mode: u32) -> Result<(), KeyFileError> {
-    let draft = path.with_extension(format!("draft-{}", std::process::id()));
+fn create_if_absent(path: &Path, text: &str, mode: u32) -> Result<(), KeyFileError> {
+    let temp_path = path.with_extension(format!("draft-{}", std::process::id()));
     let write = || -> io::Result<()> {
         let mut file =
-            OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&draft)?;
+            OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(&temp_path)?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
-        let linked = fs::hard_link(&draft, path);
-        fs::remove_file(&draft)?;
+        let linked = fs::hard_link(&temp_path, path);
+        fs::remove_file(&temp_path)?;
         match linked {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
             other => other?,
         }
         fs::File::open(path.parent().unwrap_or(Path::new(".")))?.sync_all()
     };
-    write().map_err(|source| failed(path, source))
+    write().map_err(|source| io_error(path, source))
 }
 
-fn make_dir(dir: &Path) -> Result<(), KeyFileError> {
-    let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(dir);
-    made.map_err(|source| failed(dir, source))
+fn create_private_dir(dir: &Path) -> Result<(), KeyFileError> {
+    let result = fs::DirBuilder::new().recursive(true).mode(0o700).create(dir);
+    result.map_err(|source| io_error(dir, source))
 }
 
 /// Writes a key file with owner-only permissions, replacing any existing file.
-pub(super) fn write_new(path: &Path, text: &str) -> Result<(), KeyFileError> {
-    make_dir(path.parent().unwrap_or(Path::new(".")))?;
+pub(super) fn write_key_file(path: &Path, text: &str) -> Result<(), KeyFileError> {
+    create_private_dir(path.parent().unwrap_or(Path::new(".")))?;
     match fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed(path, error)),
-        _ => create(path, text, 0o600),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(io_error(path, error)),
+        _ => create_if_absent(path, text, 0o600),
     }
 }
 
-pub(super) fn failed(path: &Path, source: io::Error) -> KeyFileError {
+pub(super) fn io_error(path: &Path, source: io::Error) -> KeyFileError {
     KeyFileError::Io { path: path.to_owned(), source }
 }
 
@@ -201,58 +201,58 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_made_once_and_only_the_owner_reads_them() {
+    fn keys_are_created_once_with_owner_only_permissions() {
         let dir = tempfile::tempdir().unwrap();
         let settings = settings(dir.path());
-        let first = open(&settings, true, Absent::Make).unwrap();
-        let second = open(&settings, true, Absent::Refuse).unwrap();
-        assert_eq!(first.held(), second.held());
+        let first = load(&settings, true, OnMissingKey::Create).unwrap();
+        let second = load(&settings, true, OnMissingKey::Fail).unwrap();
+        assert_eq!(first.all_fingerprints(), second.all_fingerprints());
         for file in ["link.pem", "assignment.pem", "session.pem", "wrapping.key"] {
             let path = dir.path().join("keys").join(file);
             assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o777, 0o600, "{file}");
         }
 
         fs::remove_file(dir.path().join("keys/session.pem")).unwrap();
-        let missing = open(&settings, true, Absent::Refuse);
+        let missing = load(&settings, true, OnMissingKey::Fail);
         assert!(
             matches!(missing, Err(KeyFileError::Missing(path)) if path.ends_with("session.pem"))
         );
 
-        let open_to_all = fs::Permissions::from_mode(0o644);
-        fs::set_permissions(dir.path().join("keys/link.pem"), open_to_all).unwrap();
+        let world_readable = fs::Permissions::from_mode(0o644);
+        fs::set_permissions(dir.path().join("keys/link.pem"), world_readable).unwrap();
         assert!(matches!(
-            open(&settings, true, Absent::Make),
+            load(&settings, true, OnMissingKey::Create),
             Err(KeyFileError::Permissions { .. })
         ));
     }
 
     #[test]
-    fn the_api_alone_needs_no_private_assignment_key() {
+    fn api_only_process_needs_no_private_assignment_key() {
         let dir = tempfile::tempdir().unwrap();
         let settings = settings(dir.path());
-        let error = open(&settings, false, Absent::Make).unwrap_err().to_string();
+        let error = load(&settings, false, OnMissingKey::Create).unwrap_err().to_string();
         assert!(error.contains("assignment.pub") && error.contains("scheduler"), "{error}");
-        let whole = open(&settings, true, Absent::Make).unwrap();
+        let full_keys = load(&settings, true, OnMissingKey::Create).unwrap();
         fs::remove_file(dir.path().join("keys/assignment.pem")).unwrap();
-        let api = open(&settings, false, Absent::Make).unwrap();
-        assert!(api.assignment(&api.held()).is_none());
-        assert_eq!(api.for_token().assignment, whole.for_token().assignment);
+        let api_keys = load(&settings, false, OnMissingKey::Create).unwrap();
+        assert!(api_keys.assignment_key(&api_keys.all_fingerprints()).is_none());
+        assert_eq!(api_keys.enrolment_keys().assignment, full_keys.enrolment_keys().assignment);
         assert!(!dir.path().join("keys/assignment.pem").exists());
     }
 
     #[test]
-    fn a_given_key_is_used_and_a_damaged_one_named() {
+    fn inline_keys_replace_files_and_are_validated() {
         let dir = tempfile::tempdir().unwrap();
         let mut settings = settings(dir.path());
         settings.keys.link = Secret::new(hex::encode([7; 32]));
         settings.keys.jwt_secret = Secret::new("a secret of at least thirty-two bytes");
-        let keys = open(&settings, true, Absent::Make).unwrap();
-        assert_eq!(keys.link().to_bytes(), [7; 32]);
+        let keys = load(&settings, true, OnMissingKey::Create).unwrap();
+        assert_eq!(keys.link_key().to_bytes(), [7; 32]);
         assert!(!dir.path().join("keys/link.pem").exists());
         assert!(!dir.path().join("keys/session.pem").exists());
 
         settings.keys.link = Secret::new("nonsense");
-        let error = open(&settings, true, Absent::Make).unwrap_err().to_string();
+        let error = load(&settings, true, OnMissingKey::Create).unwrap_err().to_string();
         assert!(error.starts_with("keys.link: must be an ed25519"), "{error}");
     }
 }

@@ -40,7 +40,7 @@ impl KeyKind {
     }
 
     /// Returns the key's file name within the key directory.
-    pub fn file(self) -> &'static str {
+    pub fn file_name(self) -> &'static str {
         match self {
             Self::Link => "link.pem",
             Self::Assignment => "assignment.pem",
@@ -50,18 +50,18 @@ impl KeyKind {
     }
 
     /// Returns `true` if agents and enrolment tokens need the corresponding public key.
-    pub fn is_for_agents(self) -> bool {
+    pub fn is_used_by_agents(self) -> bool {
         matches!(self, Self::Link | Self::Assignment)
     }
 
     /// Returns `true` if the key is set directly in the configuration instead of being read from a
     /// file.
-    pub fn is_given(self, settings: &KeysSettings) -> bool {
-        !self.given(settings).is_empty()
+    pub fn is_inline(self, settings: &KeysSettings) -> bool {
+        !self.inline_value(settings).is_empty()
             || (self == Self::Session && !settings.jwt_secret.is_empty())
     }
 
-    pub(super) fn given(self, settings: &KeysSettings) -> &Secret {
+    pub(super) fn inline_value(self, settings: &KeysSettings) -> &Secret {
         match self {
             Self::Link => &settings.link,
             Self::Assignment => &settings.assignment,
@@ -80,7 +80,7 @@ impl KeyKind {
         hex::encode(hash.finalize())
     }
 
-    pub(super) fn rule(self) -> &'static str {
+    pub(super) fn format_hint(self) -> &'static str {
         match self {
             Self::Wrapping => "must be 64 hexadecimal digits",
             _ => "must be an ed25519 private key, as PKCS#8 PEM or 64 hexadecimal digits",
@@ -90,29 +90,29 @@ impl KeyKind {
     /// Parses one or more keys. Returns `None` if `text` contains no keys or an invalid key.
     pub(super) fn parse(self, text: &str) -> Option<Vec<Seed>> {
         let mut seeds = Vec::new();
-        for piece in text.split_inclusive(PEM_END) {
-            match piece.find(PEM_BEGIN).filter(|_| self != Self::Wrapping) {
-                Some(begin) => {
+        for block in text.split_inclusive(PEM_END) {
+            match block.find(PEM_BEGIN).filter(|_| self != Self::Wrapping) {
+                Some(start) => {
                     // PEM allows arbitrary text before a block, so ignore anything there that isn't
                     // a hex key.
-                    seeds.extend(piece[..begin].split_whitespace().filter_map(thirty_two));
-                    seeds.push(SigningKey::from_pkcs8_pem(&piece[begin..]).ok()?.to_bytes());
+                    seeds.extend(block[..start].split_whitespace().filter_map(parse_hex_key));
+                    seeds.push(SigningKey::from_pkcs8_pem(&block[start..]).ok()?.to_bytes());
                 }
-                None => seeds.extend(hexadecimal(piece)?),
+                None => seeds.extend(parse_hex_keys(block)?),
             }
         }
         (!seeds.is_empty()).then_some(seeds)
     }
 
     /// Encodes keys in the format used by this kind's key file.
-    pub(super) fn text(self, seeds: &[Seed]) -> String {
-        let pem = |seed| {
+    pub(super) fn encode(self, seeds: &[Seed]) -> String {
+        let to_pem = |seed| {
             let pem = SigningKey::from_bytes(seed).to_pkcs8_pem(LineEnding::LF);
             pem.expect("a key encodes").to_string()
         };
         match self {
-            Self::Wrapping => hexadecimal_lines(seeds),
-            _ => seeds.iter().map(pem).collect(),
+            Self::Wrapping => encode_hex_keys(seeds),
+            _ => seeds.iter().map(to_pem).collect(),
         }
     }
 }
@@ -124,16 +124,16 @@ impl std::fmt::Display for KeyKind {
 }
 
 /// Parses hex-encoded keys separated by whitespace or commas.
-pub(super) fn hexadecimal(text: &str) -> Option<Vec<[u8; 32]>> {
-    text.split(',').flat_map(str::split_whitespace).map(thirty_two).collect()
+pub(super) fn parse_hex_keys(text: &str) -> Option<Vec<[u8; 32]>> {
+    text.split(',').flat_map(str::split_whitespace).map(parse_hex_key).collect()
 }
 
 /// Hex-encodes keys, one per line.
-pub fn hexadecimal_lines(keys: &[[u8; 32]]) -> String {
+pub fn encode_hex_keys(keys: &[[u8; 32]]) -> String {
     keys.iter().map(hex::encode).collect::<Vec<_>>().join("\n")
 }
 
-pub(super) fn thirty_two(text: &str) -> Option<[u8; 32]> {
+pub(super) fn parse_hex_key(text: &str) -> Option<[u8; 32]> {
     hex::decode(text.trim()).ok()?.try_into().ok()
 }
 
@@ -142,12 +142,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_holds_several_keys_in_either_form() {
+    fn parse_accepts_multiple_pem_and_hex_keys() {
         let (kind, seeds) = (KeyKind::Link, vec![[1; 32], [2; 32]]);
-        let (first, second) = (kind.text(&seeds[..1]), hex::encode(seeds[1]));
+        let (first, second) = (kind.encode(&seeds[..1]), hex::encode(seeds[1]));
         for text in [
-            kind.text(&seeds),
-            kind.text(&seeds).replace('\n', "\r\n"),
+            kind.encode(&seeds),
+            kind.encode(&seeds).replace('\n', "\r\n"),
             format!("Bag Attributes\n{first}{second}\n"),
             format!("{}, {}", hex::encode(seeds[0]), second.to_uppercase()),
         ] {

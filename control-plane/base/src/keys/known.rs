@@ -10,8 +10,8 @@ use std::collections::BTreeSet;
 pub struct UnknownWord(String);
 
 impl UnknownWord {
-    pub(super) fn of(word: &str) -> Self {
-        Self(word.to_owned())
+    pub(super) fn of(value: &str) -> Self {
+        Self(value.to_owned())
     }
 }
 
@@ -55,10 +55,10 @@ impl Fingerprints {
     }
 
     /// Returns the agent-facing key kinds whose current key is not trusted by this set.
-    pub fn lacks<'a>(&'a self, known: &'a [KnownKey]) -> impl Iterator<Item = KeyKind> + 'a {
-        let needed =
-            known.iter().filter(|it| it.state == KeyState::Current && it.kind.is_for_agents());
-        needed.filter(|it| !self.trusts(&it.fingerprint)).map(|it| it.kind)
+    pub fn missing_kinds<'a>(&'a self, known: &'a [KnownKey]) -> impl Iterator<Item = KeyKind> + 'a {
+        let required =
+            known.iter().filter(|key| key.state == KeyState::Current && key.kind.is_used_by_agents());
+        required.filter(|key| !self.trusts(&key.fingerprint)).map(|key| key.kind)
     }
 }
 

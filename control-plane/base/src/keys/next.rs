@@ -5,40 +5,40 @@
 //! fingerprint, so after a crash the database shows which file is valid.
 //! `known_keys::after_rotation` then completes the rotation at the next start.
 
-use super::files::{KeyFileError, failed, write_new};
-use super::kind::thirty_two;
+use super::files::{KeyFileError, io_error, write_key_file};
+use super::kind::parse_hex_key;
 use super::{KeyKind, Keys};
 use crate::settings::Settings;
 use rand::RngExt;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-const NEXT: &str = "wrapping.key.next";
+const NEXT_KEY_FILE: &str = "wrapping.key.next";
 
 /// A new wrapping key that has been written to disk but is not yet in use.
-pub struct NextKey {
+pub struct StagedWrappingKey {
     key: [u8; 32],
     path: PathBuf,
 }
 
-impl NextKey {
+impl StagedWrappingKey {
     /// Generates a key and writes it to the key directory.
-    pub fn make(settings: &Settings) -> Result<Self, KeyFileError> {
-        let path = settings.keys_dir().join(NEXT);
+    pub fn generate(settings: &Settings) -> Result<Self, KeyFileError> {
+        let path = settings.keys_dir().join(NEXT_KEY_FILE);
         let key: [u8; 32] = crate::clock::rng().random();
         // Overwriting an existing file is safe: if that key had been in use, the last start would
         // have renamed it.
-        write_new(&path, &hex::encode(key))?;
+        write_key_file(&path, &hex::encode(key))?;
         Ok(Self { key, path })
     }
 
     /// Returns the key left behind by an interrupted rotation, if any.
     pub fn find(settings: &Settings) -> Result<Option<Self>, KeyFileError> {
-        let path = settings.keys_dir().join(NEXT);
+        let path = settings.keys_dir().join(NEXT_KEY_FILE);
         match fs::read_to_string(&path) {
-            Ok(text) => Ok(thirty_two(&text).map(|key| Self { key, path })),
+            Ok(text) => Ok(parse_hex_key(&text).map(|key| Self { key, path })),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(failed(&path, error)),
+            Err(error) => Err(io_error(&path, error)),
         }
     }
 
@@ -53,33 +53,33 @@ impl NextKey {
     }
 
     /// Returns a copy of `keys` that uses this wrapping key.
-    pub fn within(&self, keys: &Keys) -> Keys {
-        keys.with(KeyKind::Wrapping, self.key, &[])
+    pub fn apply_to(&self, keys: &Keys) -> Keys {
+        keys.with_keys(KeyKind::Wrapping, self.key, &[])
     }
 
     /// Renames the staged key to `wrapping.key`.
     ///
     /// Returns `false` if the wrapping key is set inline, in which case the operator must update
     /// the configuration.
-    pub fn put_in_place(&self, settings: &Settings) -> Result<bool, KeyFileError> {
+    pub fn install(&self, settings: &Settings) -> Result<bool, KeyFileError> {
         if !settings.keys.wrapping.is_empty() {
             return Ok(false);
         }
 
-        let place = settings.keys_dir().join("wrapping.key");
-        match fs::rename(&self.path, &place) {
+        let destination = settings.keys_dir().join("wrapping.key");
+        match fs::rename(&self.path, &destination) {
             // Another control plane that shares this directory has already renamed the file.
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
-            renamed => renamed.map_err(|error| failed(&place, error))?,
+            result => result.map_err(|error| io_error(&destination, error))?,
         }
 
         let dir = settings.keys_dir();
-        fs::File::open(&dir).and_then(|dir| dir.sync_all()).map_err(|error| failed(&dir, error))?;
+        fs::File::open(&dir).and_then(|dir| dir.sync_all()).map_err(|error| io_error(&dir, error))?;
         Ok(true)
     }
 }
 
-impl std::fmt::Debug for NextKey {
+impl std::fmt::Debug for StagedWrappingKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("NextKey").field("path", &self.path).finish_non_exhaustive()
     }

@@ -15,37 +15,37 @@ pub(super) struct Key {
 }
 
 impl Key {
-    pub(super) fn private(kind: KeyKind, seed: Seed) -> Self {
+    pub(super) fn from_seed(kind: KeyKind, seed: Seed) -> Self {
         let public =
             (kind != KeyKind::Wrapping).then(|| SigningKey::from_bytes(&seed).verifying_key());
         Self { fingerprint: kind.fingerprint(&seed), seed: Some(seed), public }
     }
 
-    pub(super) fn public(key: VerifyingKey) -> Self {
+    pub(super) fn from_public_key(key: VerifyingKey) -> Self {
         Self { fingerprint: Fingerprint::from_key(&key).to_string(), seed: None, public: Some(key) }
     }
 
-    pub(super) fn signing(&self) -> Option<SigningKey> {
+    pub(super) fn signing_key(&self) -> Option<SigningKey> {
         self.seed.as_ref().map(SigningKey::from_bytes)
     }
 }
 
 /// A non-empty list of keys in rotation order: old keys, the current key, then any staged key.
 #[derive(Clone, PartialEq, Eq)]
-pub(super) struct Ring {
+pub(super) struct KeyRing {
     pub(super) keys: Vec<Key>,
-    current: usize,
+    current_index: usize,
 }
 
-impl Ring {
+impl KeyRing {
     /// Creates a ring whose first key is current. [`Self::reconcile`] may later select a different
     /// key.
     pub(super) fn new(keys: Vec<Key>) -> Self {
-        Self { keys, current: 0 }
+        Self { keys, current_index: 0 }
     }
 
-    pub(super) fn of(kind: KeyKind, seeds: &[Seed]) -> Self {
-        Self::new(seeds.iter().map(|seed| Key::private(kind, *seed)).collect())
+    pub(super) fn from_seeds(kind: KeyKind, seeds: &[Seed]) -> Self {
+        Self::new(seeds.iter().map(|seed| Key::from_seed(kind, *seed)).collect())
     }
 
     pub(super) fn oldest(&self) -> &Key {
@@ -53,34 +53,34 @@ impl Ring {
     }
 
     pub(super) fn current(&self) -> &Key {
-        &self.keys[self.current]
+        &self.keys[self.current_index]
     }
 
     /// Returns the old keys followed by the current key.
     pub(super) fn active(&self) -> &[Key] {
-        &self.keys[..=self.current]
+        &self.keys[..=self.current_index]
     }
 
     /// Builds a ring that matches the order and states in `known`, using keys from `self` and
     /// `extra`.
     ///
     /// If an old or current key is unavailable, returns it as the error.
-    pub(super) fn arranged<'k>(
+    pub(super) fn reconcile<'k>(
         &self,
-        more: Option<&Self>,
+        extra: Option<&Self>,
         known: impl Iterator<Item = &'k KnownKey>,
     ) -> Result<Self, &'k KnownKey> {
-        let held = || self.keys.iter().chain(more.into_iter().flat_map(|ring| &ring.keys));
+        let available_keys = || self.keys.iter().chain(extra.into_iter().flat_map(|ring| &ring.keys));
         let mut ring = Self::new(Vec::new());
 
-        for one in known {
-            if one.state == KeyState::Current {
-                ring.current = ring.keys.len();
+        for expected in known {
+            if expected.state == KeyState::Current {
+                ring.current_index = ring.keys.len();
             }
-            match held().find(|key| key.fingerprint == one.fingerprint) {
+            match available_keys().find(|key| key.fingerprint == expected.fingerprint) {
                 Some(key) => ring.keys.push(key.clone()),
-                None if one.state == KeyState::Next => {}
-                None => return Err(one),
+                None if expected.state == KeyState::Next => {}
+                None => return Err(expected),
             }
         }
         Ok(if ring.keys.is_empty() { self.clone() } else { ring })

@@ -11,17 +11,17 @@ use rand::rngs::StdRng;
 use rand::{CryptoRng, RngExt};
 use sha2::{Digest, Sha256};
 
-const SCHEME: u8 = 1;
+const SCHEME_VERSION: u8 = 1;
 const NONCE_BYTES: usize = 24;
-const HELD: &str = "every process has a wrapping key";
+const MISSING_KEY_MESSAGE: &str = "every process has a wrapping key";
 
 /// The error returned when a stored secret cannot be decrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum SealError {
+pub enum DecryptError {
     #[error("sealed secret is of an unknown scheme")]
-    Scheme,
+    UnknownScheme,
     #[error("cannot decrypt the secret: wrong wrapping key, wrong row, or damaged")]
-    Open,
+    AuthenticationFailed,
 }
 
 impl Keys {
@@ -29,62 +29,62 @@ impl Keys {
     ///
     /// `aad` binds the ciphertext to its row, such as `channel/<organisation>/<id>`, so that it
     /// cannot be moved to another row.
-    pub fn seal(&self, aad: &[u8], plain: &[u8]) -> Vec<u8> {
-        seal(&self.wrapping(), aad, plain, &mut crate::clock::rng())
+    pub fn encrypt(&self, aad: &[u8], plaintext: &[u8]) -> Vec<u8> {
+        encrypt(&self.wrapping_key(), aad, plaintext, &mut crate::clock::rng())
     }
 
     /// Like [`Self::encrypt`], but the same input always produces the same ciphertext. Use this for
     /// messages that are retried with the same ID.
-    pub fn seal_repeatably(&self, aad: &[u8], plain: &[u8]) -> Vec<u8> {
-        let key = self.wrapping();
-        seal(&key, aad, plain, &mut StdRng::from_seed(hash(&key, aad, plain)))
+    pub fn encrypt_deterministic(&self, aad: &[u8], plaintext: &[u8]) -> Vec<u8> {
+        let key = self.wrapping_key();
+        encrypt(&key, aad, plaintext, &mut StdRng::from_seed(keyed_hash(&key, aad, plaintext)))
     }
 
     /// Computes a keyed hash, so that guesses of `plaintext` cannot be tested without the key.
     ///
     /// This uses the oldest wrapping key, so the result is stable until that key is retired.
-    pub fn hash(&self, purpose: &[u8], plain: &[u8]) -> [u8; 32] {
-        hash(&self.rings()[KeyKind::Wrapping].oldest().seed.expect(HELD), purpose, plain)
+    pub fn keyed_hash(&self, purpose: &[u8], plaintext: &[u8]) -> [u8; 32] {
+        keyed_hash(&self.rings()[KeyKind::Wrapping].oldest().seed.expect(MISSING_KEY_MESSAGE), purpose, plaintext)
     }
 
     /// Decrypts the output of [`Self::encrypt`], trying every wrapping key that is not retired.
     /// `aad` must match.
-    pub fn open_sealed(&self, aad: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
+    pub fn decrypt(&self, aad: &[u8], ciphertext: &[u8]) -> Result<Vec<u8>, DecryptError> {
         let rings = self.rings();
         let mut seeds = rings[KeyKind::Wrapping].keys.iter().filter_map(|key| key.seed);
         let error =
-            if sealed.first() == Some(&SCHEME) { SealError::Open } else { SealError::Scheme };
-        seeds.find_map(|key| open(&key, aad, sealed).ok()).ok_or(error)
+            if ciphertext.first() == Some(&SCHEME_VERSION) { DecryptError::AuthenticationFailed } else { DecryptError::UnknownScheme };
+        seeds.find_map(|key| decrypt(&key, aad, ciphertext).ok()).ok_or(error)
     }
 
-    pub fn wrapping(&self) -> Seed {
-        self.rings()[KeyKind::Wrapping].current().seed.expect(HELD)
+    pub fn wrapping_key(&self) -> Seed {
+        self.rings()[KeyKind::Wrapping].current().seed.expect(MISSING_KEY_MESSAGE)
     }
 }
 
-fn hash(key: &Seed, purpose: &[u8], plain: &[u8]) -> [u8; 32] {
-    let mut hash = Sha256::new();
-    for part in [key.as_slice(), purpose, plain] {
-        hash.update(part.len().to_be_bytes());
-        hash.update(part);
+fn keyed_hash(key: &Seed, purpose: &[u8], plaintext: &[u8]) -> [u8; 32] {
+    let mut hasher = Sha256::new();
+    for part in [key.as_slice(), purpose, plaintext] {
+        hasher.update(part.len().to_be_bytes());
+        hasher.update(part);
     }
-    hash.finalize().into()
+    hasher.finalize().into()
 }
 
-pub fn seal(key: &[u8; 32], aad: &[u8], plain: &[u8], rng: &mut impl CryptoRng) -> Vec<u8> {
+pub fn encrypt(key: &[u8; 32], aad: &[u8], plaintext: &[u8], rng: &mut impl CryptoRng) -> Vec<u8> {
     let nonce: [u8; NONCE_BYTES] = rng.random();
-    let sealed = XChaCha20Poly1305::new(key.into())
-        .encrypt(XNonce::from_slice(&nonce), Payload { msg: plain, aad })
+    let ciphertext = XChaCha20Poly1305::new(key.into())
+        .encrypt(XNonce::from_slice(&nonce), Payload { msg: plaintext, aad })
         .expect("the cipher refuses only more than 256 GiB");
-    [&[SCHEME], nonce.as_slice(), &sealed].concat()
+    [&[SCHEME_VERSION], nonce.as_slice(), &ciphertext].concat()
 }
 
-pub fn open(key: &[u8; 32], aad: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
-    let rest = sealed.strip_prefix(&[SCHEME]).ok_or(SealError::Scheme)?;
-    let (nonce, sealed) = rest.split_at_checked(NONCE_BYTES).ok_or(SealError::Open)?;
+pub fn decrypt(key: &[u8; 32], aad: &[u8], encrypted: &[u8]) -> Result<Vec<u8>, DecryptError> {
+    let rest = encrypted.strip_prefix(&[SCHEME_VERSION]).ok_or(DecryptError::UnknownScheme)?;
+    let (nonce, ciphertext) = rest.split_at_checked(NONCE_BYTES).ok_or(DecryptError::AuthenticationFailed)?;
     XChaCha20Poly1305::new(key.into())
-        .decrypt(XNonce::from_slice(nonce), Payload { msg: sealed, aad })
-        .map_err(|_| SealError::Open)
+        .decrypt(XNonce::from_slice(nonce), Payload { msg: ciphertext, aad })
+        .map_err(|_| DecryptError::AuthenticationFailed)
 }
 
 #[cfg(test)]
@@ -92,15 +92,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_secret_opens_only_whole_with_its_key_in_its_place() {
+    fn decryption_rejects_wrong_key_wrong_context_and_truncation() {
         let mut rng = crate::clock::rng();
-        let sealed = seal(&[1; 32], b"channel/1", b"whsec_x", &mut rng);
-        assert_ne!(sealed, seal(&[1; 32], b"channel/1", b"whsec_x", &mut rng));
-        assert_eq!(open(&[1; 32], b"channel/1", &sealed), Ok(b"whsec_x".to_vec()));
-        assert_eq!(open(&[1; 32], b"channel/2", &sealed), Err(SealError::Open));
-        assert_eq!(open(&[2; 32], b"channel/1", &sealed), Err(SealError::Open));
-        for cut in 0..sealed.len() {
-            assert!(open(&[1; 32], b"channel/1", &sealed[..cut]).is_err());
+        let encrypted = encrypt(&[1; 32], b"channel/1", b"whsec_x", &mut rng);
+        assert_ne!(encrypted, encrypt(&[1; 32], b"channel/1", b"whsec_x", &mut rng));
+        assert_eq!(decrypt(&[1; 32], b"channel/1", &encrypted), Ok(b"whsec_x".to_vec()));
+        assert_eq!(decrypt(&[1; 32], b"channel/2", &encrypted), Err(DecryptError::AuthenticationFailed));
+        assert_eq!(decrypt(&[2; 32], b"channel/1", &encrypted), Err(DecryptError::AuthenticationFailed));
+        for len in 0..encrypted.len() {
+            assert!(decrypt(&[1; 32], b"channel/1", &encrypted[..len]).is_err());
         }
     }
 }

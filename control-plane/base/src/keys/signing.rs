@@ -4,7 +4,7 @@ use super::ring::Key;
 use super::{Fingerprints, KeyKind, Keys};
 use ed25519_dalek::{SigningKey, VerifyingKey};
 
-const HELD: &str = "every process has a link key, a session key and a public assignment key";
+const MISSING_KEY_MESSAGE: &str = "every process has a link key, a session key and a public assignment key";
 
 /// The public keys to embed in an enrolment token.
 #[derive(Debug)]
@@ -19,48 +19,48 @@ impl Keys {
     ///
     /// A gateway presents this key before it knows which agent is connecting, so it uses the oldest
     /// key, which all agents trust.
-    pub fn link(&self) -> SigningKey {
-        self.rings()[KeyKind::Link].oldest().signing().expect(HELD)
+    pub fn link_key(&self) -> SigningKey {
+        self.rings()[KeyKind::Link].oldest().signing_key().expect(MISSING_KEY_MESSAGE)
     }
 
     /// Returns the old and current public keys of the given kind, oldest first.
-    pub fn public(&self, kind: KeyKind) -> Vec<VerifyingKey> {
+    pub fn public_keys(&self, kind: KeyKind) -> Vec<VerifyingKey> {
         self.rings()[kind].active().iter().filter_map(|key| key.public).collect()
     }
 
     /// Returns the latest assignment key that an agent trusts, or `None` in an API-only process.
-    pub fn assignment(&self, trusted: &Fingerprints) -> Option<SigningKey> {
+    pub fn assignment_key(&self, trusted: &Fingerprints) -> Option<SigningKey> {
         let ring = &self.rings()[KeyKind::Assignment];
-        let newest = ring.keys.iter().rfind(|key| trusted.contains(&key.fingerprint));
-        newest.unwrap_or(ring.oldest()).signing()
+        let latest = ring.keys.iter().rfind(|key| trusted.contains(&key.fingerprint));
+        latest.unwrap_or(ring.oldest()).signing_key()
     }
 
     /// Returns `true` if `trusted` includes at least one unretired key of the given kind.
-    pub fn serves(&self, kind: KeyKind, trusted: &Fingerprints) -> bool {
+    pub fn has_trusted_key(&self, kind: KeyKind, trusted: &Fingerprints) -> bool {
         self.rings()[kind].keys.iter().any(|key| trusted.trusts(&key.fingerprint))
     }
 
     /// Returns the keys for an enrolment token, chosen so that the agent works both before and
     /// after old keys are retired.
-    pub fn for_token(&self) -> TokenKeys {
+    pub fn enrolment_keys(&self) -> TokenKeys {
         let rings = self.rings();
         let (link, assignment) =
             (rings[KeyKind::Link].active(), rings[KeyKind::Assignment].current());
         TokenKeys {
             link: link.iter().filter_map(|key| key.public).collect(),
-            assignment: assignment.public.expect(HELD),
+            assignment: assignment.public.expect(MISSING_KEY_MESSAGE),
             fingerprints: link.iter().chain([assignment]).map(|key| &key.fingerprint).collect(),
         }
     }
 
     /// Returns the key that signs access tokens.
-    pub fn session(&self) -> SigningKey {
-        self.rings()[KeyKind::Session].current().signing().expect(HELD)
+    pub fn session_key(&self) -> SigningKey {
+        self.rings()[KeyKind::Session].current().signing_key().expect(MISSING_KEY_MESSAGE)
     }
 
     /// Returns the public session key whose fingerprint starts with `key_id`.
-    pub fn session_public(&self, key_id: &str) -> Option<VerifyingKey> {
-        let is_named = |key: &&Key| key.fingerprint.starts_with(key_id);
-        self.rings()[KeyKind::Session].keys.iter().find(is_named)?.public
+    pub fn session_public_key(&self, key_id: &str) -> Option<VerifyingKey> {
+        let matches_id = |key: &&Key| key.fingerprint.starts_with(key_id);
+        self.rings()[KeyKind::Session].keys.iter().find(matches_id)?.public
     }
 }

@@ -1,14 +1,14 @@
 //! Exports an installation's keys as strings or as key files.
 
-use super::files::PUBLIC_FILE;
-use super::ring::Ring;
-use super::{KeyKind, Keys, Seed, hexadecimal_lines};
+use super::files::PUBLIC_KEY_FILE;
+use super::ring::KeyRing;
+use super::{KeyKind, Keys, Seed, encode_hex_keys};
 use ed25519_dalek::SigningKey;
 use serde::{Deserialize, Serialize};
 
 /// All private keys in serialisable form. Each field contains one key per line, as 64 hex digits.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeyTexts {
+pub struct EncodedKeys {
     link: String,
     assignment: String,
     session: String,
@@ -25,17 +25,17 @@ pub struct KeyFile {
 
 impl KeyFile {
     /// Returns the files needed to store the given keys.
-    pub fn all(kind: KeyKind, seeds: &[Seed]) -> Vec<Self> {
-        let private = Self { name: kind.file(), text: kind.text(seeds), mode: 0o600 };
-        let public = (kind == KeyKind::Assignment).then(|| Self::public(seeds));
+    pub fn for_keys(kind: KeyKind, seeds: &[Seed]) -> Vec<Self> {
+        let private = Self { name: kind.file_name(), text: kind.encode(seeds), mode: 0o600 };
+        let public = (kind == KeyKind::Assignment).then(|| Self::for_public_keys(seeds));
         [private].into_iter().chain(public).collect()
     }
 
     /// Returns the file that contains the public assignment keys.
-    pub(super) fn public(seeds: &[Seed]) -> Self {
-        let public = |seed| SigningKey::from_bytes(seed).verifying_key().to_bytes();
-        let text = hexadecimal_lines(&seeds.iter().map(public).collect::<Vec<_>>());
-        Self { name: PUBLIC_FILE, text, mode: 0o644 }
+    pub(super) fn for_public_keys(seeds: &[Seed]) -> Self {
+        let to_public_key = |seed| SigningKey::from_bytes(seed).verifying_key().to_bytes();
+        let text = encode_hex_keys(&seeds.iter().map(to_public_key).collect::<Vec<_>>());
+        Self { name: PUBLIC_KEY_FILE, text, mode: 0o644 }
     }
 }
 
@@ -46,27 +46,27 @@ impl Keys {
     }
 
     /// Encodes all private keys. Returns `None` if this process lacks the private assignment key.
-    pub fn to_texts(&self) -> Option<KeyTexts> {
+    pub fn encode(&self) -> Option<EncodedKeys> {
         let [link, assignment, session, wrapping] =
-            KeyKind::ALL.map(|kind| hexadecimal_lines(&self.seeds(kind)));
-        (!assignment.is_empty()).then_some(KeyTexts { link, assignment, session, wrapping })
+            KeyKind::ALL.map(|kind| encode_hex_keys(&self.seeds(kind)));
+        (!assignment.is_empty()).then_some(EncodedKeys { link, assignment, session, wrapping })
     }
 }
 
-impl KeyTexts {
+impl EncodedKeys {
     /// Decodes the keys, returning `None` if any key is invalid.
-    pub fn to_keys(&self) -> Option<Keys> {
-        let ring = |kind: KeyKind, text| Some(Ring::of(kind, &kind.parse(text)?));
+    pub fn decode(&self) -> Option<Keys> {
+        let parse_ring = |kind: KeyKind, text| Some(KeyRing::from_seeds(kind, &kind.parse(text)?));
         Some(Keys::new([
-            ring(KeyKind::Link, &self.link)?,
-            ring(KeyKind::Assignment, &self.assignment)?,
-            ring(KeyKind::Session, &self.session)?,
-            ring(KeyKind::Wrapping, &self.wrapping)?,
+            parse_ring(KeyKind::Link, &self.link)?,
+            parse_ring(KeyKind::Assignment, &self.assignment)?,
+            parse_ring(KeyKind::Session, &self.session)?,
+            parse_ring(KeyKind::Wrapping, &self.wrapping)?,
         ]))
     }
 }
 
-impl std::fmt::Debug for KeyTexts {
+impl std::fmt::Debug for EncodedKeys {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("KeyTexts")
     }

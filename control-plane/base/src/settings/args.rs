@@ -1,6 +1,6 @@
 //! The `--config` and `--set` options, shared by every command that loads settings.
 
-use super::{Source, process_environment};
+use super::{ConfigLoader, process_environment};
 use anyhow::Context;
 use clap::Args;
 use hyperverge_protocol::settings::Override;
@@ -19,13 +19,13 @@ pub struct SettingsArgs {
 
 impl SettingsArgs {
     /// Collects the file path, environment variables and flags, without loading the configuration.
-    pub fn source(&self) -> anyhow::Result<Source> {
+    pub fn source(&self) -> anyhow::Result<ConfigLoader> {
         let mut flags = Vec::new();
         for pair in &self.set {
             let (key, text) = pair.split_once('=').context("--set needs SECTION.KEY=VALUE")?;
             flags.push(Override::new(key.trim(), text, "--set"));
         }
         let environment = process_environment();
-        Ok(Source { file: self.config.clone(), environment, flags })
+        Ok(ConfigLoader { file: self.config.clone(), environment, flags })
     }
 }

@@ -4,157 +4,157 @@
 //! startup is never rejected at run time.
 
 use super::postgres_urls;
-use super::{Settings, Sources, origin};
-use crate::limits::{CORS_ORIGINS, PAGE_HOSTS, TRUSTED_PROXIES};
+use super::{Settings, SettingSources, parse_origin};
+use crate::limits::{MAX_CORS_ORIGINS, MAX_PAGE_HOSTS, MAX_TRUSTED_PROXIES};
 use hyperverge_protocol::egress::{Cidr, parse_endpoint, parse_url};
 use sqlx::sqlite::SqliteConnectOptions;
 use std::net::SocketAddr;
 use url::Url;
 
 /// Minimum length of `JWT_SECRET`, in bytes.
-const JWT_SECRET_BYTES: usize = 32;
+const MIN_JWT_SECRET_BYTES: usize = 32;
 
 /// A validation error for one setting. The message never includes a secret's value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{place}: {key} {rule}")]
-pub struct SettingProblem {
-    pub place: String,
+#[error("{location}: {key} {rule}")]
+pub struct InvalidSetting {
+    pub location: String,
     pub key: &'static str,
     pub rule: String,
 }
 
-pub(super) struct Checker<'a> {
-    sources: &'a Sources,
-    problems: Vec<SettingProblem>,
+pub(super) struct Validator<'a> {
+    sources: &'a SettingSources,
+    errors: Vec<InvalidSetting>,
 }
 
-impl Checker<'_> {
-    pub(super) fn require(&mut self, holds: bool, key: &'static str, rule: impl Into<String>) {
-        if !holds {
-            let place = self.sources.of(key).to_owned();
-            self.problems.push(SettingProblem { place, key, rule: rule.into() });
+impl Validator<'_> {
+    pub(super) fn require(&mut self, condition: bool, key: &'static str, rule: impl Into<String>) {
+        if !condition {
+            let location = self.sources.location(key).to_owned();
+            self.errors.push(InvalidSetting { location, key, rule: rule.into() });
         }
     }
 
     /// Records a validation error for `key` if `result` is an error.
-    pub(super) fn judge<T, E: ToString>(&mut self, judged: Result<T, E>, key: &'static str) {
-        if let Err(rule) = judged {
-            self.require(false, key, rule.to_string());
+    pub(super) fn require_ok<T, E: ToString>(&mut self, result: Result<T, E>, key: &'static str) {
+        if let Err(error) = result {
+            self.require(false, key, error.to_string());
         }
     }
 
-    pub(super) fn networks(&mut self, entries: &[String], key: &'static str) {
+    pub(super) fn require_cidrs(&mut self, entries: &[String], key: &'static str) {
         for entry in entries {
-            let judged = entry.parse::<Cidr>().map_err(|rule| format!("entry {entry:?} {rule}"));
-            self.judge(judged, key);
+            let parsed = entry.parse::<Cidr>().map_err(|rule| format!("entry {entry:?} {rule}"));
+            self.require_ok(parsed, key);
         }
     }
 
-    pub(super) fn range(&mut self, value: u32, low: u32, high: u32, key: &'static str) {
-        let rule = format!("must be between {low} and {high}, not {value}");
-        self.require((low..=high).contains(&value), key, rule);
+    pub(super) fn require_range(&mut self, value: u32, min: u32, max: u32, key: &'static str) {
+        let rule = format!("must be between {min} and {max}, not {value}");
+        self.require((min..=max).contains(&value), key, rule);
     }
 }
 
 /// Returns all validation errors in `settings`.
-pub(super) fn check(settings: &Settings, sources: &Sources) -> Vec<SettingProblem> {
-    let mut checker = Checker { sources, problems: Vec::new() };
-    server_and_link(settings, &mut checker);
-    page_hosts(&settings.server.page_hosts, &mut checker);
-    database_and_keys(settings, &mut checker);
-    mail_and_egress(settings, &mut checker);
-    settings.oidc.check(&mut checker);
-    settings.secrets.check(&mut checker);
-    log_and_numbers(settings, &mut checker);
-    checker.problems
+pub(super) fn validate(settings: &Settings, sources: &SettingSources) -> Vec<InvalidSetting> {
+    let mut validator = Validator { sources, errors: Vec::new() };
+    validate_server_and_link(settings, &mut validator);
+    validate_page_hosts(&settings.server.page_hosts, &mut validator);
+    validate_database_and_keys(settings, &mut validator);
+    validate_email_and_egress(settings, &mut validator);
+    settings.oidc.validate(&mut validator);
+    settings.secrets.validate(&mut validator);
+    validate_log_and_limits(settings, &mut validator);
+    validator.errors
 }
 
-fn server_and_link(settings: &Settings, checker: &mut Checker<'_>) {
-    const ADDRESS: &str = "must be an address and a port, such as 127.0.0.1:4000 or [::]:4000";
+fn validate_server_and_link(settings: &Settings, validator: &mut Validator<'_>) {
+    const INVALID_ADDRESS_MESSAGE: &str = "must be an address and a port, such as 127.0.0.1:4000 or [::]:4000";
     let server = &settings.server;
-    checker.require(server.listen.parse::<SocketAddr>().is_ok(), "server.listen", ADDRESS);
-    checker.require(settings.link.listen.parse::<SocketAddr>().is_ok(), "link.listen", ADDRESS);
+    validator.require(server.listen.parse::<SocketAddr>().is_ok(), "server.listen", INVALID_ADDRESS_MESSAGE);
+    validator.require(settings.link.listen.parse::<SocketAddr>().is_ok(), "link.listen", INVALID_ADDRESS_MESSAGE);
 
     let url = Url::parse(&server.public_url).ok();
-    let good = url.is_some_and(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
-    checker.require(good, "server.public_url", "must be an http or https URL");
+    let is_valid = url.is_some_and(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
+    validator.require(is_valid, "server.public_url", "must be an http or https URL");
 
     for address in &settings.link.advertise {
-        let good = is_host_and_port(address);
-        checker.require(good, "link.advertise", format!("must be host:port, not {address:?}"));
+        let is_valid = is_host_and_port(address);
+        validator.require(is_valid, "link.advertise", format!("must be host:port, not {address:?}"));
     }
-    checker.require(
+    validator.require(
         settings.link.advertise.len() <= 16,
         "link.advertise",
         "must hold at most 16 addresses",
     );
 
-    checker.require(
+    validator.require(
         server.tls_cert.is_empty() == server.tls_key.is_empty(),
         "server.tls_cert",
         "and server.tls_key must be set together, or neither",
     );
 
-    checker.networks(&server.trusted_proxies, "server.trusted_proxies");
-    checker.require(
-        server.trusted_proxies.len() <= TRUSTED_PROXIES,
+    validator.require_cidrs(&server.trusted_proxies, "server.trusted_proxies");
+    validator.require(
+        server.trusted_proxies.len() <= MAX_TRUSTED_PROXIES,
         "server.trusted_proxies",
-        format!("must hold at most {TRUSTED_PROXIES} networks"),
+        format!("must hold at most {MAX_TRUSTED_PROXIES} networks"),
     );
 
     for entry in server.cors_origins.iter().filter(|entry| *entry != "*") {
-        let judged = origin(entry).map_err(|rule| format!("entry {entry:?} {rule}"));
-        checker.judge(judged, "server.cors_origins");
+        let parsed = parse_origin(entry).map_err(|rule| format!("entry {entry:?} {rule}"));
+        validator.require_ok(parsed, "server.cors_origins");
     }
-    checker.require(
-        server.cors_origins.len() <= CORS_ORIGINS,
+    validator.require(
+        server.cors_origins.len() <= MAX_CORS_ORIGINS,
         "server.cors_origins",
-        format!("must hold at most {CORS_ORIGINS} origins"),
+        format!("must hold at most {MAX_CORS_ORIGINS} origins"),
     );
 }
 
-fn page_hosts(entries: &[String], checker: &mut Checker<'_>) {
+fn validate_page_hosts(entries: &[String], validator: &mut Validator<'_>) {
     for entry in entries {
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '.';
-        let good = entry.contains('.') && entry.trim().chars().all(is_plain);
+        let is_host_char = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '.';
+        let is_valid = entry.contains('.') && entry.trim().chars().all(is_host_char);
         let rule =
             format!("entry {entry:?} must be a host name in ASCII, such as status.example.com");
-        checker.require(good, "server.page_hosts", rule);
+        validator.require(is_valid, "server.page_hosts", rule);
     }
-    let rule = format!("must hold at most {PAGE_HOSTS} names");
-    checker.require(entries.len() <= PAGE_HOSTS, "server.page_hosts", rule);
+    let rule = format!("must hold at most {MAX_PAGE_HOSTS} names");
+    validator.require(entries.len() <= MAX_PAGE_HOSTS, "server.page_hosts", rule);
 }
 
 /// Returns `true` for a valid `host:port`. The host follows the same rules as a monitor target, and
 /// IPv6 brackets are optional.
 fn is_host_and_port(text: &str) -> bool {
     text.rsplit_once(':').is_some_and(|(host, port)| {
-        let host = parse_endpoint(host).is_ok_and(|endpoint| endpoint.port.is_none());
-        host && port.parse::<u16>().is_ok_and(|port| port > 0)
+        let is_valid_host = parse_endpoint(host).is_ok_and(|endpoint| endpoint.port.is_none());
+        is_valid_host && port.parse::<u16>().is_ok_and(|port| port > 0)
     })
 }
 
-fn database_and_keys(settings: &Settings, checker: &mut Checker<'_>) {
+fn validate_database_and_keys(settings: &Settings, validator: &mut Validator<'_>) {
     let url = settings.database.url.expose();
-    let known =
+    let has_known_scheme =
         ["sqlite:", "postgres:", "postgresql:"].iter().any(|scheme| url.starts_with(scheme));
-    checker.require(known, "database.url", "must begin with sqlite:// or postgres://");
-    checker.require(
+    validator.require(has_known_scheme, "database.url", "must begin with sqlite:// or postgres://");
+    validator.require(
         !url.contains(":memory:"),
         "database.url",
         "must name a file: an in-memory database loses its data",
     );
-    if known {
-        checker.judge(connects(url), "database.url");
+    if has_known_scheme {
+        validator.require_ok(validate_database_url(url), "database.url");
     }
 
     let keys = &settings.keys;
-    checker.require(
-        keys.jwt_secret.is_empty() || keys.jwt_secret.expose().len() >= JWT_SECRET_BYTES,
+    validator.require(
+        keys.jwt_secret.is_empty() || keys.jwt_secret.expose().len() >= MIN_JWT_SECRET_BYTES,
         "keys.jwt_secret",
-        format!("must be at least {JWT_SECRET_BYTES} bytes"),
+        format!("must be at least {MIN_JWT_SECRET_BYTES} bytes"),
     );
-    checker.require(
+    validator.require(
         keys.jwt_secret.is_empty() || keys.session.is_empty(),
         "keys.jwt_secret",
         "and keys.session must not both be set",
@@ -162,51 +162,51 @@ fn database_and_keys(settings: &Settings, checker: &mut Checker<'_>) {
 }
 
 /// Checks that the database driver can parse `url`. Error messages never include the URL.
-fn connects(url: &str) -> Result<(), String> {
-    let unusable = |error: sqlx::Error| match error {
-        sqlx::Error::Configuration(why) => format!("is not usable: {why}"),
+fn validate_database_url(url: &str) -> Result<(), String> {
+    let describe_error = |error: sqlx::Error| match error {
+        sqlx::Error::Configuration(cause) => format!("is not usable: {cause}"),
         other => format!("is not usable: {other}"),
     };
     if url.starts_with("sqlite:") {
-        return url.parse::<SqliteConnectOptions>().map(drop).map_err(unusable);
+        return url.parse::<SqliteConnectOptions>().map(drop).map_err(describe_error);
     }
-    postgres_urls::servers(url).map(drop).map_err(unusable)
+    postgres_urls::parse_servers(url).map(drop).map_err(describe_error)
 }
 
-fn mail_and_egress(settings: &Settings, checker: &mut Checker<'_>) {
-    super::mail::check(&settings.mail, &settings.mail_oauth, checker);
-    settings.egress.check(checker);
+fn validate_email_and_egress(settings: &Settings, validator: &mut Validator<'_>) {
+    super::mail::validate(&settings.mail, &settings.mail_oauth, validator);
+    settings.egress.validate(validator);
     let watchdog = settings.watchdog.url.expose();
     if !watchdog.is_empty() {
-        let judged = parse_url(watchdog).map_err(|rule| rule.to_string());
-        checker.judge(judged, "watchdog.url");
+        let parsed = parse_url(watchdog).map_err(|rule| rule.to_string());
+        validator.require_ok(parsed, "watchdog.url");
     }
 }
 
-fn log_and_numbers(settings: &Settings, checker: &mut Checker<'_>) {
-    checker.require(!settings.log.level.is_empty(), "log.level", "must not be empty");
-    checker.judge(hyperverge_logging::filter(&settings.log.level), "log.level");
+fn validate_log_and_limits(settings: &Settings, validator: &mut Validator<'_>) {
+    validator.require(!settings.log.level.is_empty(), "log.level", "must not be empty");
+    validator.require_ok(hyperverge_logging::filter(&settings.log.level), "log.level");
 
-    checker.range(settings.retention.results_days, 1, 3_650, "retention.results_days");
-    checker.range(settings.retention.uptime_days, 1, 3_650, "retention.uptime_days");
+    validator.require_range(settings.retention.results_days, 1, 3_650, "retention.results_days");
+    validator.require_range(settings.retention.uptime_days, 1, 3_650, "retention.uptime_days");
     let group_wait = settings.correlator.group_wait.as_millis();
-    checker.require(group_wait <= 600_000, "correlator.group_wait", "must be at most 10m");
+    validator.require(group_wait <= 600_000, "correlator.group_wait", "must be at most 10m");
     let grace = settings.liveness.grace.as_millis();
-    checker.require(
+    validator.require(
         (1_000..=3_600_000).contains(&grace),
         "liveness.grace",
         "must be between 1s and 1h",
     );
 
     let limits = &settings.limits;
-    checker.range(limits.sessions, 1, 100_000, "limits.sessions");
-    checker.range(limits.monitors, 1, 1_000_000, "limits.monitors");
-    checker.range(limits.body_bytes, 16 * 1024, 16 * 1024 * 1024, "limits.body_bytes");
+    validator.require_range(limits.sessions, 1, 100_000, "limits.sessions");
+    validator.require_range(limits.monitors, 1, 1_000_000, "limits.monitors");
+    validator.require_range(limits.body_bytes, 16 * 1024, 16 * 1024 * 1024, "limits.body_bytes");
     for (rate, key) in [
         (limits.token_requests_per_second, "limits.token_requests_per_second"),
         (limits.address_requests_per_second, "limits.address_requests_per_second"),
     ] {
-        checker.range(rate, 0, 1_000_000, key);
+        validator.require_range(rate, 0, 1_000_000, key);
     }
 }
 
@@ -215,7 +215,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn agents_can_reach_an_advertised_host_and_port() {
+    fn advertised_address_requires_valid_host_and_port() {
         for text in ["cp.example.com:4433", "[2001:db8::1]:1", "2001:db8::1:4433", "10.0.0.1:65535"]
         {
             assert!(is_host_and_port(text), "{text}");

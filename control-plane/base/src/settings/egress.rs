@@ -1,7 +1,7 @@
 //! Settings that control the destinations and proxy for the control plane's outbound requests.
 
 use super::Secret;
-use super::check::Checker;
+use super::check::Validator;
 use hyperverge_protocol::egress::{Proxy, ProxyScheme, no_proxy, parse_proxy};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
@@ -34,17 +34,17 @@ impl EgressSettings {
     }
 
     /// Returns `true` if `no_proxy` matches the host, a parent domain or any of its IP addresses.
-    pub fn is_direct(&self, host: &str, addresses: &[IpAddr]) -> bool {
+    pub fn bypasses_proxy(&self, host: &str, addresses: &[IpAddr]) -> bool {
         no_proxy::matches_host(&self.no_proxy, host, addresses)
     }
 
-    pub(super) fn check(&self, checker: &mut Checker<'_>) {
-        checker.networks(&self.allow, "egress.allow");
-        checker.networks(&self.subscribers, "egress.subscribers");
-        checker.judge(self.parsed_proxy(), "egress.proxy");
+    pub(super) fn validate(&self, validator: &mut Validator<'_>) {
+        validator.require_cidrs(&self.allow, "egress.allow");
+        validator.require_cidrs(&self.subscribers, "egress.subscribers");
+        validator.require_ok(self.parsed_proxy(), "egress.proxy");
         for entry in &self.no_proxy {
             let rule = format!("entry {entry:?} must be a domain, an address or a network");
-            checker.require(no_proxy::is_entry(entry), "egress.no_proxy", rule);
+            validator.require(no_proxy::is_entry(entry), "egress.no_proxy", rule);
         }
     }
 }

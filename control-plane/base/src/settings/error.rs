@@ -1,6 +1,6 @@
 //! Errors that can occur while loading the configuration.
 
-use super::SettingProblem;
+use super::InvalidSetting;
 use hyperverge_protocol::settings::SettingsError;
 use std::path::PathBuf;
 
@@ -24,7 +24,7 @@ pub(super) const SECRET_KEYS: [&str; 16] = [
     "secrets.aws_session_token",
 ];
 /// Maximum size of a configuration or secret file, in bytes.
-pub(super) const FILE_BYTES: u64 = 1024 * 1024;
+pub(super) const MAX_FILE_BYTES: u64 = 1024 * 1024;
 
 /// A configuration error that prevents the process from starting.
 #[derive(Debug, thiserror::Error)]
@@ -35,7 +35,7 @@ pub enum LoadError {
         #[source]
         source: std::io::Error,
     },
-    #[error("{}: is larger than {FILE_BYTES} bytes", .0.display())]
+    #[error("{}: is larger than {MAX_FILE_BYTES} bytes", .0.display())]
     TooLarge(PathBuf),
     #[error("{variable}: {}: {source}", .path.display())]
     SecretFile {
@@ -47,11 +47,11 @@ pub enum LoadError {
     #[error("{variable}: only secrets may be given as a file ({})", SECRET_KEYS.join(", "))]
     NotASecret { variable: String },
     #[error(transparent)]
-    Value(#[from] SettingsError),
+    Parse(#[from] SettingsError),
     #[error("PORT: must be a port, 0 to 65535, not {0:?}")]
-    Port(String),
+    InvalidPort(String),
     #[error(transparent)]
-    Rule(#[from] SettingProblem),
+    Validation(#[from] InvalidSetting),
     #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))]
-    Several(Vec<Self>),
+    Multiple(Vec<Self>),
 }

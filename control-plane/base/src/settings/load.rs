@@ -1,8 +1,8 @@
 //! Loads settings from the configuration file and environment, tracking where each value came from.
 
-use super::error::{FILE_BYTES, LoadError, SECRET_KEYS};
-use super::{ReadSecret, ServerSettings, SettingProblem, Settings, check, managed, postgres_urls};
-use crate::one_host::OneHost;
+use super::error::{MAX_FILE_BYTES, LoadError, SECRET_KEYS};
+use super::{ReadSecret, ServerSettings, InvalidSetting, Settings, check, managed, postgres_urls};
+use crate::one_host::SingleHostSetup;
 use hyperverge_protocol::settings::{ENV_PREFIX, Override, SettingsError, merge_layers};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -16,17 +16,17 @@ const ALIASES: [(&str, &str); 3] = [
 
 /// The variable for `tls.ca_file`. Despite its `_FILE` suffix, it is a plain setting rather than a
 /// reference to a secret.
-const CA_FILE: &str = "HYPERVERGE_TLS__CA_FILE";
+const CA_FILE_ENV_VAR: &str = "HYPERVERGE_TLS__CA_FILE";
 
 /// The inputs from which a process's configuration is loaded. They are read again on each reload.
 #[derive(Clone, Default)]
-pub struct Source {
+pub struct ConfigLoader {
     pub file: Option<PathBuf>,
     pub environment: Vec<(String, String)>,
     pub flags: Vec<Override>,
 }
 
-impl std::fmt::Debug for Source {
+impl std::fmt::Debug for ConfigLoader {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         // Omit the environment, because it contains secrets.
         f.debug_struct("Source").field("file", &self.file).finish_non_exhaustive()
@@ -35,52 +35,52 @@ impl std::fmt::Debug for Source {
 
 /// Loaded settings, along with any errors. Settings that failed to load keep their defaults.
 #[derive(Debug)]
-pub struct Loaded {
+pub struct LoadedSettings {
     pub settings: Settings,
-    pub sources: Sources,
-    pub problems: Vec<LoadError>,
+    pub sources: SettingSources,
+    pub errors: Vec<LoadError>,
 }
 
-impl Loaded {
+impl LoadedSettings {
     /// Returns the settings, or all of the errors if there were any.
-    pub fn into_result(self) -> Result<(Settings, Sources), LoadError> {
-        match self.problems.is_empty() {
+    pub fn into_result(self) -> Result<(Settings, SettingSources), LoadError> {
+        match self.errors.is_empty() {
             true => Ok((self.settings, self.sources)),
-            false => Err(LoadError::Several(self.problems)),
+            false => Err(LoadError::Multiple(self.errors)),
         }
     }
 }
 
 /// Records where each setting was defined, for use in error messages.
 #[derive(Debug, Clone, Default)]
-pub struct Sources {
-    places: BTreeMap<String, String>,
+pub struct SettingSources {
+    locations: BTreeMap<String, String>,
 }
 
-impl Sources {
+impl SettingSources {
     /// Returns the file, environment variable or flag that set `key`.
-    pub fn of(&self, key: &str) -> &str {
-        self.places.get(key).map_or("defaults", String::as_str)
+    pub fn location(&self, key: &str) -> &str {
+        self.locations.get(key).map_or("defaults", String::as_str)
     }
 
     /// Returns `true` if `key` was set explicitly.
     pub fn is_set(&self, key: &str) -> bool {
-        self.places.contains_key(key)
+        self.locations.contains_key(key)
     }
 
-    fn note(&mut self, key: &str, place: &str) {
-        self.places.insert(key.to_owned(), place.to_owned());
+    fn record(&mut self, key: &str, location: &str) {
+        self.locations.insert(key.to_owned(), location.to_owned());
     }
 }
 
 /// Returns the process's environment variables, skipping any that are not valid Unicode.
 pub fn process_environment() -> Vec<(String, String)> {
     std::env::vars_os()
-        .filter_map(|(name, text)| Some((name.into_string().ok()?, text.into_string().ok()?)))
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect()
 }
 
-impl Source {
+impl ConfigLoader {
     /// Loads and validates the settings. The order of precedence is flags, environment, file, then
     /// defaults.
     ///
@@ -88,74 +88,74 @@ impl Source {
     ///
     /// Fails only if the configuration file cannot be read or is not valid TOML. Other errors are
     /// returned with the settings.
-    pub fn read(&self, read_secret: ReadSecret<'_>) -> Result<Loaded, LoadError> {
+    pub fn load(&self, read_secret: ReadSecret<'_>) -> Result<LoadedSettings, LoadError> {
         let text = self.file.as_deref().map(read_file).transpose()?;
-        let mut problems = Vec::new();
-        let mut overrides = from_environment(&self.environment, &mut problems);
+        let mut errors = Vec::new();
+        let mut overrides = environment_overrides(&self.environment, &mut errors);
         overrides.extend_from_slice(&self.flags);
 
-        let place = self.file.as_ref().map_or_else(String::new, |path| path.display().to_string());
-        let layered = merge_layers::<Settings>(&place, text.as_deref(), &overrides);
-        problems.extend(layered.problems.into_iter().map(LoadError::from));
-        let is_syntax =
-            |error: &LoadError| matches!(error, LoadError::Value(SettingsError::Syntax { .. }));
-        if problems.iter().any(is_syntax) {
-            return Err(LoadError::Several(problems));
+        let file_name = self.file.as_ref().map_or_else(String::new, |path| path.display().to_string());
+        let layered = merge_layers::<Settings>(&file_name, text.as_deref(), &overrides);
+        errors.extend(layered.problems.into_iter().map(LoadError::from));
+        let is_syntax_error =
+            |error: &LoadError| matches!(error, LoadError::Parse(SettingsError::Syntax { .. }));
+        if errors.iter().any(is_syntax_error) {
+            return Err(LoadError::Multiple(errors));
         }
 
         let mut settings = layered.settings;
-        let mut sources = Sources::default();
+        let mut sources = SettingSources::default();
         for key in text.as_deref().map(dotted_keys).unwrap_or_default() {
-            sources.note(&key, &place);
+            sources.record(&key, &file_name);
         }
-        for over in &overrides {
-            sources.note(&over.key, &over.source_name);
+        for entry in &overrides {
+            sources.record(&entry.key, &entry.source_name);
         }
 
-        let mut unread = Vec::new();
-        for (key, source) in managed::sources(&settings) {
+        let mut secret_errors = Vec::new();
+        for (key, source) in managed::find_references(&settings) {
             let value = source.map_err(|error| error.to_string()).and_then(|source| {
                 read_secret(&settings, &source)
-                    .map_err(|why| format!("cannot be read from {source}: {why}"))
+                    .map_err(|error| format!("cannot be read from {source}: {error}"))
             });
             match value {
-                Ok(value) => overrides.push(Override::new(key, value.trim(), sources.of(key))),
+                Ok(value) => overrides.push(Override::new(key, value.trim(), sources.location(key))),
                 Err(rule) => {
-                    unread.push(SettingProblem { place: sources.of(key).to_owned(), key, rule })
+                    secret_errors.push(InvalidSetting { location: sources.location(key).to_owned(), key, rule })
                 }
             }
-            settings = merge_layers(&place, text.as_deref(), &overrides).settings;
+            settings = merge_layers(&file_name, text.as_deref(), &overrides).settings;
         }
 
-        trim(&mut settings);
-        postgres_urls::complete(&mut settings);
+        trim_whitespace(&mut settings);
+        postgres_urls::merge_password_and_ca(&mut settings);
         settings.certificates.is_set = sources.is_set("certificates.warn");
-        if let Some(host) = OneHost::of(&settings) {
-            use_defaults_of(&host, &mut settings.server, &sources);
+        if let Some(host) = SingleHostSetup::detect(&settings) {
+            apply_single_host_defaults(&host, &mut settings.server, &sources);
         }
 
-        let listen_is_given = overrides.iter().any(|over| over.key == "server.listen");
+        let has_listen_override = overrides.iter().any(|entry| entry.key == "server.listen");
         let port = self.environment.iter().find(|(name, _)| name == "PORT");
-        if !listen_is_given && let Some((_, port)) = port {
+        if !has_listen_override && let Some((_, port)) = port {
             match port.trim().parse() {
                 Ok(port) => {
                     settings.server.listen = with_port(&settings.server.listen, port);
-                    sources.note("server.listen", "PORT");
+                    sources.record("server.listen", "PORT");
                 }
-                Err(_) => problems.push(LoadError::Port(port.clone())),
+                Err(_) => errors.push(LoadError::InvalidPort(port.clone())),
             }
         }
 
-        let mut broken = check::check(&settings, &sources);
-        broken.retain(|problem| unread.iter().all(|other| other.key != problem.key));
-        problems.extend(unread.into_iter().chain(broken).map(LoadError::from));
-        Ok(Loaded { settings, sources, problems })
+        let mut validation_errors = check::validate(&settings, &sources);
+        validation_errors.retain(|problem| secret_errors.iter().all(|other| other.key != problem.key));
+        errors.extend(secret_errors.into_iter().chain(validation_errors).map(LoadError::from));
+        Ok(LoadedSettings { settings, sources, errors })
     }
 }
 
 /// Applies the defaults for a single-host installation, which users and agents reach without a
 /// reverse proxy.
-fn use_defaults_of(host: &OneHost, server: &mut ServerSettings, sources: &Sources) {
+fn apply_single_host_defaults(host: &SingleHostSetup, server: &mut ServerSettings, sources: &SettingSources) {
     if !sources.is_set("server.listen") {
         "0.0.0.0:4000".clone_into(&mut server.listen);
     }
@@ -167,16 +167,16 @@ fn use_defaults_of(host: &OneHost, server: &mut ServerSettings, sources: &Source
 }
 
 /// Trims surrounding whitespace from addresses and the log level. Secrets are left unchanged.
-fn trim(settings: &mut Settings) {
+fn trim_whitespace(settings: &mut Settings) {
     let Settings { server, link, mail, log, .. } = settings;
-    let single = [
+    let scalar_values = [
         &mut server.listen,
         &mut server.public_url,
         &mut link.listen,
         &mut mail.from,
         &mut log.level,
     ];
-    for text in single.into_iter().chain(&mut link.advertise).chain(&mut server.cors_origins) {
+    for text in scalar_values.into_iter().chain(&mut link.advertise).chain(&mut server.cors_origins) {
         *text = text.trim().to_owned();
     }
 }
@@ -199,9 +199,9 @@ pub fn with_port(listen: &str, port: u16) -> String {
     format!("{host}:{port}")
 }
 
-fn from_environment(
+fn environment_overrides(
     environment: &[(String, String)],
-    problems: &mut Vec<LoadError>,
+    errors: &mut Vec<LoadError>,
 ) -> Vec<Override> {
     let mut overrides = Vec::new();
     for (name, text) in environment {
@@ -211,13 +211,13 @@ fn from_environment(
     }
 
     for (name, text) in environment {
-        let stem = name.strip_suffix("_FILE").filter(|_| is_ours(name) && name != CA_FILE);
-        let over = Override::from_env(stem.unwrap_or(name), text);
-        match (over, stem) {
-            (Some(over), None) => overrides.push(over),
-            (Some(over), Some(_)) => match from_secret_file(&over.key, name, text) {
-                Ok(over) => overrides.push(over),
-                Err(error) => problems.push(error),
+        let stem = name.strip_suffix("_FILE").filter(|_| has_env_prefix(name) && name != CA_FILE_ENV_VAR);
+        let parsed = Override::from_env(stem.unwrap_or(name), text);
+        match (parsed, stem) {
+            (Some(entry), None) => overrides.push(entry),
+            (Some(entry), Some(_)) => match read_secret_override(&entry.key, name, text) {
+                Ok(from_file) => overrides.push(from_file),
+                Err(error) => errors.push(error),
             },
             (None, _) => {}
         }
@@ -225,11 +225,11 @@ fn from_environment(
     overrides
 }
 
-fn is_ours(name: &str) -> bool {
+fn has_env_prefix(name: &str) -> bool {
     name.starts_with(ENV_PREFIX)
 }
 
-fn from_secret_file(key: &str, variable: &str, path: &str) -> Result<Override, LoadError> {
+fn read_secret_override(key: &str, variable: &str, path: &str) -> Result<Override, LoadError> {
     if !SECRET_KEYS.contains(&key) {
         return Err(LoadError::NotASecret { variable: variable.to_owned() });
     }
@@ -244,11 +244,11 @@ fn from_secret_file(key: &str, variable: &str, path: &str) -> Result<Override, L
 }
 
 fn read_file(path: &Path) -> Result<String, LoadError> {
-    let failed = |source| LoadError::Read { path: path.to_owned(), source };
-    if std::fs::metadata(path).map_err(failed)?.len() > FILE_BYTES {
+    let read_error = |source| LoadError::Read { path: path.to_owned(), source };
+    if std::fs::metadata(path).map_err(read_error)?.len() > MAX_FILE_BYTES {
         return Err(LoadError::TooLarge(path.to_owned()));
     }
-    std::fs::read_to_string(path).map_err(failed)
+    std::fs::read_to_string(path).map_err(read_error)
 }
 
 #[cfg(test)]
@@ -259,10 +259,10 @@ mod tests {
         file: Option<&Path>,
         environment: &[(String, String)],
         flags: &[Override],
-    ) -> Result<(Settings, Sources), LoadError> {
+    ) -> Result<(Settings, SettingSources), LoadError> {
         let (environment, flags) = (environment.to_vec(), flags.to_vec());
-        Source { file: file.map(Path::to_owned), environment, flags }
-            .read(&|_, _| Err("no manager".into()))?
+        ConfigLoader { file: file.map(Path::to_owned), environment, flags }
+            .load(&|_, _| Err("no manager".into()))?
             .into_result()
     }
 
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn flags_win_over_the_environment_over_the_file() {
+    fn flags_override_environment_which_overrides_file() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("cp.toml");
         std::fs::write(&file, "[server]\nlisten = \"127.0.0.2:1\"\n[log]\nlevel = \"warn\"\n")
@@ -288,12 +288,12 @@ mod tests {
         assert_eq!(settings.server.listen, "127.0.0.2:7");
         assert_eq!(settings.log.level, "trace");
         assert_eq!(settings.database.url.expose(), "sqlite:///c/d.db");
-        assert_eq!(sources.of("server.listen"), "PORT");
-        assert_eq!(sources.of("database.url"), "HYPERVERGE_DATABASE__URL");
+        assert_eq!(sources.location("server.listen"), "PORT");
+        assert_eq!(sources.location("database.url"), "HYPERVERGE_DATABASE__URL");
     }
 
     #[test]
-    fn a_secret_may_come_from_a_file_and_is_never_shown() {
+    fn secret_loads_from_file_and_is_redacted() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("url");
         std::fs::write(&file, "postgres://user:hunter2@db/hv\n").unwrap();
@@ -303,15 +303,15 @@ mod tests {
         assert_eq!(settings.database.url.expose(), "postgres://user:hunter2@db/hv");
         assert!(!format!("{settings:?}").contains("hunter2"));
 
-        let gone = env(&[("HYPERVERGE_DATABASE__URL_FILE", "/nonexistent/url")]);
-        let error = load(None, &gone, &[]).unwrap_err().to_string();
+        let missing_file = env(&[("HYPERVERGE_DATABASE__URL_FILE", "/nonexistent/url")]);
+        let error = load(None, &missing_file, &[]).unwrap_err().to_string();
         assert!(error.starts_with("HYPERVERGE_DATABASE__URL_FILE: /nonexistent/url: "), "{error}");
         let error = load(None, &env(&[("HYPERVERGE_LOG__LEVEL_FILE", &path)]), &[]).unwrap_err();
         assert!(error.to_string().contains("only secrets"), "{error}");
     }
 
     #[test]
-    fn a_mistake_names_the_place_the_key_the_rule_and_the_nearest_key() {
+    fn errors_identify_source_and_suggest_similar_key() {
         let error = load(None, &env(&[("HYPERVERGE_SERVER__LISTEM", "x")]), &[]).unwrap_err();
         assert!(
             error.to_string().contains("HYPERVERGE_SERVER__LISTEM: unknown key `server.listem`; did you mean `server.listen`?"),
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_type_in_the_file_names_its_key() {
+    fn type_error_identifies_file_and_key() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("cp.toml");
         std::fs::write(&file, "[retention]\nresults_days = \"many\"\n").unwrap();

@@ -1,7 +1,7 @@
 //! Settings for the SMTP server and its authentication.
 
 use super::Secret;
-use super::check::Checker;
+use super::check::Validator;
 use super::smtp_url::SmtpServer;
 use hyperverge_protocol::egress::parse_url;
 use serde::{Deserialize, Serialize};
@@ -27,7 +27,7 @@ impl MailSettings {
     /// The rest of the mailbox's quota is reserved for alerts.
     pub fn bulk_budget(&self) -> Option<(u32, u32)> {
         let server = SmtpServer::parse(self.smtp_url.expose()).ok()?;
-        let safe = match server.host().to_lowercase().trim_end_matches('.') {
+        let defaults = match server.host().to_lowercase().trim_end_matches('.') {
             // A free Gmail account can send 500 emails per day.
             "smtp.gmail.com" | "smtp.googlemail.com" => (u32::MAX, 400),
             // A Microsoft 365 mailbox can send 30 emails per minute and 10,000 per day.
@@ -35,8 +35,8 @@ impl MailSettings {
             _ => (u32::MAX, u32::MAX),
         };
 
-        let or_safe = |set: u32, safe: u32| if set == 0 { safe } else { set };
-        let budget = (or_safe(self.bulk_per_minute, safe.0), or_safe(self.bulk_per_day, safe.1));
+        let or_default = |configured: u32, fallback: u32| if configured == 0 { fallback } else { configured };
+        let budget = (or_default(self.bulk_per_minute, defaults.0), or_default(self.bulk_per_day, defaults.1));
         (budget != (u32::MAX, u32::MAX)).then_some(budget)
     }
 }
@@ -67,21 +67,21 @@ impl Default for MailSettings {
     }
 }
 
-pub(super) fn check(mail: &MailSettings, oauth: &OauthSettings, checker: &mut Checker<'_>) {
+pub(super) fn validate(mail: &MailSettings, oauth: &OauthSettings, validator: &mut Validator<'_>) {
     let server = SmtpServer::parse(mail.smtp_url.expose());
-    checker.judge(server.as_ref(), "mail.smtp_url");
+    validator.require_ok(server.as_ref(), "mail.smtp_url");
     let from = mail.from.parse::<lettre::message::Mailbox>();
-    checker.require(from.is_ok(), "mail.from", "must be a mail address, such as Name <name@host>");
-    checker.range(mail.connections, 1, 100, "mail.connections");
+    validator.require(from.is_ok(), "mail.from", "must be a mail address, such as Name <name@host>");
+    validator.require_range(mail.connections, 1, 100, "mail.connections");
 
     if oauth.token_url.is_empty() {
         let rule = "must be set if other keys of [mail_oauth] are";
-        return checker.require(*oauth == OauthSettings::default(), "mail_oauth.token_url", rule);
+        return validator.require(*oauth == OauthSettings::default(), "mail_oauth.token_url", rule);
     }
-    checker.judge(parse_url(&oauth.token_url), "mail_oauth.token_url");
-    checker.require(!oauth.client_id.is_empty(), "mail_oauth.client_id", "must not be empty");
+    validator.require_ok(parse_url(&oauth.token_url), "mail_oauth.token_url");
+    validator.require(!oauth.client_id.is_empty(), "mail_oauth.client_id", "must not be empty");
     let has_secret = !oauth.client_secret.is_empty() || !oauth.refresh_token.is_empty();
-    checker.require(
+    validator.require(
         has_secret,
         "mail_oauth.client_secret",
         "or mail_oauth.refresh_token must be set",
@@ -90,5 +90,5 @@ pub(super) fn check(mail: &MailSettings, oauth: &OauthSettings, checker: &mut Ch
     let Ok(server) = server else { return };
     let rule = "must have a user and TLS for [mail_oauth], such as \
                 smtp://alerts%40example.com@smtp.office365.com:587?tls=required";
-    checker.require(server.user.is_some() && server.is_private(), "mail.smtp_url", rule);
+    validator.require(server.user.is_some() && server.is_secure(), "mail.smtp_url", rule);
 }

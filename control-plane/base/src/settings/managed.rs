@@ -15,18 +15,18 @@ pub type ReadSecret<'a> =
 /// message.
 ///
 /// File references come first, because they may supply the credentials for other secret managers.
-pub(super) fn sources(
+pub(super) fn find_references(
     settings: &Settings,
 ) -> Vec<(&'static str, Result<SecretSource, ParseSourceError>)> {
     let values = json!(settings);
-    let source = |key: &'static str| {
+    let parse_reference = |key: &'static str| {
         let text = values.pointer(&format!("/{}", key.replace('.', "/")))?.as_str()?;
         let text = text.trim().strip_prefix("{{")?.strip_suffix("}}")?.trim();
         text.split_once(':')?.0.parse::<SecretManagerKind>().ok()?;
         Some((key, text.parse::<SecretSource>()))
     };
 
-    let mut found: Vec<_> = SECRET_KEYS.into_iter().filter_map(source).collect();
-    found.sort_by_key(|(_, source)| source.as_ref().map(|source| source.manager).ok());
-    found
+    let mut references: Vec<_> = SECRET_KEYS.into_iter().filter_map(parse_reference).collect();
+    references.sort_by_key(|(_, source)| source.as_ref().map(|source| source.manager).ok());
+    references
 }

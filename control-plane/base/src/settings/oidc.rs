@@ -1,15 +1,15 @@
 //! Settings for single sign-on (SSO) with an OpenID Connect provider.
 
 use super::Secret;
-use super::check::Checker;
+use super::check::Validator;
 use hyperverge_control_core::people::email::is_valid_domain;
 use hyperverge_control_core::people::{AccessPolicy, Role};
 use hyperverge_protocol::egress::parse_url;
 use serde::{Deserialize, Serialize};
 
-const GOOGLE: &str = "https://accounts.google.com";
+const GOOGLE_ISSUER: &str = "https://accounts.google.com";
 /// Authorisation request parameters that the OIDC flow sets itself, and which cannot be overridden.
-const OWN_PARAMETERS: [&str; 9] = [
+const RESERVED_PARAMETERS: [&str; 9] = [
     "client_id",
     "code_challenge",
     "code_challenge_method",
@@ -72,54 +72,54 @@ impl OidcSettings {
     /// Returns the access policy defined by these settings.
     pub fn policy(&self) -> AccessPolicy {
         AccessPolicy {
-            group_roles: self.groups.iter().filter_map(|entry| group(entry)).collect(),
-            default_role: role(&self.default_role),
-            allowed_domains: self.allowed_domains.iter().map(|entry| domain(entry)).collect(),
-            needs_hosted_domain: self.issuer == GOOGLE,
+            group_roles: self.groups.iter().filter_map(|entry| parse_group_mapping(entry)).collect(),
+            default_role: parse_role(&self.default_role),
+            allowed_domains: self.allowed_domains.iter().map(|entry| normalise_domain(entry)).collect(),
+            needs_hosted_domain: self.issuer == GOOGLE_ISSUER,
         }
     }
 
-    pub(super) fn check(&self, checker: &mut Checker<'_>) {
+    pub(super) fn validate(&self, validator: &mut Validator<'_>) {
         if !self.issuer.is_empty() {
-            checker.judge(parse_url(&self.issuer).map_err(|rule| rule.to_string()), "oidc.issuer");
+            validator.require_ok(parse_url(&self.issuer).map_err(|rule| rule.to_string()), "oidc.issuer");
         }
 
-        let has_default = self.default_role.is_empty() || role(&self.default_role).is_some();
-        checker.require(has_default, "oidc.default_role", "must be viewer, editor, admin or owner");
-        let has_groups = self.groups.iter().all(|entry| group(entry).is_some());
-        checker.require(has_groups, "oidc.groups", "must be entries such as \"ops=admin\"");
+        let is_default_role_valid = self.default_role.is_empty() || parse_role(&self.default_role).is_some();
+        validator.require(is_default_role_valid, "oidc.default_role", "must be viewer, editor, admin or owner");
+        let are_groups_valid = self.groups.iter().all(|entry| parse_group_mapping(entry).is_some());
+        validator.require(are_groups_valid, "oidc.groups", "must be entries such as \"ops=admin\"");
 
         for entry in &self.allowed_domains {
             let rule = format!("must be domains such as \"example.com\", not {entry:?}");
-            checker.require(is_valid_domain(&domain(entry)), "oidc.allowed_domains", rule);
+            validator.require(is_valid_domain(&normalise_domain(entry)), "oidc.allowed_domains", rule);
         }
 
-        let has_sign_in = self.passwords || !self.issuer.is_empty();
-        checker.require(has_sign_in, "oidc.passwords", "may be false only with oidc.issuer");
+        let has_sign_in_method = self.passwords || !self.issuer.is_empty();
+        validator.require(has_sign_in_method, "oidc.passwords", "may be false only with oidc.issuer");
 
         for entry in &self.parameters {
             let name = entry.split_once('=').map(|(name, _)| name.trim());
-            let is_free =
-                name.is_some_and(|name| !name.is_empty() && !OWN_PARAMETERS.contains(&name));
+            let is_allowed =
+                name.is_some_and(|name| !name.is_empty() && !RESERVED_PARAMETERS.contains(&name));
             let rule = format!(
                 "must be entries such as \"prompt=consent\", and none that HyperVerge sets, not {entry:?}"
             );
-            checker.require(is_free, "oidc.parameters", rule);
+            validator.require(is_allowed, "oidc.parameters", rule);
         }
     }
 }
 
-fn role(text: &str) -> Option<Role> {
+fn parse_role(text: &str) -> Option<Role> {
     text.trim().parse().ok()
 }
 
 /// Parses a `group=role` mapping. This splits at the last `=`, because LDAP group names may contain
 /// that character.
-fn group(entry: &str) -> Option<(String, Role)> {
-    let (group, text) = entry.rsplit_once('=')?;
-    Some((group.trim().to_owned(), role(text)?))
+fn parse_group_mapping(entry: &str) -> Option<(String, Role)> {
+    let (group, role_name) = entry.rsplit_once('=')?;
+    Some((group.trim().to_owned(), parse_role(role_name)?))
 }
 
-fn domain(entry: &str) -> String {
+fn normalise_domain(entry: &str) -> String {
     entry.trim().trim_start_matches('@').to_ascii_lowercase()
 }

@@ -6,7 +6,7 @@ use url::Url;
 ///
 /// # Errors
 /// Returns a validation message if `text` is not a valid origin.
-pub fn origin(text: &str) -> Result<String, OriginError> {
+pub fn parse_origin(text: &str) -> Result<String, OriginError> {
     let url = Url::parse(text.trim()).map_err(|_| OriginError::Malformed)?;
     if !matches!(url.scheme(), "http" | "https") {
         return Err(OriginError::UnsupportedScheme);
@@ -43,11 +43,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spellings_of_one_origin_are_the_same() {
+    fn origins_are_normalised_and_validated() {
         for text in ["https://app.example.com", "HTTPS://App.Example.COM:443/"] {
-            assert_eq!(origin(text).as_deref(), Ok("https://app.example.com"), "{text}");
+            assert_eq!(parse_origin(text).as_deref(), Ok("https://app.example.com"), "{text}");
         }
-        assert_eq!(origin("http://localhost:5173/").as_deref(), Ok("http://localhost:5173"));
+        assert_eq!(parse_origin("http://localhost:5173/").as_deref(), Ok("http://localhost:5173"));
         for text in [
             "app.example.com",
             "localhost:5173",
@@ -59,7 +59,7 @@ mod tests {
             "ftp://a.example",
             "",
         ] {
-            assert!(origin(text).is_err(), "{text}");
+            assert!(parse_origin(text).is_err(), "{text}");
         }
     }
 }

@@ -12,28 +12,28 @@ use url::Url;
 const SCHEMES: [&str; 2] = ["postgres://", "postgresql://"];
 
 /// Returns the connection options for each server, in the order in which they are tried.
-pub fn servers(text: &str) -> Result<Vec<PgConnectOptions>, sqlx::Error> {
-    let options = |url: String| {
+pub fn parse_servers(text: &str) -> Result<Vec<PgConnectOptions>, sqlx::Error> {
+    let parse_options = |url: String| {
         // Omit `extra_float_digits`, because connection poolers reject it and numbers are sent in
         // binary format anyway.
-        postgres_tls::as_libpq(PgConnectOptions::from_str(&url)?.extra_float_digits(None), &url)
+        postgres_tls::apply_libpq_semantics(PgConnectOptions::from_str(&url)?.extra_float_digits(None), &url)
     };
-    urls(text).into_iter().map(options).collect()
+    server_urls(text).into_iter().map(parse_options).collect()
 }
 
 /// Returns `true` if both lists refer to the same databases on the same servers, ignoring
 /// credentials.
-pub fn are_same_databases(one: &[PgConnectOptions], other: &[PgConnectOptions]) -> bool {
-    let place = |server: &PgConnectOptions| {
+pub fn are_same_databases(left: &[PgConnectOptions], right: &[PgConnectOptions]) -> bool {
+    let location = |server: &PgConnectOptions| {
         let database = server.get_database().unwrap_or(server.get_username()).to_owned();
         (server.get_host().to_owned(), server.get_port(), server.get_socket().cloned(), database)
     };
-    one.iter().map(place).eq(other.iter().map(place))
+    left.iter().map(location).eq(right.iter().map(location))
 }
 
 /// Merges `database.password` and `tls.ca_file` into `database.url`, so that every command uses
 /// them.
-pub(super) fn complete(settings: &mut Settings) {
+pub(super) fn merge_password_and_ca(settings: &mut Settings) {
     let (text, password) = (settings.database.url.expose(), settings.database.password.expose());
     let ca_file = settings.tls.ca_file.as_str();
     let is_postgres = SCHEMES.iter().any(|scheme| text.starts_with(scheme));
@@ -41,47 +41,47 @@ pub(super) fn complete(settings: &mut Settings) {
         return;
     }
 
-    let complete = |text: String| {
+    let add_params = |text: String| {
         let Ok(mut url) = Url::parse(&text) else { return text };
         if !password.is_empty() {
             url.query_pairs_mut().append_pair("password", password);
         }
-        if !ca_file.is_empty() && postgres_tls::lacks_authority(&text) {
+        if !ca_file.is_empty() && postgres_tls::needs_root_cert(&text) {
             url.query_pairs_mut().append_pair("sslrootcert", ca_file);
         }
         url.into()
     };
 
-    let all: Vec<String> = urls(text).into_iter().map(complete).collect();
-    settings.database.url = Secret::new(all.join(","));
+    let merged_urls: Vec<String> = server_urls(text).into_iter().map(add_params).collect();
+    settings.database.url = Secret::new(merged_urls.join(","));
 }
 
 /// Expands the setting into one URL per server.
-pub fn urls(text: &str) -> Vec<String> {
-    split(text).into_iter().flat_map(one_for_each_host).collect()
+pub fn server_urls(text: &str) -> Vec<String> {
+    split_urls(text).into_iter().flat_map(expand_hosts).collect()
 }
 
 /// Splits the text at commas that are followed by another URL.
-fn split(text: &str) -> Vec<&str> {
+fn split_urls(text: &str) -> Vec<&str> {
     let mut urls = Vec::new();
-    let mut begin = 0;
+    let mut start = 0;
     for (comma, _) in text.match_indices(',') {
         let next = text[comma + 1..].trim_start();
         if next.is_empty() || SCHEMES.iter().any(|scheme| next.starts_with(scheme)) {
-            urls.push(text[begin..comma].trim());
-            begin = comma + 1;
+            urls.push(text[start..comma].trim());
+            start = comma + 1;
         }
     }
-    urls.push(text[begin..].trim());
+    urls.push(text[start..].trim());
     urls.retain(|url| !url.is_empty());
     urls
 }
 
-fn one_for_each_host(url: &str) -> Vec<String> {
-    let authority = url.find("://").map_or(0, |scheme| scheme + 3);
-    let end = url[authority..].find(['/', '?']).map_or(url.len(), |at| authority + at);
-    let hosts = url[authority..end].rfind('@').map_or(authority, |at| authority + at + 1);
-    url[hosts..end].split(',').map(|host| [&url[..hosts], host, &url[end..]].concat()).collect()
+fn expand_hosts(url: &str) -> Vec<String> {
+    let authority_start = url.find("://").map_or(0, |scheme| scheme + 3);
+    let end = url[authority_start..].find(['/', '?']).map_or(url.len(), |offset| authority_start + offset);
+    let hosts_start = url[authority_start..end].rfind('@').map_or(authority_start, |offset| authority_start + offset + 1);
+    url[hosts_start..end].split(',').map(|host| [&url[..hosts_start], host, &url[end..]].concat()).collect()
 }
 
 #[cfg(test)]
@@ -89,32 +89,32 @@ mod tests {
     use super::*;
 
     fn hosts(text: &str) -> Vec<(String, u16)> {
-        let servers = servers(text).unwrap();
+        let servers = parse_servers(text).unwrap();
         servers.iter().map(|server| (server.get_host().to_owned(), server.get_port())).collect()
     }
 
     #[test]
-    fn several_servers_are_named_by_urls_or_by_hosts() {
-        let two = [("a".to_owned(), 5432), ("b".to_owned(), 6000)];
-        assert_eq!(hosts("postgres://u:p@a/hv, postgresql://u:p@b:6000/hv,"), two);
-        assert_eq!(hosts("postgres://u:p@a,b:6000/hv?sslmode=disable"), two);
+    fn parses_url_lists_and_multi_host_urls() {
+        let expected = [("a".to_owned(), 5432), ("b".to_owned(), 6000)];
+        assert_eq!(hosts("postgres://u:p@a/hv, postgresql://u:p@b:6000/hv,"), expected);
+        assert_eq!(hosts("postgres://u:p@a,b:6000/hv?sslmode=disable"), expected);
     }
 
     #[test]
-    fn password_and_authority_of_the_settings_reach_every_server() {
+    fn password_and_ca_apply_to_every_server() {
         let mut settings = Settings::default();
         settings.database.url = Secret::new("postgres://u@a,b/hv?sslmode=verify-full");
         (settings.database.password, settings.tls.ca_file) = (Secret::new("p,&%"), "/ca".into());
-        complete(&mut settings);
+        merge_password_and_ca(&mut settings);
         let query = "sslmode=verify-full&password=p%2C%26%25&sslrootcert=%2Fca";
         let expected = ["a", "b"].map(|host| format!("postgres://u@{host}/hv?{query}"));
-        assert_eq!(urls(settings.database.url.expose()), expected);
+        assert_eq!(server_urls(settings.database.url.expose()), expected);
     }
 
     #[test]
-    fn a_comma_in_a_password_is_part_of_it() {
+    fn comma_in_password_is_not_separator() {
         let text = "postgres://u:pa,ss@a/hv,postgres://u:,@b/hv";
-        assert_eq!(split(text), ["postgres://u:pa,ss@a/hv", "postgres://u:,@b/hv"]);
+        assert_eq!(split_urls(text), ["postgres://u:pa,ss@a/hv", "postgres://u:,@b/hv"]);
         assert_eq!(hosts(text).len(), 2);
     }
 }

@@ -2,8 +2,8 @@
 //! read.
 
 use super::Secret;
-use super::check::Checker;
-use crate::limits::SECRET_GRANTS;
+use super::check::Validator;
+use crate::limits::MAX_SECRET_GRANTS;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::secrets::source::{Grant, SecretManagerKind, SecretSource};
 use hyperverge_control_core::time::TimeDelta;
@@ -62,18 +62,18 @@ impl Default for SecretsSettings {
 
 impl SecretsSettings {
     /// Returns the allowed paths that grant the organisation access to `source`.
-    pub fn granted(&self, organisation: OrganisationId, source: &SecretSource) -> Vec<String> {
+    pub fn granted_paths(&self, organisation: OrganisationId, source: &SecretSource) -> Vec<String> {
         let grants = self.allow.iter().filter_map(|entry| entry.parse::<Grant>().ok());
         grants.filter_map(|grant| grant.matching_prefix(organisation, source)).collect()
     }
 
     /// Returns the refresh interval.
-    pub fn refresh_ms(&self) -> TimeDelta {
+    pub fn refresh(&self) -> TimeDelta {
         TimeDelta::from_std(self.refresh.0)
     }
 
     /// Describes the settings that `manager` requires, or returns `None` if it is fully configured.
-    pub fn missing(&self, manager: SecretManagerKind) -> Option<&'static str> {
+    pub fn missing_settings(&self, manager: SecretManagerKind) -> Option<&'static str> {
         let has_token = !self.vault_token.is_empty() || !self.vault_token_path.is_empty();
         let has_keys = !self.aws_access_key_id.is_empty() && !self.aws_secret_access_key.is_empty();
         let has_role =
@@ -89,17 +89,17 @@ impl SecretsSettings {
         }
     }
 
-    pub(super) fn check(&self, checker: &mut Checker<'_>) {
+    pub(super) fn validate(&self, checker: &mut Validator<'_>) {
         for entry in &self.allow {
-            let judged = entry.parse::<Grant>().map_err(|rule| format!("entry {entry:?} {rule}"));
-            checker.judge(judged, "secrets.allow");
+            let parsed = entry.parse::<Grant>().map_err(|rule| format!("entry {entry:?} {rule}"));
+            checker.require_ok(parsed, "secrets.allow");
         }
 
-        let rule = format!("must hold at most {SECRET_GRANTS} paths");
-        checker.require(self.allow.len() <= SECRET_GRANTS, "secrets.allow", rule);
+        let message = format!("must hold at most {MAX_SECRET_GRANTS} paths");
+        checker.require(self.allow.len() <= MAX_SECRET_GRANTS, "secrets.allow", message);
 
-        let fits = (1..=86_400).contains(&self.refresh.0.as_secs());
-        checker.require(fits, "secrets.refresh", "must be between 1s and 24h");
+        let is_in_range = (1..=86_400).contains(&self.refresh.0.as_secs());
+        checker.require(is_in_range, "secrets.refresh", "must be between 1s and 24h");
 
         for (url, key) in [
             (&self.vault_url, "secrets.vault_url"),
@@ -107,11 +107,11 @@ impl SecretsSettings {
             (&self.aws_sts_url, "secrets.aws_sts_url"),
         ] {
             if !url.is_empty() {
-                checker.judge(parse_url(url), key);
+                checker.require_ok(parse_url(url), key);
             }
         }
 
-        let fits = self.aws_region.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
-        checker.require(fits, "secrets.aws_region", "must be a region such as eu-west-1");
+        let is_valid_region = self.aws_region.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
+        checker.require(is_valid_region, "secrets.aws_region", "must be a region such as eu-west-1");
     }
 }

@@ -6,7 +6,7 @@
 use hyperverge_control_core::correlation::{CheckReport, can_check_target};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::assignments::HeldAssignment;
+use hyperverge_control_store::assignments::AgentAssignment;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeMap;
 
@@ -28,10 +28,10 @@ pub(super) struct NewAbilities {
 }
 
 impl NewAbilities {
-    pub(super) fn of(held: &[HeldAssignment]) -> Self {
-        let key = |one: &HeldAssignment| (one.assigned.monitor_id, one.assigned.revision);
-        let unproven = held.iter().filter_map(|one| Some((key(one), one.has_refused?)));
-        let refused = held.iter().filter_map(|one| Some((key(one), one.is_refusal_current?)));
+    pub(super) fn of(held: &[AgentAssignment]) -> Self {
+        let key = |one: &AgentAssignment| (one.assigned.monitor_id, one.assigned.revision);
+        let unproven = held.iter().filter_map(|one| Some((key(one), one.has_rejected?)));
+        let refused = held.iter().filter_map(|one| Some((key(one), one.is_rejection_current?)));
         Self { unproven: unproven.collect(), refused: refused.collect(), ..Self::default() }
     }
 

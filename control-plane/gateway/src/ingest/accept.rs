@@ -9,7 +9,7 @@ use hyperverge_control_core::ids::{BootId, ConfirmationId};
 use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
 use hyperverge_control_core::results::{ConfirmationOrder, NewMissedRange, NewResult, RowValidator};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::assignments::{self, HeldAssignment};
+use hyperverge_control_store::assignments::{self, AgentAssignment};
 use hyperverge_control_store::{StoreError, Tx, confirmations, votes};
 use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +23,7 @@ pub(super) struct AcceptedRows {
 pub(super) async fn accept(
     tx: &mut Tx,
     sealed: &Sealed,
-    held: Vec<HeldAssignment>,
+    held: Vec<AgentAssignment>,
     reports: &mut GroupReports,
     now: Timestamp,
 ) -> Result<AcceptedRows, StoreError> {
@@ -86,8 +86,8 @@ pub(super) async fn accept(
     }
 
     let agent = (source.region_id, source.agent_id.as_str());
-    votes::note_abilities(tx, source.organisation_id, agent, &abilities.shown).await?;
-    assignments::note_refusals(tx, source.organisation_id, agent, &abilities.refusals).await?;
+    votes::record_eligibility(tx, source.organisation_id, agent, &abilities.shown).await?;
+    assignments::record_rejections(tx, source.organisation_id, agent, &abilities.refusals).await?;
     Ok(accepted)
 }
 
@@ -106,5 +106,5 @@ async fn ordered(
 
     let (organisation_id, region_id) = (source.organisation_id, source.region_id);
     let ids = ids.into_iter().collect();
-    confirmations::ordered(tx, organisation_id, region_id, &source.agent_id, ids).await
+    confirmations::load_agent_orders(tx, organisation_id, region_id, &source.agent_id, ids).await
 }

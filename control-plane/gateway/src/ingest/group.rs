@@ -128,7 +128,7 @@ async fn transact(shared: &Shared, group: &[Waiting]) -> Result<Vec<Answer>, Fai
         let batches = group.iter().map(|waiting| &waiting.sealed).collect();
         let answers = commit::batches(&mut tx, batches, &mut reports, now).await?;
 
-        let wait = shared.settings().correlator.group_wait_ms();
+        let wait = shared.settings().correlator.group_wait();
         let mut checks = std::mem::take(&mut reports.checks);
         let (turned, confirmed) = reports.correlate(&mut tx, wait, now).await?;
         checks.connect(&mut tx, &turned.events).await?;

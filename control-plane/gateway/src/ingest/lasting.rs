@@ -4,7 +4,7 @@
 use super::reports::ReportsByMonitor;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::states::{self, MonitorState, Place};
+use hyperverge_control_store::states::{self, MonitorState, RegionStateKey};
 use hyperverge_control_store::{StoreError, Tx};
 use std::collections::BTreeMap;
 
@@ -30,14 +30,14 @@ pub(super) async fn lock_changing(
             continue;
         }
 
-        let mut stored = states::rows_in(tx, organisation_id, region_id, ids).await?;
+        let mut stored = states::load_states_in_region(tx, organisation_id, region_id, ids).await?;
         for (&(monitor_id, revision), reports) in reported {
             let Some(outage) = lasting.remove(&monitor_id) else { continue };
             if let Some(counted) =
                 outage.apply_repeated_reports((region_id, revision), stored.get(&monitor_id), reports, now)
             {
                 let (place, both) =
-                    (Place { monitor_id, region_id }, stored.remove(&monitor_id).zip(counted.row));
+                    (RegionStateKey { monitor_id, region_id }, stored.remove(&monitor_id).zip(counted.row));
                 rows.extend(both.map(|(before, after)| (place, before, after)));
                 lasting.insert(monitor_id, outage);
             }
@@ -47,7 +47,7 @@ pub(super) async fn lock_changing(
     // If any region reported a change, drop the monitor's updates: the full evaluation counts the
     // reports from all of its regions.
     rows.retain(|(place, ..)| lasting.contains_key(&place.monitor_id));
-    states::repeat_rows(tx, organisation_id, rows).await?;
+    states::update_region_states(tx, organisation_id, rows).await?;
     locked.retain(|state| !lasting.contains_key(&state.monitor_id));
     Ok(locked)
 }

@@ -12,7 +12,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::confirm::{self, Confirmed};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::spans::StoredChecks;
-use hyperverge_control_store::confirmations::{self, Answer};
+use hyperverge_control_store::confirmations::{self, RegionTally};
 use hyperverge_control_store::{StoreError, Tx, record, results, states};
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,7 +30,7 @@ pub(super) struct GroupReports {
     /// Maps each monitor with a non-routine report to the last agent that sent such a report.
     eventful: BTreeMap<Place, BTreeMap<MonitorId, String>>,
     /// Results of confirmation checks, keyed by organisation ID, round ID and region ID.
-    answers: BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, Answer>>>,
+    answers: BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, RegionTally>>>,
     /// The latest check stored before each monitor's first non-routine report.
     newest: BTreeMap<Place, BTreeMap<Question, LatestCheck>>,
     /// Monitors already handled by `load_previous_checks`. A second lookup could return the very
@@ -102,7 +102,7 @@ impl GroupReports {
 
         // A revision that is already failing needs no lookup, because its region state includes the
         // latest check.
-        let failing = states::failing_in(tx, organisation_id, region_id, ids.clone()).await?;
+        let failing = states::find_failing_in_region(tx, organisation_id, region_id, ids.clone()).await?;
         let reported = self.by_place.get(&place);
         let is_unknown = |id: &MonitorId| {
             let questions =
@@ -112,7 +112,7 @@ impl GroupReports {
 
         let ids: Vec<MonitorId> = ids.into_iter().filter(is_unknown).collect();
         if !ids.is_empty() {
-            let found = results::newest(tx, organisation_id, region_id, ids).await?;
+            let found = results::load_latest_slots(tx, organisation_id, region_id, ids).await?;
             self.newest.entry(place).or_default().extend(found);
         }
         Ok(())
@@ -151,10 +151,10 @@ impl GroupReports {
                 );
             }
 
-            record::mark(tx, organisation_id, &late, record::MarkReason::Backlog, now).await?;
+            record::mark_outdated(tx, organisation_id, &late, record::MarkReason::Backlog, now).await?;
             if let Some(answers) = self.answers.remove(&organisation_id) {
                 confirmed.settled +=
-                    confirmations::answer(tx, organisation_id, &answers, now).await?;
+                    confirmations::record_results(tx, organisation_id, &answers, now).await?;
             }
             confirmed.add(confirm::ask(tx, organisation_id, &monitors, now).await?);
         }
@@ -183,7 +183,7 @@ impl GroupReports {
                 .filter(|id| !eventful.contains_key(id))
                 .collect();
             let plain = plain.into_iter().collect();
-            unsteady.extend(states::unsteady(tx, organisation_id, *region_id, plain, now).await?);
+            unsteady.extend(states::find_unsteady(tx, organisation_id, *region_id, plain, now).await?);
             unsteady.extend(eventful.into_keys());
             by_region.push((*region_id, questions));
         }

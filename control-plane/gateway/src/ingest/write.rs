@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::MAX_CLOCK_SKEW;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents::{self, Batch};
-use hyperverge_control_store::assignments::{self, HeldAssignment};
+use hyperverge_control_store::assignments::{self, AgentAssignment};
 use hyperverge_control_store::results::{self, Origin};
 use hyperverge_control_store::{StoreError, Tx, certificates};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 /// A batch, paired with the set version in which its agent's assignments last changed.
 type NewBatch<'a> = (&'a Sealed, Option<i64>);
 /// Assignments keyed by organisation and region ID, and then by agent ID.
-type Assignments = BTreeMap<(OrganisationId, RegionId), HashMap<String, Vec<HeldAssignment>>>;
+type Assignments = BTreeMap<(OrganisationId, RegionId), HashMap<String, Vec<AgentAssignment>>>;
 
 /// Inserts the batches and returns the record stored for each. The caller must have locked their
 /// lanes.
@@ -61,7 +61,7 @@ pub(super) async fn batches(
     let (mut records, mut reported) = (Vec::new(), Vec::new());
     for (((sealed, _), (origin, accepted)), stored) in new.iter().zip(accepted).zip(counts) {
         results::insert_missed(tx, &origin, &accepted.missed).await?;
-        certificates::watch(tx, origin.organisation_id, &accepted.rows, now).await?;
+        certificates::track_expiring(tx, origin.organisation_id, &accepted.rows, now).await?;
         let record = Batch {
             lane: sealed.stored_lane(),
             number: sealed.stored_number(),
@@ -77,7 +77,7 @@ pub(super) async fn batches(
         reports.checks.add(origin, accepted.rows);
     }
 
-    agents::raise_complete_through(tx, &reported, latest).await?;
+    agents::advance_complete_through(tx, &reported, latest).await?;
     agents::insert_batches(tx, &records, now).await?;
     Ok(records.into_iter().map(|(_, _, record)| record).collect())
 }
@@ -105,7 +105,7 @@ async fn read_assignments(tx: &mut Tx, new: &[NewBatch<'_>]) -> Result<Assignmen
     let mut held = Assignments::new();
     for (place @ (organisation_id, region_id), ids) in named {
         let ids = Vec::from_iter(ids);
-        held.insert(place, assignments::held_by(tx, organisation_id, region_id, ids).await?);
+        held.insert(place, assignments::load_by_agent(tx, organisation_id, region_id, ids).await?);
     }
     Ok(held)
 }

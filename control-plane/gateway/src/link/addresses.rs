@@ -15,10 +15,10 @@ pub(super) fn statement(settings: &Settings, keys: &Keys, agent_id: &str) -> Bod
     let is_known = url.is_some() || !settings.link.advertise.is_empty();
     let statement = Addresses {
         agent_id: hex::decode(agent_id).unwrap_or_default().into(),
-        addresses: if is_known { settings.advertised() } else { Vec::new() },
+        addresses: if is_known { settings.advertised_addresses() } else { Vec::new() },
         url,
         link_keys: keys
-            .public(KeyKind::Link)
+            .public_keys(KeyKind::Link)
             .iter()
             .map(|key| key.to_bytes().to_vec().into())
             .collect(),
@@ -27,6 +27,6 @@ pub(super) fn statement(settings: &Settings, keys: &Keys, agent_id: &str) -> Bod
     Body::Addresses(envelope::seal(
         Purpose::Addresses,
         statement.encode_to_vec().into(),
-        &keys.link(),
+        &keys.link_key(),
     ))
 }

@@ -10,7 +10,7 @@ use hyperverge_control_core::ids::AgentSessionId;
 use hyperverge_control_core::results::HostBoot;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::agents::{self, Agent, AgentState, LaneMark};
+use hyperverge_control_store::agents::{self, Agent, AgentState, LaneCursor};
 use hyperverge_control_store::{StoreError, assignments};
 use hyperverge_protocol::wire::{Hello, Lane, LaneState, Refusal, RefusalCode};
 use uuid::Uuid;
@@ -71,31 +71,31 @@ async fn try_admit(
     }
 
     let session_id = clock::new_id();
-    let said = agents::Hello {
+    let said = agents::AgentHello {
         session_id,
         processes,
         version: &hello.version,
         host_name: &hello.host_name,
         capabilities: &hello.capabilities,
-        wall_skew_ms: Timestamp::from_millis(hello.wall_time_ms).saturating_since(now),
+        wall_skew: Timestamp::from_millis(hello.wall_time_ms).saturating_since(now),
     };
-    if !agents::begin_session(&mut tx, agent.organisation_id, &id, &said, now).await? {
+    if !agents::start_session(&mut tx, agent.organisation_id, &id, &said, now).await? {
         // The agent was revoked or quarantined after the first query.
         let code = RefusalCode::NotEnrolled;
         return Ok(Err(refusal::fatal(code, "this agent may not take part any more")));
     }
 
     if processes.newest != before.newest {
-        assignments::doubt_refusals(&mut tx, agent.organisation_id, &id).await?;
+        assignments::mark_rejections_stale(&mut tx, agent.organisation_id, &id).await?;
     }
 
-    let marks = agents::lanes(&mut tx, agent.organisation_id, &id).await?;
+    let marks = agents::lane_cursors(&mut tx, agent.organisation_id, &id).await?;
     tx.commit().await?;
     ahead.log(&id);
     Ok(Ok(Admitted { boot: None, agent, session_id, lanes: lane_states(&marks) }))
 }
 
-fn lane_states(marks: &[LaneMark]) -> Vec<LaneState> {
+fn lane_states(marks: &[LaneCursor]) -> Vec<LaneState> {
     let next = |lane: Lane| {
         let mark = marks.iter().find(|mark| mark.lane == i64::from(i32::from(lane)));
         mark.map_or(1, |mark| u64::try_from(mark.next_number).unwrap_or(1))

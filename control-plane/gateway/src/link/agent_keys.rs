@@ -30,7 +30,7 @@ pub(super) async fn identify(
 
     if agent.public_key != key.as_bytes() {
         let mut tx = store.begin().await?;
-        agents::use_next_key(&mut tx, &agent, key.as_bytes()).await?;
+        agents::activate_next_key(&mut tx, &agent, key.as_bytes()).await?;
         tx.commit().await?;
         info!(agent = agent.id, key = key_id, "agent has a new key");
     }
@@ -57,7 +57,7 @@ pub(super) fn require_served(
     kind: KeyKind,
     trusted: &Fingerprints,
 ) -> Result<(), Refusal> {
-    match keys.serves(kind, trusted) {
+    match keys.has_trusted_key(kind, trusted) {
         true => Ok(()),
         false => {
             let message =

@@ -40,19 +40,19 @@ pub(super) async fn follow(
     hello: &Hello,
 ) -> Result<Ahead, StoreError> {
     let mut ahead = Ahead::default();
-    for mark in agents::lanes(tx, organisation_id, agent_id).await? {
+    for mark in agents::lane_cursors(tx, organisation_id, agent_id).await? {
         let said = hello.lanes.iter().find(|said| i64::from(said.lane) == mark.lane);
         let Some(said) = said else { continue };
         let next = i64::try_from(said.next_number).unwrap_or(0);
         if next > mark.next_number
-            && agents::raise_lane(tx, organisation_id, agent_id, mark.lane, next).await?
+            && agents::advance_lane(tx, organisation_id, agent_id, mark.lane, next).await?
         {
             ahead.lost.push(Lost { lane: said.lane(), from: mark.next_number, to: next - 1 });
         }
     }
 
     let held = i64::try_from(hello.set_version).unwrap_or(0);
-    if assignments::doubt_set(tx, organisation_id, agent_id, held).await? {
+    if assignments::invalidate_set(tx, organisation_id, agent_id, held).await? {
         ahead.set_version = Some(hello.set_version);
     }
     Ok(ahead)

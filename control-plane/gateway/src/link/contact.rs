@@ -46,7 +46,7 @@ impl Contact {
         loop {
             tokio::time::sleep(GATEWAY_POLL).await;
             let is_due = self.has_replicas && self.age() > GATEWAY_CUT_OFF / 3;
-            if is_due && leases::probe(store).await.is_ok() {
+            if is_due && leases::check_writable(store).await.is_ok() {
                 self.note();
             }
         }

@@ -95,7 +95,7 @@ pub fn bind(listen: &str, keys: &Keys) -> Result<(Endpoint, SocketAddr), BindErr
         debug!(%error, "the link keeps the default receive buffer");
     }
 
-    let (config, server) = (reset::endpoint_config(&keys.link()), server_config(keys)?);
+    let (config, server) = (reset::endpoint_config(&keys.link_key()), server_config(keys)?);
     let endpoint =
         Endpoint::new(config, Some(server), socket, Arc::new(TokioRuntime)).map_err(failed)?;
     let bound = endpoint.local_addr().map_err(failed)?;

@@ -9,7 +9,7 @@ use crate::limits::TRANSACTION_ATTEMPTS;
 use ed25519_dalek::VerifyingKey;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents::{self, Agent, NewAgent};
-use hyperverge_control_store::tokens::{self, Claimable};
+use hyperverge_control_store::tokens::{self, LockedToken};
 use hyperverge_control_store::{Store, StoreError, Tx, regions};
 use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::token;
@@ -71,9 +71,9 @@ async fn try_enroll(
         insert(&mut tx, &token, &agent_id, key, request, now).await?;
     }
     if !has_used(&token, known.as_ref()) {
-        tokens::spend(&mut tx, &token, &agent_id, now).await?;
+        tokens::record_use(&mut tx, &token, &agent_id, now).await?;
     }
-    agents::trust(&mut tx, &agent_id, &token.trusted_keys).await?;
+    agents::set_trusted_keys(&mut tx, &agent_id, &token.trusted_keys).await?;
 
     let region = regions::get(&mut tx, token.organisation, token.region_id).await?;
     tx.commit().await?;
@@ -81,12 +81,12 @@ async fn try_enroll(
     Ok(Outcome::Enrolled { agent_id, region, new })
 }
 
-fn has_used(token: &Claimable, known: Option<&Agent>) -> bool {
+fn has_used(token: &LockedToken, known: Option<&Agent>) -> bool {
     known.is_some_and(|it| it.token_id == Some(token.id) || token.used_by.as_ref() == Some(&it.id))
 }
 
 /// Returns a rejection if the token can't be used to enrol this agent.
-fn judge(token: &Claimable, known: Option<&Agent>, now: Timestamp) -> Option<Refusal> {
+fn judge(token: &LockedToken, known: Option<&Agent>, now: Timestamp) -> Option<Refusal> {
     if has_used(token, known) {
         return None;
     }
@@ -115,7 +115,7 @@ fn judge(token: &Claimable, known: Option<&Agent>, now: Timestamp) -> Option<Ref
 
 async fn insert(
     tx: &mut Tx,
-    token: &Claimable,
+    token: &LockedToken,
     agent_id: &str,
     key: &VerifyingKey,
     request: &EnrollRequest,

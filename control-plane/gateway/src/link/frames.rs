@@ -50,7 +50,7 @@ pub(super) async fn read(stream: &mut Reader) -> Result<agent_frame::Body, ReadE
 async fn read_exact(stream: &mut Reader, into: &mut [u8]) -> Result<(), ReadError> {
     stream.read_exact(into).await.map(drop).map_err(|error| match error.kind() {
         io::ErrorKind::UnexpectedEof => ReadError::Left("stream finished".into()),
-        _ => ReadError::Left(hyperverge_control_base::telemetry::chain(&error)),
+        _ => ReadError::Left(hyperverge_control_base::telemetry::error_chain(&error)),
     })
 }
 

@@ -41,7 +41,7 @@ pub(super) fn barred(state: AgentState, reason: Option<&str>) -> Refusal {
 /// Logs a database error and creates a rejection that tells the agent to retry, without exposing
 /// the error.
 pub(super) fn internal(error: &StoreError) -> Refusal {
-    error!(error = telemetry::chain(error), "the link cannot query the database");
+    error!(error = telemetry::error_chain(error), "the link cannot query the database");
     let wait = Duration::from_secs(5);
     Refusal {
         code: RefusalCode::Internal.into(),

@@ -29,7 +29,7 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
             }
             Err(error) => {
                 if !std::mem::replace(&mut is_failing, true) {
-                    let error = telemetry::chain(&error);
+                    let error = telemetry::error_chain(&error);
                     warn!(error, "the heartbeats of agents wait for the database");
                 }
                 gateway.registry.return_reports(reporters);
@@ -59,11 +59,11 @@ async fn write(
     // Lock agents before orders, as ingest does, to avoid deadlocks.
     for Reporter { agent_id, organisation_id, report, .. } in reporters {
         if let Some(trusted) = &report.trusted_keys {
-            agents::trust(&mut tx, agent_id, trusted).await?;
+            agents::set_trusted_keys(&mut tx, agent_id, trusted).await?;
         }
         if !report.sent_confirmations.is_empty() {
             let ids = report.sent_confirmations.clone();
-            confirmations::sent(&mut tx, *organisation_id, agent_id, ids, now).await?;
+            confirmations::mark_sent(&mut tx, *organisation_id, agent_id, ids, now).await?;
         }
     }
 
@@ -75,7 +75,7 @@ fn session_report(reporter: &Reporter) -> agents::SessionReport<'_> {
     agents::SessionReport {
         agent_id: &reporter.agent_id,
         session_id: reporter.session_id,
-        wall_skew_ms: reporter.report.heartbeat_skew_ms,
+        wall_skew: reporter.report.heartbeat_skew_ms,
         accepted_version: reporter.report.accepted_set,
     }
 }

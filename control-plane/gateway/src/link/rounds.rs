@@ -32,7 +32,7 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
         // Log only the start and end of a database outage.
         match (&outcome, failing) {
             (Err(error), false) => {
-                let error = telemetry::chain(error);
+                let error = telemetry::error_chain(error);
                 error!(error, "the gateway cannot poll the database");
             }
             (Ok(()), true) => info!("the gateway can poll the database again"),
@@ -86,12 +86,12 @@ async fn round(gateway: &Gateway, sign: &mut GatewayHeartbeat) -> Result<(), Sto
 async fn write(gateway: &Gateway, sign: &mut GatewayHeartbeat) -> Result<(), StoreError> {
     let mut tx = gateway.shared.store.begin().await?;
     let now = tx.now().await?;
-    let last_heard = presence::hear(&mut tx, Role::Gateway, sign.run, now).await?;
+    let last_heard = presence::record_alive(&mut tx, Role::Gateway, sign.run, now).await?;
     if let Some(absent_since) = last_heard.filter(|at| now - *at > ABSENCE_MS) {
-        record::mark_all(&mut tx, absent_since, now).await?;
+        record::mark_all_outdated(&mut tx, absent_since, now).await?;
     }
     if gateway.contact.are_reports_delayed() {
-        presence::note_delay(&mut tx).await?;
+        presence::record_heartbeat_delay(&mut tx).await?;
     }
     tx.commit().await?;
 
@@ -109,22 +109,22 @@ async fn look(gateway: &Gateway) -> Result<(), StoreError> {
     }
 
     let mut tx = gateway.shared.store.read().await?;
-    for (agent_id, state) in agents::barred(&mut tx, ids.clone()).await? {
+    for (agent_id, state) in agents::find_barred(&mut tx, ids.clone()).await? {
         gateway.registry.end(&agent_id, None, Ending::Barred(state));
     }
-    for (agent_id, key_id) in agents::later_keys(&mut tx, ids.clone()).await? {
+    for (agent_id, key_id) in agents::rotated_keys(&mut tx, ids.clone()).await? {
         gateway.registry.require_key(&agent_id, &key_id);
     }
-    for (agent_id, version) in assignments::set_versions(&mut tx, ids.clone()).await? {
+    for (agent_id, version) in assignments::latest_set_versions(&mut tx, ids.clone()).await? {
         gateway.registry.announce_set(&agent_id, version);
     }
 
     let now = tx.now().await?;
     let mut orders: BTreeMap<String, Vec<OpenOrder>> = BTreeMap::new();
     let open =
-        confirmations::open_orders(&mut tx, ids.clone(), now, CONFIRMATION_ORDERS_READ).await?;
-    let traces = traces::open_orders(&mut tx, ids.clone(), now).await?;
-    let trials = trials::open_orders(&mut tx, &gateway.shared.keys, ids, now).await?;
+        confirmations::list_open_orders(&mut tx, ids.clone(), now, CONFIRMATION_ORDERS_READ).await?;
+    let traces = traces::list_open_orders(&mut tx, ids.clone(), now).await?;
+    let trials = trials::list_open_orders(&mut tx, &gateway.shared.keys, ids, now).await?;
     for order in open.into_iter().chain(trials).chain(traces) {
         orders.entry(order.agent_id.clone()).or_default().push(order);
     }

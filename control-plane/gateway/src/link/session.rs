@@ -91,7 +91,7 @@ impl<'g> Session<'g> {
             sets,
             settings,
             learns_addresses,
-            key_changes: gateway.shared.keys.changes(),
+            key_changes: gateway.shared.keys.subscribe(),
             trusted_keys: admitted.agent.trusted_keys.clone(),
             sent_orders,
             heard,
@@ -149,7 +149,7 @@ impl<'g> Session<'g> {
             }
             () = self.sets.due() => self.send_newest_set().await,
             Ok(()) = self.settings.changed() => self.send_addresses().await,
-            () = self.key_changes.next() => self.follow_keys().await,
+            () = self.key_changes.changed() => self.follow_keys().await,
             // Send orders after assignment sets, because an order may refer to a monitor in the new
             // set.
             Ok(()) = self.line.orders.changed() => self.send_orders().await,
@@ -249,7 +249,7 @@ impl<'g> Session<'g> {
         let leaving = async {
             let mut tx = shared.store.begin().await?;
             let other =
-                agents::leave(&mut tx, agent.organisation_id, &agent.id, *session_id).await?;
+                agents::record_shutdown(&mut tx, agent.organisation_id, &agent.id, *session_id).await?;
             tx.commit().await.map(|()| other)
         };
         let has_successor = matches!(tokio::time::timeout(FAREWELL, leaving).await, Ok(Ok(true)));

@@ -35,7 +35,7 @@ pub enum TlsSetupError {
 /// possession of an Ed25519 key.
 pub(super) fn server_config(keys: &Keys) -> Result<rustls::ServerConfig, TlsSetupError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    certified(&keys.link())?;
+    certified(&keys.link_key())?;
 
     let mut config = rustls::ServerConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&[&rustls::version::TLS13])
@@ -75,7 +75,7 @@ struct LinkKey(Keys);
 
 impl ResolvesServerCert for LinkKey {
     fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        certified(&self.0.link()).ok()
+        certified(&self.0.link_key()).ok()
     }
 
     fn only_raw_public_keys(&self) -> bool {

@@ -97,12 +97,12 @@ impl Compared {
             return Ok(None);
         }
 
-        incidents::announce(tx, organisation_id, &changes.migrated_announcements).await?;
-        incidents::regrade(tx, organisation_id, &changes.severity_changes, now).await?;
-        incidents::keep_warnings(tx, organisation_id, changes.new_warnings.into_iter().collect())
+        incidents::record_announcements(tx, organisation_id, &changes.migrated_announcements).await?;
+        incidents::update_severities(tx, organisation_id, &changes.severity_changes, now).await?;
+        incidents::pin_as_warnings(tx, organisation_id, changes.new_warnings.into_iter().collect())
             .await?;
-        alerts::put(tx, organisation_id, &changes.sent).await?;
-        groups::note(tx, organisation_id, &changes.notes, now).await?;
+        alerts::upsert_members(tx, organisation_id, &changes.sent).await?;
+        groups::add_timeline_notes(tx, organisation_id, &changes.notes, now).await?;
         groups::update(tx, organisation_id, changes.groups.iter().collect()).await?;
 
         marks::delete(tx, organisation_id, &marks).await?;

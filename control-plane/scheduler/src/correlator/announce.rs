@@ -90,7 +90,7 @@ async fn write(
 
     let mut former = BTreeMap::new();
     if !plan.new_groups.is_empty() {
-        let led = groups::all_led_by(
+        let led = groups::find_by_leads(
             tx,
             organisation_id,
             plan.new_groups.iter().map(|form| form.lead).collect(),
@@ -99,7 +99,7 @@ async fn write(
         former.extend(led.iter().map(|group| ((group.lead_incident_id, group.quiet), group.id)));
     }
 
-    let recipients = &channels::recipients(tx, organisation_id, now).await?;
+    let recipients = &channels::load_recipient_resolver(tx, organisation_id, now).await?;
     let around = DecisionContext { recipients, previous_groups: former, include_evidence: true };
     let mut changes = changes_from_plan(&round.snapshot, input, plan, around, &mut clock::new_id, now);
     apply::apply(tx, organisation_id, &changes, now).await?;

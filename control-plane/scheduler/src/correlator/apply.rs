@@ -29,7 +29,7 @@ pub(super) async fn apply(
     }
     groups::set_members(tx, organisation_id, members).await?;
 
-    incidents::announce(tx, organisation_id, &changes.announced).await?;
+    incidents::record_announcements(tx, organisation_id, &changes.announced).await?;
     groups::update(tx, organisation_id, changes.updated_groups.values().collect()).await?;
     if !changes.postponed.is_empty() {
         intents::postpone(tx, organisation_id, &changes.postponed).await?;
@@ -37,8 +37,8 @@ pub(super) async fn apply(
     if !changes.plan.closed_groups.is_empty() {
         groups::close(tx, organisation_id, changes.plan.closed_groups.clone(), now).await?;
     }
-    groups::note(tx, organisation_id, &changes.notes, now).await?;
-    intents::settle(tx, organisation_id, &changes.settled, now).await.map(drop)
+    groups::add_timeline_notes(tx, organisation_id, &changes.notes, now).await?;
+    intents::complete(tx, organisation_id, &changes.settled, now).await.map(drop)
 }
 
 /// Enqueues a delivery for each recipient of each message, and returns the number enqueued.
@@ -52,7 +52,7 @@ pub(super) async fn deliver(
         return Ok(0);
     }
 
-    let channels = channels::all(tx, organisation_id).await?;
+    let channels = channels::list_all(tx, organisation_id).await?;
     let channels: BTreeMap<ChannelId, (Vec<String>, Channel)> = channels
         .into_iter()
         .map(|channel| (channel.id, (channel.config.recipients(), channel)))
@@ -99,7 +99,7 @@ async fn paced(
             // Escalation steps bypass the digest unless there are too many messages, because each
             // is due now and needs its own acknowledgement link.
             if !is_step || all > MAX_IMMEDIATE_MESSAGES {
-                deliveries::pace(tx, delivery, if is_minor(delivery.notice) { minor } else { 1 })
+                deliveries::throttle(tx, delivery, if is_minor(delivery.notice) { minor } else { 1 })
                     .await?;
             }
         }

@@ -10,7 +10,7 @@ use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::{MonitorFacts, RECENT_WARNING_WINDOW};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::incidents::{self, Incident};
-use hyperverge_control_store::intents::{self, IntentLimits, Waiting};
+use hyperverge_control_store::intents::{self, IntentLimits, PendingIntentRow};
 use hyperverge_control_store::{StoreError, Tx, groups, monitors};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,17 +19,17 @@ pub(super) async fn intents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,
-) -> Result<Vec<Waiting>, StoreError> {
-    let next = intents::waiting(tx, organisation_id, CORRELATED_BYSTANDERS).await?;
+) -> Result<Vec<PendingIntentRow>, StoreError> {
+    let next = intents::list_pending(tx, organisation_id, CORRELATED_BYSTANDERS).await?;
     if (next.len() as i64) < CORRELATED_BYSTANDERS {
         return Ok(next);
     }
 
     // A group must not close while a member's resolution is still pending, so load those intents if
     // any group could close.
-    let may_end = !groups::over(tx, organisation_id, 1).await?.is_empty();
-    let limits = IntentLimits { urgent: CORRELATED_INTENTS, others: CORRELATED_MINOR_INTENTS };
-    intents::pressing(tx, organisation_id, may_end, now, limits).await
+    let may_end = !groups::list_ready_to_close(tx, organisation_id, 1).await?.is_empty();
+    let limits = IntentLimits { urgent: CORRELATED_INTENTS, non_urgent: CORRELATED_MINOR_INTENTS };
+    intents::load_next_batch(tx, organisation_id, may_end, now, limits).await
 }
 
 /// Loads the `pending` incidents, plus the open incidents that could affect their notifications.
@@ -41,19 +41,19 @@ pub(super) async fn incidents(
 ) -> Result<Vec<Incident>, StoreError> {
     let recent = now - RECENT_WARNING_WINDOW;
     let mut found =
-        incidents::open_and_failing(tx, organisation_id, recent, CORRELATED_BYSTANDERS).await?;
+        incidents::list_failing(tx, organisation_id, recent, CORRELATED_BYSTANDERS).await?;
 
     let mut more = waiting.clone();
     if found.len() as i64 == CORRELATED_BYSTANDERS {
         more.extend(
-            incidents::influential(tx, organisation_id, recent, CORRELATED_INCIDENTS).await?,
+            incidents::list_grouping_candidates(tx, organisation_id, recent, CORRELATED_INCIDENTS).await?,
         );
     }
     for known in &found {
         more.remove(&known.id);
     }
 
-    found.extend(incidents::these(tx, organisation_id, more.into_iter().collect()).await?);
+    found.extend(incidents::get_many(tx, organisation_id, more.into_iter().collect()).await?);
     Ok(found)
 }
 
@@ -70,7 +70,7 @@ pub(super) async fn of_parents(
         return Ok(Vec::new());
     }
 
-    let ids = monitors::ids_of(tx, organisation_id, names.into_iter().collect()).await?;
+    let ids = monitors::ids_by_name(tx, organisation_id, names.into_iter().collect()).await?;
     let missing: Vec<MonitorId> = ids.into_values().filter(|id| !known.contains_key(id)).collect();
-    incidents::outages_of(tx, organisation_id, &missing).await
+    incidents::list_open_outages(tx, organisation_id, &missing).await
 }

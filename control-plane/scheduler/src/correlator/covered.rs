@@ -24,7 +24,7 @@ pub(super) async fn covered(
 
     let monitors: BTreeSet<MonitorId> = over.iter().map(|(_, monitor_id, _)| *monitor_id).collect();
     let monitors = monitors.into_iter().collect();
-    let times = suppressions::covering(tx, organisation_id, monitors, &all).await?;
+    let times = suppressions::suppressed_periods(tx, organisation_id, monitors, &all).await?;
     let covered = over.iter().filter(|(_, monitor_id, span)| {
         let mut times = times.get(monitor_id).into_iter().flatten();
         times.any(|time| time.start <= span.start && span.end <= time.end)

@@ -38,7 +38,7 @@ impl LazyFleet {
         let sample = samples::draw(tx, organisation_id, now).await?;
         let mut ids = sample.ids.clone();
         if sample.weight > 1 {
-            ids.extend(samples::witnesses(tx, organisation_id, now).await?);
+            ids.extend(samples::draw_targeted(tx, organisation_id, now).await?);
         }
         let fleet = read(tx, organisation_id, ids).await?;
         Ok(self.0.insert(SampledFleet { sample, fleet }))
@@ -51,12 +51,12 @@ pub(super) async fn read(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<FleetSnapshot, StoreError> {
-    let regions = assignments::regions(tx, organisation_id).await?;
+    let regions = assignments::list_active_regions(tx, organisation_id).await?;
     Ok(FleetSnapshot {
         private_regions: regions.iter().filter(|it| it.is_private).map(|it| it.id).collect(),
         regions: regions.into_iter().map(|region| (region.id, region.name)).collect(),
-        assignments: sightings::seats(tx, organisation_id, monitor_ids.clone()).await?,
-        monitors: monitors::enabled_of(tx, organisation_id, monitor_ids).await?,
+        assignments: sightings::load_agent_regions(tx, organisation_id, monitor_ids.clone()).await?,
+        monitors: monitors::load_enabled(tx, organisation_id, monitor_ids).await?,
         ..FleetSnapshot::default()
     })
 }

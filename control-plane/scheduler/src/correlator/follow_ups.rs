@@ -24,7 +24,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let all: Vec<OrganisationId> = all.map(|(organisation_id, _)| *organisation_id).collect();
     for organisation_id in &all {
         let mut tx = shared.store.begin().await?;
-        marks::spread(&mut tx, *organisation_id).await?;
+        marks::expand_wildcards(&mut tx, *organisation_id).await?;
         tx.commit().await?;
     }
     if !all.is_empty() {
@@ -57,7 +57,7 @@ async fn members(
         return Ok(BTreeMap::new());
     }
     let mut tx = shared.store.read().await?;
-    groups::members_by_incident(&mut tx, organisation_id, incidents.iter().copied().collect()).await
+    groups::sizes_by_incident(&mut tx, organisation_id, incidents.iter().copied().collect()).await
 }
 
 async fn has_turn(shared: &Shared, organisation_id: OrganisationId) -> Result<bool, StoreError> {
@@ -78,7 +78,7 @@ async fn marked(
 ) -> Result<BTreeMap<OrganisationId, BTreeSet<IncidentId>>, StoreError> {
     let mut tx = shared.store.read().await?;
     let (now, mut due) = (tx.now().await?, BTreeMap::<_, BTreeSet<_>>::new());
-    for (organisation_id, incident_id) in marks::due(&mut tx, now, MARKS_IN_ROUND).await? {
+    for (organisation_id, incident_id) in marks::list_due(&mut tx, now, MARKS_IN_ROUND).await? {
         due.entry(organisation_id).or_default().insert(incident_id);
     }
     Ok(due)

@@ -20,7 +20,7 @@ pub(super) async fn mark(
     let ids: Vec<GroupId> = changes.to_reconcile.keys().flatten().copied().collect();
     let sizes = match ids.is_empty() {
         true => BTreeMap::new(),
-        false => groups::sizes(tx, organisation_id, ids).await?,
+        false => groups::load_sizes(tx, organisation_id, ids).await?,
     };
 
     let (mut large, mut others, mut compared) = (Vec::new(), Vec::new(), 0);

@@ -13,7 +13,7 @@ use hyperverge_control_core::paging::{
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_services::alerts::{affected, monitor_facts};
 use hyperverge_control_store::groups::{self, StoredGroup};
-use hyperverge_control_store::intents::Waiting as StoredIntent;
+use hyperverge_control_store::intents::PendingIntentRow as StoredIntent;
 use hyperverge_control_store::{
     StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, sightings, states,
     suppressions, upgrades,
@@ -41,7 +41,7 @@ pub(super) async fn load(
     let groups = open_groups(tx, organisation_id, &incidents).await?;
     let leads = groups.values().map(|(group, _)| group.lead_incident_id);
     let leads = leads.filter(|lead| !incidents.contains_key(lead)).collect();
-    let leads = incidents::these(tx, organisation_id, leads).await?;
+    let leads = incidents::get_many(tx, organisation_id, leads).await?;
     incidents.extend(leads.into_iter().map(|one| (one.id, one)));
 
     let speaking = incidents.values().filter(|one| waits.contains(&one.id));
@@ -71,11 +71,11 @@ pub(super) async fn load(
         offline_regions: offline::silent_regions(tx, organisation_id, &waiting_now).await?,
         affected: affected(tx, organisation_id, &waiting_now).await?,
         fully_suppressed: covered(tx, organisation_id, &waiting_now).await?,
-        upgraded_at: upgrades::made_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
+        upgraded_at: upgrades::applied_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
         parents: parents(tx, organisation_id, named, now).await?,
         delivery_statuses: receptions,
-        objectives: objectives::of_incidents(tx, organisation_id, &incidents).await?,
-        suppressions: suppressions::active(tx, organisation_id, now).await?,
+        objectives: objectives::specs_for_incidents(tx, organisation_id, &incidents).await?,
+        suppressions: suppressions::list_active(tx, organisation_id, now).await?,
         intents: waiting.into_iter().map(waiting_intent).collect(),
         incidents,
         monitors,
@@ -93,7 +93,7 @@ async fn receptions(
     let outages = incidents.values().filter(|it| it.paged && names.contains(&it.subject_name));
     let outages: Vec<&Incident> = outages.collect();
     let found =
-        alerts::receptions(tx, organisation_id, outages.iter().map(|it| it.id).collect()).await?;
+        alerts::load_delivery_statuses(tx, organisation_id, outages.iter().map(|it| it.id).collect()).await?;
 
     let best = |incident: &&Incident| {
         let best = found.get(&incident.id).and_then(|channels| channels.values().max());
@@ -125,10 +125,10 @@ async fn open_groups(
 ) -> Result<BTreeMap<GroupId, (StoredGroup, u32)>, StoreError> {
     let named: BTreeSet<GroupId> = incidents.values().filter_map(|one| one.group_id).collect();
     let limit = limits::CORRELATED_GROUPS;
-    let mut all = groups::open(tx, organisation_id, limit).await?;
-    all.extend(groups::over(tx, organisation_id, limit).await?);
+    let mut all = groups::list_open(tx, organisation_id, limit).await?;
+    all.extend(groups::list_ready_to_close(tx, organisation_id, limit).await?);
     if !named.is_empty() {
-        let named = groups::some(tx, organisation_id, named.into_iter().collect()).await?;
+        let named = groups::get_many(tx, organisation_id, named.into_iter().collect()).await?;
         all.extend(named.into_iter().filter(|group| group.resolved_at.is_none()));
     }
 
@@ -138,7 +138,7 @@ async fn open_groups(
         return Ok(BTreeMap::new());
     }
 
-    let sizes = groups::sizes(tx, organisation_id, groups.keys().copied().collect()).await?;
+    let sizes = groups::load_sizes(tx, organisation_id, groups.keys().copied().collect()).await?;
     let known = groups.into_iter().map(|(id, group)| {
         let size = sizes.get(&id).copied().unwrap_or_default();
         let unresolved = if group.quiet { size.failing } else { size.outages };
@@ -159,7 +159,7 @@ pub(super) async fn monitors(
     let mut found = monitor_facts(tx, organisation_id, incidents, speaking, now).await?;
     if !nothing_waits {
         let (ids, since_us) = (found.keys().copied().collect(), (now - RESULTS_MS).to_micros());
-        let mut addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
+        let mut addresses = sightings::latest_addresses(tx, organisation_id, ids, since_us).await?;
         let mut certificates = fingerprints(tx, organisation_id, incidents, since_us).await?;
         for (id, facts) in &mut found {
             facts.addresses = addresses.remove(id).unwrap_or_default();
@@ -182,7 +182,7 @@ async fn fingerprints(
         return Ok(BTreeMap::new());
     }
 
-    let details = sightings::details(tx, organisation_id, ids, since_us).await?;
+    let details = sightings::latest_details(tx, organisation_id, ids, since_us).await?;
     let fingerprint = |(monitor_id, bytes): (MonitorId, Vec<u8>)| {
         let tls = wire::Details::decode(bytes.as_slice()).ok()?.tls?;
         (!tls.fingerprint.is_empty()).then(|| (monitor_id, hex::encode(&tls.fingerprint)))
@@ -201,14 +201,14 @@ async fn parents(
         return Ok(BTreeMap::new());
     }
 
-    let by_name = monitors::ids_of(tx, organisation_id, named.into_iter().collect()).await?;
+    let by_name = monitors::ids_by_name(tx, organisation_id, named.into_iter().collect()).await?;
     let ids: Vec<MonitorId> = by_name.values().copied().collect();
-    let states = states::verdicts(tx, organisation_id, ids.clone()).await?;
-    let confirmations = confirmations::newest(tx, organisation_id, ids.clone(), now).await?;
-    let watched = states::watched(tx, organisation_id, &ids).await?;
+    let states = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
+    let confirmations = confirmations::load_latest(tx, organisation_id, ids.clone(), now).await?;
+    let watched = states::load_monitors(tx, organisation_id, &ids).await?;
     let seen: BTreeMap<MonitorId, Option<Timestamp>> =
         watched.iter().map(|it| (it.monitor_id, it.last_healthy_at(now))).collect();
-    let downs = incidents::downs(tx, organisation_id, ids).await?;
+    let downs = incidents::load_last_outages(tx, organisation_id, ids).await?;
 
     let facts = by_name.into_iter().filter_map(|(name, id)| {
         let state = states.get(&id)?;

@@ -41,8 +41,8 @@ pub(super) async fn lock(
 
     let waiting = waiting.filter(|it| it.monitor_id().is_some());
     let ids: Vec<IncidentId> = waiting.clone().map(|it| it.id).collect();
-    let versions = incidents::versions(tx, organisation_id, ids.clone()).await?;
-    let intents = intents::waiting_of(tx, organisation_id, ids).await?;
+    let versions = incidents::load_versions(tx, organisation_id, ids.clone()).await?;
+    let intents = intents::list_pending_for_incidents(tx, organisation_id, ids).await?;
     let mut intents: Vec<QueuedIntent> = intents.into_iter().map(waiting_intent).collect();
     let present = by_incident(intents.iter());
 
@@ -68,7 +68,7 @@ pub(super) async fn renew(
     snapshot.incidents.retain(|id, _| !ids.contains(id));
     snapshot.fully_suppressed.retain(|id| !ids.contains(id));
 
-    let found = incidents::these(tx, organisation_id, ids.into_iter().collect()).await?;
+    let found = incidents::get_many(tx, organisation_id, ids.into_iter().collect()).await?;
     snapshot.fully_suppressed.extend(covered(tx, organisation_id, &Vec::from_iter(&found)).await?);
     let speaking: Vec<MonitorId> = found.iter().filter_map(Incident::monitor_id).collect();
     let found = found.into_iter().map(|it| (it.id, it)).collect();

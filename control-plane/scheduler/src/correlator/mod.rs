@@ -46,7 +46,7 @@ use hyperverge_control_core::vantage::{TrustChanges, MIN_UNRELATED_TARGETS};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::metrics::labels::Retrying;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::intents::{self, Waiting};
+use hyperverge_control_store::intents::{self, PendingIntentRow};
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, Tx, groups, incidents, sightings, states};
 use hyperverge_logging::warn;
@@ -158,9 +158,9 @@ async fn worth_it(
 ) -> Result<Option<bool>, StoreError> {
     let mut tx = shared.store.read().await?;
     let failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
-    let suspicious = sightings::suspicious(&mut tx, organisation_id, DISTRUSTED, failing).await?;
+    let suspicious = sightings::needs_trust_evaluation(&mut tx, organisation_id, DISTRUSTED, failing).await?;
     if intents::any_due(&mut tx, organisation_id, now).await?
-        || !groups::over(&mut tx, organisation_id, 1).await?.is_empty()
+        || !groups::list_ready_to_close(&mut tx, organisation_id, 1).await?.is_empty()
     {
         return Ok(Some(suspicious));
     }
@@ -205,7 +205,7 @@ pub async fn settle(
 ) -> Result<Duration, StoreError> {
     let began = clock::monotonic();
     let organisation_id = lease.organisation_id;
-    let wait = shared.settings().correlator.group_wait_ms();
+    let wait = shared.settings().correlator.group_wait();
     let early = match suspicious {
         true => trust::compare_early(&shared.store, organisation_id).await?,
         false => None,
@@ -253,7 +253,7 @@ pub async fn settle(
         let mut tx = shared.store.begin().await?;
         // Stop if another replica has run a round in the meantime, because the plan is then stale.
         let renewed = CORRELATOR.lease_of(&mut tx, organisation_id, held.holder).await?;
-        if renewed.is_none_or(|it| it.fence != held.fence) {
+        if renewed.is_none_or(|it| it.fencing_token != held.fencing_token) {
             break;
         }
 
@@ -270,12 +270,12 @@ pub async fn settle(
 async fn subjects(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    waiting: &[Waiting],
+    waiting: &[PendingIntentRow],
 ) -> Result<BTreeSet<MonitorId>, StoreError> {
     let ids: BTreeSet<IncidentId> = waiting.iter().map(|one| one.intent.incident_id).collect();
     let ids: Vec<IncidentId> = ids.into_iter().collect();
-    let mut monitors = incidents::monitors_of(tx, organisation_id, ids.clone()).await?;
-    monitors.extend(groups::leads(tx, organisation_id, ids).await?);
+    let mut monitors = incidents::affected_monitor_ids(tx, organisation_id, ids.clone()).await?;
+    monitors.extend(groups::lead_monitor_ids(tx, organisation_id, ids).await?);
     Ok(monitors)
 }
 

@@ -34,7 +34,7 @@ pub(super) async fn count_neighbours(
     if wanted.keys().any(|cause| cause.kind != CauseKind::Region) {
         let since_us = (now - RESULTS_MS).to_micros();
         let ids = neighbours.last_healthy_at.keys().copied().collect();
-        neighbours.addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
+        neighbours.addresses = sightings::latest_addresses(tx, organisation_id, ids, since_us).await?;
     }
     if wanted.keys().any(|cause| cause.kind == CauseKind::Region) {
         neighbours.regions = fleet.regions_by_monitor();

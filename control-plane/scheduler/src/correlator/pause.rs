@@ -22,7 +22,7 @@ pub async fn reserve(tx: &mut Tx, lease: &Lease, took: Duration) -> Result<Durat
     }
 
     let now = tx.now().await?;
-    let is_behind = states::lag(tx, Some(lease.organisation_id), now).await? > LATE_RESULT_THRESHOLD;
+    let is_behind = states::max_result_lag(tx, Some(lease.organisation_id), now).await? > LATE_RESULT_THRESHOLD;
     let pause = wanted.min(if is_behind { CORRELATOR_PAUSE_BEHIND } else { CORRELATOR_PAUSE });
     let for_ms = CORRELATOR.lease_ms + TimeDelta::from_std(pause);
     leases::acquire(tx, lease.organisation_id, CORRELATOR.name, lease.holder, for_ms).await?;

@@ -28,7 +28,7 @@ impl Routers {
         if ids.is_empty() {
             return Ok(Self::default());
         }
-        traces::of_incidents(tx, organisation_id, ids, now).await.map(Self)
+        traces::list_for_incidents(tx, organisation_id, ids, now).await.map(Self)
     }
 
     /// Appends a summary of the latest traceroute to the message of each region that can't connect.

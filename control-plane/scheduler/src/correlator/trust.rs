@@ -28,7 +28,7 @@ pub(super) async fn compare(
     let SampledFleet { sample, fleet } = seen.get(tx, organisation_id, now).await?;
     let mut changes = compare_by(tx, organisation_id, fleet, now).await?;
     if !changes.plan.is_empty() && sample.weight > 1 {
-        let all = samples::all(tx, organisation_id).await?;
+        let all = samples::all_monitor_ids(tx, organisation_id).await?;
         let mut fleet = fleet::read(tx, organisation_id, all).await?;
         changes = compare_by(tx, organisation_id, &mut fleet, now).await?;
     }
@@ -67,11 +67,11 @@ async fn compare_by(
     let open = incidents::open_platform_incidents(tx, organisation_id).await?;
     fleet.incidents =
         open.into_iter().map(|it| (it.subject_kind, it.subject_id, it.cause)).collect();
-    fleet.agents = agents::standings(tx, organisation_id).await?;
+    fleet.agents = agents::list_trust_states(tx, organisation_id).await?;
 
     let failing = fleet.failing_monitors().into_iter().collect();
     let since_us = (now - ADDRESS_MS).to_micros();
-    let addresses = sightings::addresses(tx, organisation_id, failing, since_us).await?;
+    let addresses = sightings::latest_addresses(tx, organisation_id, failing, since_us).await?;
     let networks = addresses
         .into_iter()
         .filter_map(|(monitor_id, addresses)| Some((monitor_id, network_prefix(addresses.first()?)?)));
@@ -88,10 +88,10 @@ pub(super) async fn write_votes(
 ) -> Result<(), StoreError> {
     let TrustPlan { to_distrust: lose, to_trust: regain, .. } = &changes.plan;
     if !lose.is_empty() {
-        agents::lose_trust(tx, organisation_id, lose.clone(), now).await?;
+        agents::mark_distrusted(tx, organisation_id, lose.clone(), now).await?;
     }
     if !regain.is_empty() {
-        agents::regain_trust(tx, organisation_id, regain.clone(), now).await?;
+        agents::mark_trusted(tx, organisation_id, regain.clone(), now).await?;
     }
     Ok(())
 }
@@ -107,9 +107,9 @@ pub(super) async fn reset_states(
     if monitors.is_empty() {
         return Ok(());
     }
-    for (monitor_id, region_id, row) in states::rows(tx, organisation_id, monitors).await? {
+    for (monitor_id, region_id, row) in states::load_region_states(tx, organisation_id, monitors).await? {
         if let Some(row) = changes.reset_region_state((monitor_id, region_id), &row) {
-            states::put_row(tx, organisation_id, monitor_id, region_id, &row).await?;
+            states::upsert_region_state(tx, organisation_id, monitor_id, region_id, &row).await?;
         }
     }
     Ok(())
@@ -130,12 +130,12 @@ pub(super) async fn write_incidents(
         let distrusted = |_: Option<&_>| changes.opening_condition(fault, group_wait_ms, now);
         let evidence = evidence(changes, (kind, &fault.id), "lost", &json!(fault));
         let (change, _) =
-            incidents::follow(tx, organisation_id, &subject, distrusted, evidence, now).await?;
+            incidents::apply_condition(tx, organisation_id, &subject, distrusted, evidence, now).await?;
         change.inspect(|change| summary.note(&subject.name, change));
     }
 
     for (kind, id) in &changes.plan.incidents_to_resolve {
-        let found = incidents::open_of(tx, organisation_id, *kind, id).await?;
+        let found = incidents::lock_open(tx, organisation_id, *kind, id).await?;
         let Some((incident, open)) = found else { continue };
         // Use the name stored in the incident, because the agent may have been deleted.
         let subject = Subject { kind: *kind, id: id.clone(), name: incident.subject_name };
@@ -143,7 +143,7 @@ pub(super) async fn write_incidents(
         let evidence =
             evidence(changes, (*kind, id), "regained", &json!({ "subject": kind, "id": id }));
         let (change, _) =
-            incidents::follow(tx, organisation_id, &subject, trusted, evidence, now).await?;
+            incidents::apply_condition(tx, organisation_id, &subject, trusted, evidence, now).await?;
         change.inspect(|change| summary.note(&subject.name, change));
     }
     Ok(summary)

@@ -21,7 +21,7 @@ const KIND: SubjectKind = SubjectKind::Latency;
 const RECENT_END_MS: TimeDelta = TimeDelta::from_mins(1);
 
 pub(super) async fn update(shared: &Shared, lease: &Lease) -> Result<(), StoreError> {
-    let organisations = slowdowns::organisations(&mut shared.store.read().await?).await?;
+    let organisations = slowdowns::affected_organisations(&mut shared.store.read().await?).await?;
     for organisation_id in organisations {
         update_organisation(shared, lease, organisation_id).await?;
     }
@@ -35,7 +35,7 @@ async fn update_organisation(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let routes = routes::all(&mut tx, organisation_id).await?.into_iter().map(|it| it.matcher);
+    let routes = routes::list_all(&mut tx, organisation_id).await?.into_iter().map(|it| it.matcher);
     let selectors: BTreeSet<_> =
         routes.filter(|it| it.subject.contains(&KIND)).map(|it| it.labels).collect();
 
@@ -44,7 +44,7 @@ async fn update_organisation(
         if incident.subject_kind == KIND {
             let region_id = LatencySubject::parse(&incident.subject_id).region_id;
             let since = incident.opened_at.max(now - RECENT_END_MS);
-            let ending = slowdowns::newest_ending(&mut tx, organisation_id, region_id, since);
+            let ending = slowdowns::latest_resolution(&mut tx, organisation_id, region_id, since);
             open.push((incident, ending.await?));
         }
     }
@@ -55,10 +55,10 @@ async fn update_organisation(
     let slow = slowdowns::slow_monitors(&mut tx, organisation_id, DIFFERING_MONITORS).await?;
     let input = Input {
         selectors: &selectors,
-        monitors: &compared::monitors(&mut tx, organisation_id, &slow, now).await?,
-        suppressions: &suppressions::active(&mut tx, organisation_id, now).await?,
+        monitors: &compared::load_monitors(&mut tx, organisation_id, &slow, now).await?,
+        suppressions: &suppressions::list_active(&mut tx, organisation_id, now).await?,
         open_incidents: &open,
-        group_wait: shared.settings().correlator.group_wait_ms(),
+        group_wait: shared.settings().correlator.group_wait(),
     };
     drop(tx);
 
@@ -68,12 +68,12 @@ async fn update_organisation(
     }
 
     let mut tx = shared.store.begin().await?;
-    if !leases::guard(&mut tx, lease).await? {
+    if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(());
     }
     for SubjectChange { id, name, change, recovered_at } in changes {
         // Reload the incident, because an event may have been added since it was read.
-        let (incident, _) = incidents::open_of(&mut tx, organisation_id, KIND, &id).await?.unzip();
+        let (incident, _) = incidents::lock_open(&mut tx, organisation_id, KIND, &id).await?.unzip();
         let (subject, evidence) = (Subject { kind: KIND, id, name: name.to_owned() }, json!({}));
         let change =
             NewChange { subject, track: Track::Verdict, incident, change, evidence, recovered_at };

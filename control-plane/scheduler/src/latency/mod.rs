@@ -3,14 +3,14 @@
 
 mod incidents;
 
-use crate::limits::{COMPACTED_AFTER, FIRST_LEARNED_CHECKS, LEARNED_CHECKS, LEARNED_SERIES};
+use crate::limits::{MIN_COMPACTION_AGE, FIRST_LEARNED_CHECKS, LEARNED_CHECKS, LEARNED_SERIES};
 use crate::table::LATENCY;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::latency::{Detector, Slowdown};
 use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp, TimestampMicros};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::StoreError;
-use hyperverge_control_store::history::DATED_FROM_US;
+use hyperverge_control_store::history::MIN_UNIX_TIME;
 use hyperverge_control_store::latency::bands::{self, DueSeries};
 use hyperverge_control_store::latency::slowdowns;
 use hyperverge_control_store::leases::{self, Lease};
@@ -59,14 +59,14 @@ async fn learn(
     let due = bands::load(&mut tx, due).await?;
 
     let new = due.iter().filter(|it| it.baseline.read_until_us.is_none());
-    let new: Vec<_> = new.map(|it| (&it.series, DATED_FROM_US..=TimestampMicros::MAX)).collect();
-    let first = results::spans(&mut tx, &new, Direction::NewestFirst, FIRST_LEARNED_CHECKS).await?;
+    let new: Vec<_> = new.map(|it| (&it.series, MIN_UNIX_TIME..=TimestampMicros::MAX)).collect();
+    let first = results::load_ranges(&mut tx, &new, Direction::NewestFirst, FIRST_LEARNED_CHECKS).await?;
     let mut first = first.into_iter();
 
-    let packed_until_us = ( now - TimeDelta::from_std( COMPACTED_AFTER)).to_micros();
+    let packed_until_us = ( now - TimeDelta::from_std( MIN_COMPACTION_AGE)).to_micros();
     let unread = |it: &DueSeries| Some((it.series.id, it.baseline.read_until_us? + Micros::MICROSECOND));
     let recent = due.iter().filter_map(unread).filter(|(_, from_us)| *from_us > packed_until_us);
-    let mut recent = results::timings_from(&mut tx, recent.collect()).await?;
+    let mut recent = results::load_timings_since(&mut tx, recent.collect()).await?;
 
     for mut series in due {
         let checks: Vec<NewResult> = match (recent.remove(&series.series.id), unread(&series)) {
@@ -74,7 +74,7 @@ async fn learn(
             (None, Some((_, from_us))) => {
                 let (range, oldest) = (from_us..=TimestampMicros::MAX, Direction::OldestFirst);
                 let checks =
-                    results::span(&mut tx, &series.series, range, oldest, LEARNED_CHECKS).await?;
+                    results::load_range(&mut tx, &series.series, range, oldest, LEARNED_CHECKS).await?;
                 checks.into_iter().map(|check| check.row).collect()
             }
             (None, None) => {
@@ -86,7 +86,7 @@ async fn learn(
     drop(tx);
 
     let mut tx = shared.store.begin().await?;
-    if !leases::guard(&mut tx, lease).await? {
+    if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(());
     }
     let learned: Vec<_> =
@@ -94,7 +94,7 @@ async fn learn(
     bands::save(&mut tx, &learned).await?;
     for ((changed, _), DueSeries { series, .. }) in visits {
         for slowdown in &changed {
-            slowdowns::put(&mut tx, &series, slowdown, now).await?;
+            slowdowns::upsert(&mut tx, &series, slowdown, now).await?;
         }
     }
     tx.commit().await
@@ -124,7 +124,7 @@ fn visit(
 
     if !is_learning {
         baseline.detector = Detector::default(); baseline.read_until_us = None;
-        return (changed, bands::WHEN_LEARNING);
+        return (changed, bands::DUE_WHEN_LEARNING_ENABLED);
     }
     (changed, if has_more { now } else { baseline.next_update_at(due.series.id, rule, now) })
 }

@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::comparisons::{self, Compared};
+use hyperverge_control_store::comparisons::{self, ComparisonFilter};
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::series::{self, Series};
 use hyperverge_control_store::{StoreError, Tx, states};
@@ -29,15 +29,15 @@ pub(super) async fn round(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due = comparisons::due(&mut tx, organisation_id, now, COMPARED).await?;
+    let due = comparisons::list_due(&mut tx, organisation_id, now, COMPARED).await?;
     if due.is_empty() {
         return Ok(());
     }
 
-    let known = comparisons::differences(&mut tx, organisation_id, due.clone()).await?;
+    let known = comparisons::load_differences(&mut tx, organisation_id, due.clone()).await?;
     let (mut next, mut changed) = (Vec::new(), BTreeMap::new());
     let began = clock::monotonic();
-    for (id, revision, spec) in states::specs(&mut tx, organisation_id, &due).await? {
+    for (id, revision, spec) in states::load_specs(&mut tx, organisation_id, &due).await? {
         // Stop early to avoid delaying other tasks. The next run starts with the remaining
         // monitors.
         if began.elapsed() > COMPARING {
@@ -58,14 +58,14 @@ pub(super) async fn round(
     // Lock verdicts before comparisons, to match the lock order used when editing a monitor.
     let locked = states::lock(&mut tx, organisation_id, changed.keys().copied().collect()).await?;
     for (id, at) in next {
-        comparisons::look_at(&mut tx, organisation_id, id, at).await?;
+        comparisons::schedule_next(&mut tx, organisation_id, id, at).await?;
     }
     for (id, difference) in &changed {
-        comparisons::set(&mut tx, organisation_id, *id, difference.as_ref()).await?;
+        comparisons::set_difference(&mut tx, organisation_id, *id, difference.as_ref()).await?;
     }
 
     let now = tx.now().await?;
-    let wait = shared.settings().correlator.group_wait_ms();
+    let wait = shared.settings().correlator.group_wait();
     let turned = evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?;
     tx.commit().await?;
 
@@ -94,9 +94,9 @@ impl Monitor<'_> {
     ) -> Result<(Option<Difference>, TimeDelta), StoreError> {
         let interval = TimeDelta::from_std(self.spec.interval.0);
         let (mut found, mut wait) = (None, interval);
-        let series = series::of_monitor(tx, self.organisation_id, self.id, None).await?;
+        let series = series::list_for_monitor(tx, self.organisation_id, self.id, None).await?;
         for aspect in self.spec.agree.iter().copied().filter(|_| self.spec.enabled) {
-            let compared = |step: i64| Compared {
+            let compared = |step: i64| ComparisonFilter {
                 revision: self.revision,
                 aspect,
                 step,
@@ -125,11 +125,11 @@ impl Monitor<'_> {
         &self,
         tx: &mut Tx,
         series: &[Series],
-        compared: Compared,
+        compared: ComparisonFilter,
     ) -> Result<Vec<RegionReadings>, StoreError> {
         let mut regions = Vec::new();
         for series in series {
-            let readings = comparisons::readings(tx, series, compared, self.now).await?;
+            let readings = comparisons::load_readings(tx, series, compared, self.now).await?;
             regions.push(RegionReadings { region: series.region.clone(), readings });
         }
         Ok(regions)

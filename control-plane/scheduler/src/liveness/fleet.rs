@@ -39,10 +39,10 @@ pub(super) async fn round(
     // Changes are needed, so plan again inside a write transaction.
     let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
     let known = Known::read(&mut tx, organisation_id, listening_since).await?;
-    let fleet = assignments::fleet(&mut tx, organisation_id).await?;
+    let fleet = assignments::load_fleet(&mut tx, organisation_id).await?;
     let now = tx.now().await?;
     let plan = known.plan(settings, now);
-    let wait = shared.settings().correlator.group_wait_ms();
+    let wait = shared.settings().correlator.group_wait();
     let input = known.input;
     let decided = Decided { organisation_id, input, settings, fleet, now };
     let opened = write(&mut tx, &decided, &plan, wait).await?;
@@ -76,7 +76,7 @@ impl Known {
     ) -> Result<Self, StoreError> {
         let mut agents = Vec::new();
         for (state, barred) in [(AgentState::Enrolled, false), (AgentState::Quarantined, true)] {
-            let some = agents::heartbeats(tx, organisation_id, state).await?;
+            let some = agents::list_heartbeats(tx, organisation_id, state).await?;
             agents.extend(some.into_iter().map(|agent| Agent {
                 id: agent.id,
                 region_id: agent.region_id,
@@ -131,10 +131,10 @@ async fn write<'p>(
 ) -> Result<Vec<&'p OfflineRegion>, StoreError> {
     let Decided { organisation_id, now, .. } = *decided;
     for (agent, _) in &plan.lost_agents {
-        agents::mark_lost(tx, organisation_id, agent, now).await?;
+        agents::mark_offline(tx, organisation_id, agent, now).await?;
     }
     for agent in &plan.reconnected_agents {
-        agents::mark_found(tx, organisation_id, agent).await?;
+        agents::mark_online(tx, organisation_id, agent).await?;
     }
 
     let mut opened = Vec::new();
@@ -191,7 +191,7 @@ impl Decided {
     ) -> Result<bool, StoreError> {
         let condition = |open: Option<&OpenIncident>| condition(open).unwrap_or(Condition::Unchanged);
         let (change, _) =
-            incidents::follow(tx, self.organisation_id, subject, condition, evidence, self.now)
+            incidents::apply_condition(tx, self.organisation_id, subject, condition, evidence, self.now)
                 .await?;
         Ok(change.is_some())
     }
@@ -245,7 +245,7 @@ impl Decided {
     async fn back_online(&self, tx: &mut Tx, agent: &str) -> Result<bool, StoreError> {
         let kind = SubjectKind::Agent;
         // Use the name stored in the incident, because the agent may have been deleted.
-        let found = incidents::open_of(tx, self.organisation_id, kind, agent).await?;
+        let found = incidents::lock_open(tx, self.organisation_id, kind, agent).await?;
         let Some((incident, open)) = found else { return Ok(false) };
         let subject = Subject { kind, id: agent.to_owned(), name: incident.subject_name };
         let back = fleet::resolve_offline_agent(&self.input, (agent, &subject.name), &open, self.now);

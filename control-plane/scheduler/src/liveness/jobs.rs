@@ -19,7 +19,7 @@ pub(super) async fn round(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due = heartbeats::due(&mut tx, organisation_id, now, JOBS_JUDGED).await?;
+    let due = heartbeats::list_due(&mut tx, organisation_id, now, JOBS_JUDGED).await?;
     drop(tx);
     if due.is_empty() {
         return Ok(());
@@ -28,7 +28,7 @@ pub(super) async fn round(
     let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
     let now = tx.now().await?;
     let locked = states::lock(&mut tx, organisation_id, due).await?;
-    let wait = shared.settings().correlator.group_wait_ms();
+    let wait = shared.settings().correlator.group_wait();
     let turned = evaluate_jobs(&mut tx, organisation_id, locked, wait, now).await?;
     tx.commit().await?;
 

@@ -44,7 +44,7 @@ impl Worker for Cursor {
 pub async fn round(shared: &Shared, holder: ProcessId, cursor: &mut Cursor) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let lease = LIVENESS.lease(&mut tx, holder).await?;
-    let everyone = organisations::ids(&mut tx).await?;
+    let everyone = organisations::list_ids(&mut tx).await?;
     tx.commit().await?;
     match lease {
         Some(lease) => everywhere(shared, lease, everyone, cursor).await,
@@ -66,8 +66,8 @@ pub async fn everywhere(
     for organisation_id in everyone {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
-        let since = listening_since(&presence::listeners(&mut tx, now).await?, now);
-        let undelayed = presence::undelayed_since(&mut tx, since, now).await?;
+        let since = listening_since(&presence::recent_gateway_periods(&mut tx, now).await?, now);
+        let undelayed = presence::heartbeats_reliable_since(&mut tx, since, now).await?;
         drop(tx);
 
         if lease.held_until - now < LIVENESS.lease_ms / 2 {
@@ -107,5 +107,5 @@ async fn guarded(
     lease: &Lease,
 ) -> Result<Option<hyperverge_control_store::Tx>, StoreError> {
     let mut tx = shared.store.begin().await?;
-    Ok(leases::guard(&mut tx, lease).await?.then_some(tx))
+    Ok(leases::lock_if_held(&mut tx, lease).await?.then_some(tx))
 }

@@ -35,13 +35,13 @@ pub(super) async fn round(
     organisation_id: OrganisationId,
     cursor: &mut Cursor,
 ) -> Result<(), StoreError> {
-    let group_wait_ms = shared.settings().correlator.group_wait_ms();
+    let group_wait_ms = shared.settings().correlator.group_wait();
     let after = cursor.get(&organisation_id).copied().unwrap_or(MonitorId::nil());
 
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let fresh = now - LAG_MS..=now + LAG_MS;
-    let last = states::nth_after(&mut tx, organisation_id, after, SEARCHED).await?;
+    let last = states::nth_id_after(&mut tx, organisation_id, after, SEARCHED).await?;
     let ids = (after, last.unwrap_or(MonitorId::max()));
     let due = states::due_for_evaluation(&mut tx, organisation_id, fresh, ids, ROUND).await?;
     drop(tx);

@@ -19,15 +19,15 @@ pub(super) async fn read(
     ids: &[MonitorId],
     now: Timestamp,
 ) -> Result<PlannerInput, StoreError> {
-    let monitors = assignments::planned(tx, organisation_id, ids.to_vec()).await?;
-    let current = assignments::current_of(tx, organisation_id, ids.to_vec()).await?;
-    let ended = assignments::newest_ended(tx, organisation_id, ids.to_vec()).await?;
+    let monitors = assignments::load_monitors(tx, organisation_id, ids.to_vec()).await?;
+    let current = assignments::list_current(tx, organisation_id, ids.to_vec()).await?;
+    let ended = assignments::list_latest_ended(tx, organisation_id, ids.to_vec()).await?;
     let monitors = monitors.iter().filter_map(|row| monitor(keys, organisation_id, row));
     Ok(PlannerInput {
         monitors: monitors.collect(),
         regions: fleet.regions.clone(),
         agents: agents(fleet, now),
-        rejections: assignments::refusals(tx, organisation_id, ids.to_vec()).await?,
+        rejections: assignments::list_rejections(tx, organisation_id, ids.to_vec()).await?,
         current: current.into_iter().map(CurrentAssignment::from).collect(),
         ended: ended.into_iter().map(given_up).collect(),
         batch_size: 0,
@@ -36,7 +36,7 @@ pub(super) async fn read(
 }
 
 pub(super) fn agents(fleet: &Fleet, now: Timestamp) -> Vec<Agent> {
-    fleet.agents.iter().map(|agent| agent.at(now)).collect()
+    fleet.agents.iter().map(|agent| agent.to_planner_agent(now)).collect()
 }
 
 /// Decodes a monitor's specification.
@@ -44,8 +44,8 @@ pub(super) fn agents(fleet: &Fleet, now: Timestamp) -> Vec<Agent> {
 /// Returns `None` if its secrets are encrypted with another key or a newer version wrote it. Such a
 /// monitor is left unassigned, without affecting the others.
 fn monitor(keys: &Keys, organisation_id: OrganisationId, row: &PlannedMonitor) -> Option<Monitor> {
-    let spec = row.whole_spec(keys, organisation_id).inspect_err(|error| {
-        let error = telemetry::chain(error);
+    let spec = row.decrypt_spec(keys, organisation_id).inspect_err(|error| {
+        let error = telemetry::error_chain(error);
         error!(monitor = %row.id, error, "the stored secrets cannot be read");
     });
     match MonitorSpec::from_json(spec.ok()?.as_bytes()) {

@@ -112,7 +112,7 @@ impl Planner {
         let Some(lease) = lease else { return Ok(0) };
 
         let mut tx = shared.store.read().await?;
-        let everyone = organisations::ids(&mut tx).await?;
+        let everyone = organisations::list_ids(&mut tx).await?;
         drop(tx);
 
         let began = clock::monotonic();
@@ -145,8 +145,8 @@ impl Planner {
     ) -> Result<usize, PlannerError> {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
-        let fleet = assignments::fleet(&mut tx, organisation_id).await?;
-        let changed = assignments::unplanned(&mut tx, organisation_id, PLANNED_CHANGES).await?;
+        let fleet = assignments::load_fleet(&mut tx, organisation_id).await?;
+        let changed = assignments::list_unplanned(&mut tx, organisation_id, PLANNED_CHANGES).await?;
         let count =
             if changed.is_empty() { 0 } else { monitors::count(&mut tx, organisation_id).await? };
         let counts = (changed.len(), usize::try_from(count).unwrap_or(usize::MAX));
@@ -181,8 +181,8 @@ impl Planner {
         let now = tx.now().await?;
         let old = now - RENEW_AFTER_MS;
         let mut due = assignments::due_for_renewal(&mut tx, organisation_id, old, now).await?;
-        let keys = shared.keys.active(KeyKind::Assignment);
-        due.extend(assignments::signed_for_other_keys(&mut tx, organisation_id, &keys).await?);
+        let keys = shared.keys.active_fingerprints(KeyKind::Assignment);
+        due.extend(assignments::find_stale_signatures(&mut tx, organisation_id, &keys).await?);
         due.sort_unstable();
         due.dedup();
         drop(tx);
@@ -207,7 +207,7 @@ async fn everything(site: &Site<'_>, count: i64) -> Result<Option<usize>, Planne
 
         let mut tx = site.shared.store.read().await?;
         let limit = PLANNED_MONITORS as i64;
-        let ids = assignments::ids_after(&mut tx, site.organisation_id, after, limit).await?;
+        let ids = assignments::list_monitor_ids(&mut tx, site.organisation_id, after, limit).await?;
         drop(tx);
         let Some(last) = ids.last() else { return Ok(Some(signed)) };
         after = *last;
@@ -220,7 +220,7 @@ impl Planned {
     fn of(lease: &Lease, fleet: &Fleet, at: Timestamp) -> Self {
         let mut agents = input::agents(fleet, at);
         agents.iter_mut().for_each(|agent| agent.complete_through = None);
-        Self { fence: lease.fence, regions: fleet.regions.clone(), agents, at, monitors: 0 }
+        Self { fence: lease.fencing_token, regions: fleet.regions.clone(), agents, at, monitors: 0 }
     }
 
     /// Returns `true` if this full plan is recent and the fleet and lease are unchanged. The plan

@@ -7,7 +7,7 @@ use hyperverge_control_core::assignment::Region;
 use hyperverge_control_core::assignment::parts::{Layout, split_by_size, initial_max_part_bytes};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::assignments::{self, AssignedMonitor, FleetAgent, SetHead};
+use hyperverge_control_store::assignments::{self, AssignedMonitor, FleetAgent, SetHeader};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, IdentityError};
@@ -67,7 +67,7 @@ impl Signer<'_> {
         agent: &FleetAgent,
         touched: &BTreeSet<MonitorId>,
     ) -> Result<bool, SetError> {
-        let last = assignments::set_head(tx, self.organisation_id, &agent.id).await?;
+        let last = assignments::load_set_header(tx, self.organisation_id, &agent.id).await?;
         let version = last.as_ref().map_or(0, |head| head.version);
         let mut parts = match last.and_then(Parts::stored) {
             Some(stored) => self.change(tx, agent, stored, touched).await?,
@@ -82,14 +82,14 @@ impl Signer<'_> {
 
         // Read the active keys before signing, so that a concurrent key rotation triggers another
         // set.
-        let active = self.keys.active(KeyKind::Assignment);
+        let active = self.keys.active_fingerprints(KeyKind::Assignment);
         let head = self.sign(agent, &parts, version)?;
         let changed = &parts.changed;
         let (keys, organisation_id) = (self.keys, self.organisation_id);
         let is_stored =
-            assignments::change_set(tx, keys, organisation_id, &agent.id, &head, changed).await?;
+            assignments::update_set(tx, keys, organisation_id, &agent.id, &head, changed).await?;
         let trusted = &agent.trusted_keys;
-        assignments::note_signed(tx, (organisation_id, &agent.id), &active, trusted).await?;
+        assignments::record_signing_keys(tx, (organisation_id, &agent.id), &active, trusted).await?;
         Ok(is_stored)
     }
 
@@ -129,11 +129,11 @@ impl Signer<'_> {
         ids: Range<MonitorId>,
     ) -> Result<Vec<(MonitorId, wire::Assignment)>, StoreError> {
         let (keys, organisation_id) = (self.keys, self.organisation_id);
-        let asked = assignments::asked_of(tx, keys, organisation_id, &agent.id, ids).await?;
+        let asked = assignments::load_assigned_monitors(tx, keys, organisation_id, &agent.id, ids).await?;
         Ok(asked.into_iter().filter_map(assignment).collect())
     }
 
-    fn sign(&self, agent: &FleetAgent, parts: &Parts, last: i64) -> Result<SetHead, SetError> {
+    fn sign(&self, agent: &FleetAgent, parts: &Parts, last: i64) -> Result<SetHeader, SetError> {
         let id: Fingerprint = agent
             .id
             .parse()
@@ -143,8 +143,8 @@ impl Signer<'_> {
         // lacks the latest set.
         let version = self.now.as_millis().max(last + 1);
 
-        let key = self.keys.assignment(&agent.trusted_keys).ok_or(SetError::NoKey)?;
-        let mut keys = self.keys.public(KeyKind::Assignment);
+        let key = self.keys.assignment_key(&agent.trusted_keys).ok_or(SetError::NoKey)?;
+        let mut keys = self.keys.public_keys(KeyKind::Assignment);
         // Always include the signing key, because another process may have only just activated it.
         keys.extend(Some(key.verifying_key()).filter(|signer| !keys.contains(signer)));
 
@@ -159,21 +159,21 @@ impl Signer<'_> {
         };
 
         let envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), &key);
-        Ok(SetHead {
+        Ok(SetHeader {
             version,
             content_hash: Sha256::digest(parts.hashes.concat()).to_vec(),
             envelope: envelope.encode_to_vec(),
             issued_at: self.now,
-            first_monitors: Some(parts.layout.lower_bounds().to_vec()),
+            first_monitor_ids: Some(parts.layout.lower_bounds().to_vec()),
         })
     }
 }
 
 impl Parts {
     /// Recovers the parts of a stored set, or returns `None` if they must be rebuilt.
-    fn stored(head: SetHead) -> Option<Self> {
+    fn stored(head: SetHeader) -> Option<Self> {
         // An `issued_at` of zero marks a set that must be rebuilt.
-        let layout = Layout::from_lower_bounds(head.first_monitors.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?)?;
+        let layout = Layout::from_lower_bounds(head.first_monitor_ids.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?)?;
         let envelope = wire::Envelope::decode(head.envelope.as_slice()).ok()?;
         let set = wire::AssignmentSet::decode(envelope.payload).ok()?;
         let hashes: Vec<Hash> =
@@ -220,10 +220,10 @@ fn assignment(asked: AssignedMonitor) -> Option<(MonitorId, wire::Assignment)> {
         revision: asked.revision.unsigned_abs(),
         traceparent: sends_traceparent(&spec),
         spec_json: to_agent_json(spec).into(),
-        anchor_ms: asked.anchor_ms.as_millis(),
-        interval_ms: asked.interval_ms.as_millis().unsigned_abs(),
+        anchor_ms: asked.anchor.as_millis(),
+        interval_ms: asked.interval.as_millis().unsigned_abs(),
         first_slot: asked.first_slot,
-        first_due_ms: asked.first_due_ms.map(Timestamp::as_millis),
+        first_due_ms: asked.first_due.map(Timestamp::as_millis),
     };
     Some((asked.monitor_id, assignment))
 }

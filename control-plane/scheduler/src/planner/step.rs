@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::assignments::{self, Fleet, Unplanned};
+use hyperverge_control_store::assignments::{self, Fleet, UnplannedMonitor};
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, Tx, states};
 use hyperverge_logging::info;
@@ -34,7 +34,7 @@ impl Site<'_> {
     pub(super) async fn plan(
         &self,
         ids: &[MonitorId],
-        changed: &[Unplanned],
+        changed: &[UnplannedMonitor],
         (together, monitor_count): (usize, usize),
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, fleet, .. } = *self;
@@ -44,7 +44,7 @@ impl Site<'_> {
         let input = PlannerInput { batch_size: together, monitor_count, ..input };
         let first = plan(&input, now);
         let without_votes = monitors_without_votes(&input, &first).into_iter().collect();
-        let silent = states::up_of(&mut tx, organisation_id, without_votes).await?;
+        let silent = states::find_up_monitors(&mut tx, organisation_id, without_votes).await?;
         drop(tx);
 
         if first.is_empty() && silent.is_empty() && changed.is_empty() {
@@ -56,10 +56,10 @@ impl Site<'_> {
     async fn carry_out(
         &self,
         input: &PlannerInput,
-        changed: &[Unplanned],
+        changed: &[UnplannedMonitor],
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, .. } = *self;
-        let group_wait_ms = shared.settings().correlator.group_wait_ms();
+        let group_wait_ms = shared.settings().correlator.group_wait();
         let Some(mut tx) = self.begin().await? else { return Ok(None) };
 
         // Plan again, because slots depend on the current time and starting the transaction may
@@ -70,7 +70,7 @@ impl Site<'_> {
 
         let touched = touched(&plan);
         let signed = self.sign(&mut tx, &touched, now).await?;
-        states::reconsider(&mut tx, organisation_id, touched.into_values().flatten().collect())
+        states::request_evaluation(&mut tx, organisation_id, touched.into_values().flatten().collect())
             .await?;
 
         let without_votes = monitors_without_votes(input, &plan);
@@ -105,9 +105,9 @@ impl Site<'_> {
     /// lost.
     async fn begin(&self) -> Result<Option<Tx>, StoreError> {
         let mut tx = self.shared.store.begin().await?;
-        let Lease { holder, fence, .. } = *self.lease;
+        let Lease { holder, fencing_token: fence, .. } = *self.lease;
         let lease = PLANNER.lease(&mut tx, holder).await?;
-        Ok(lease.is_some_and(|lease| lease.fence == fence).then_some(tx))
+        Ok(lease.is_some_and(|lease| lease.fencing_token == fence).then_some(tx))
     }
 
     async fn sign(
@@ -123,7 +123,7 @@ impl Site<'_> {
             now,
         };
         let mut signed = 0;
-        for agent in self.fleet.agents.iter().filter(|agent| agent.takes_part()) {
+        for agent in self.fleet.agents.iter().filter(|agent| agent.is_enrolled()) {
             if let Some(monitors) = touched.get(agent.id.as_str()) {
                 signed += usize::from(signer.renew(tx, agent, monitors).await?);
             }
@@ -169,7 +169,7 @@ async fn write(
 ) -> Result<(), StoreError> {
     let ends: Vec<_> =
         plan.to_end.iter().map(|end| (end.monitor_id, end.region_id, end.last_slot)).collect();
-    assignments::end(tx, organisation_id, &ends, now).await?;
+    assignments::unassign(tx, organisation_id, &ends, now).await?;
     doubt(tx, organisation_id, plan).await?;
 
     let rows = plan.to_start.iter().map(|assign| assignments::Assignment {
@@ -202,10 +202,10 @@ async fn doubt(tx: &mut Tx, organisation_id: OrganisationId, plan: &Plan) -> Res
     let monitors: BTreeSet<MonitorId> = places.iter().map(|(monitor_id, _)| *monitor_id).collect();
     let monitors: Vec<MonitorId> = monitors.into_iter().collect();
     states::lock(tx, organisation_id, monitors.clone()).await?;
-    for (monitor_id, region_id, row) in states::rows(tx, organisation_id, monitors).await? {
+    for (monitor_id, region_id, row) in states::load_region_states(tx, organisation_id, monitors).await? {
         if places.contains(&(monitor_id, region_id)) {
             let row = row.reset_after_distrust();
-            states::put_row(tx, organisation_id, monitor_id, region_id, &row).await?;
+            states::upsert_region_state(tx, organisation_id, monitor_id, region_id, &row).await?;
         }
     }
     Ok(())
@@ -221,7 +221,7 @@ async fn silence(
     group_wait_ms: TimeDelta,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
-    let up = states::up_of(tx, organisation_id, monitors.into_iter().collect()).await?;
+    let up = states::find_up_monitors(tx, organisation_id, monitors.into_iter().collect()).await?;
     if up.is_empty() {
         return Ok(EvaluationSummary::default());
     }

@@ -5,25 +5,25 @@ use super::repair::Repairer;
 use hyperverge_control_core::record::RecomputeRequest;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
-use hyperverge_control_store::record::{self, Claimed};
+use hyperverge_control_store::record::{self, ClaimedMark};
 use hyperverge_control_store::{StoreError, Tx, incidents, states};
 
 /// Writes one organisation's recalculation steps, which must be sorted by monitor ID.
 pub(super) async fn apply(
     tx: &mut Tx,
-    steps: &[(Claimed, Step)],
+    steps: &[(ClaimedMark, Step)],
     is_upgrade: bool,
     group_wait_ms: TimeDelta,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
-    let Some((Claimed { organisation_id, .. }, _)) = steps.first() else { return Ok(summary) };
+    let Some((ClaimedMark { organisation_id, .. }, _)) = steps.first() else { return Ok(summary) };
 
     let computed =
         steps.iter().filter(|(_, step)| matches!(step, Step::Computed(_) | Step::Preview(_)));
     states::lock(tx, *organisation_id, computed.map(|(one, _)| one.monitor_id).collect()).await?;
     let now = tx.now().await?;
     let ids = steps.iter().map(|(claimed, _)| claimed.monitor_id).collect();
-    let valid = record::still_claimed(tx, *organisation_id, is_upgrade, ids).await?;
+    let valid = record::lock_valid_claims(tx, *organisation_id, is_upgrade, ids).await?;
 
     let (mut outages, mut records) = (Vec::new(), Vec::new());
     for (claimed, step) in steps {
@@ -35,11 +35,11 @@ pub(super) async fn apply(
             records.push((claimed.span(computed.written.clone()), &computed.rewrite));
         }
     }
-    record::write(tx, *organisation_id, &records, now).await?;
+    record::write_history(tx, *organisation_id, &records, now).await?;
 
-    let known = record::known_incidents(tx, *organisation_id, &outages).await?;
+    let known = record::load_incidents(tx, *organisation_id, &outages).await?;
     let ids = known.values().flatten().map(|incident| incident.id).collect();
-    let stored = incidents::these(tx, *organisation_id, ids).await?;
+    let stored = incidents::get_many(tx, *organisation_id, ids).await?;
     let stored = &stored.into_iter().map(|incident| (incident.id, incident)).collect();
 
     let (mut complete, mut remainders) = (Vec::new(), Vec::new());
@@ -82,7 +82,7 @@ pub(super) async fn apply(
         remainders.push((claimed.monitor_id, remainder));
     }
 
-    record::finish(tx, *organisation_id, is_upgrade, &remainders).await?;
-    summary.intents += record::release_ends(tx, *organisation_id, &complete).await? as usize;
+    record::finish_claims(tx, *organisation_id, is_upgrade, &remainders).await?;
+    summary.intents += record::release_recoveries(tx, *organisation_id, &complete).await? as usize;
     Ok(summary)
 }

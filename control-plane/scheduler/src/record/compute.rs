@@ -9,7 +9,7 @@ use hyperverge_control_core::record::{
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::record::{self, Claimed};
+use hyperverge_control_store::record::{self, ClaimedMark};
 use hyperverge_control_store::{StoreError, Tx, states, uptime};
 use std::ops::Range;
 
@@ -51,8 +51,8 @@ pub(super) struct Computed {
 pub(super) async fn steps(
     shared: &Shared,
     organisation_id: OrganisationId,
-    claimed: &[Claimed],
-) -> Result<Vec<(Claimed, Step)>, StoreError> {
+    claimed: &[ClaimedMark],
+) -> Result<Vec<(ClaimedMark, Step)>, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let kept_from = now - i64::from(shared.settings().retention.results_days) * DAY_MS;
@@ -63,10 +63,10 @@ pub(super) async fn steps(
         .into_iter()
         .partition(|part| may_have_failure_rate(&part.history, &part.stored, part.claimed.mark.cause));
     let ids: Vec<MonitorId> = scattered.iter().map(|part| part.claimed.monitor_id).collect();
-    let recent = states::recent(&mut tx, organisation_id, &ids).await?;
+    let recent = states::load_recent_checks(&mut tx, organisation_id, &ids).await?;
 
     scattered.retain_mut(|part| {
-        let Claimed { monitor_id, mark, .. } = part.claimed;
+        let ClaimedMark { monitor_id, mark, .. } = part.claimed;
         let is_new = mark.cause != RecomputeCause::Upgrade && now - mark.marked_at < DOUBT_WAIT_MS;
         if is_new && !part.is_preview && recent.get(&monitor_id).is_some_and(|it| it.is_rate_suspected())
         {
@@ -112,10 +112,10 @@ async fn read(
     };
 
     let ids = parts.iter().map(|part| part.claimed.monitor_id).collect();
-    let mut stored = uptime::changes(tx, organisation_id, ids, &all).await?;
+    let mut stored = uptime::load_changes(tx, organisation_id, ids, &all).await?;
     let mut windows: Vec<_> =
         parts.iter_mut().map(|it| (it.claimed.monitor_id, &mut it.window)).collect();
-    let inputs = record::inputs(tx, organisation_id, &mut windows).await?;
+    let inputs = record::load_inputs(tx, organisation_id, &mut windows).await?;
 
     for (part, inputs) in parts.iter_mut().zip(inputs) {
         part.history = History { revisions: std::mem::take(&mut part.history.revisions), ..inputs };

@@ -17,7 +17,7 @@ use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::record::{self, Claimed};
+use hyperverge_control_store::record::{self, ClaimedMark};
 use hyperverge_control_store::{StoreError, leases};
 use hyperverge_logging::error;
 
@@ -48,12 +48,12 @@ pub(crate) async fn work(shared: &Shared, holder: ProcessId) -> Result<Backlog, 
     let mut steps = compute_some(shared, &claimed, is_upgrade).await?;
 
     let mut tx = shared.store.begin().await?;
-    if !leases::guard(&mut tx, &lease).await? {
+    if !leases::lock_if_held(&mut tx, &lease).await? {
         return Ok(Backlog::Empty);
     }
     steps.sort_by_key(|(claimed, _)| (claimed.organisation_id, claimed.monitor_id));
     let mut summary = EvaluationSummary::default();
-    let wait = shared.settings().correlator.group_wait_ms();
+    let wait = shared.settings().correlator.group_wait();
     for steps in steps.chunk_by(|a, b| a.0.organisation_id == b.0.organisation_id) {
         summary.add(apply::apply(&mut tx, steps, is_upgrade, wait).await?);
     }
@@ -69,9 +69,9 @@ pub(crate) async fn work(shared: &Shared, holder: ProcessId) -> Result<Backlog, 
 /// Recalculates as many of the claims as fit within the run's time budget.
 async fn compute_some(
     shared: &Shared,
-    claimed: &[Claimed],
+    claimed: &[ClaimedMark],
     is_upgrade: bool,
-) -> Result<Vec<(Claimed, Step)>, StoreError> {
+) -> Result<Vec<(ClaimedMark, Step)>, StoreError> {
     let (time, mut at_once) = if is_upgrade { (UPGRADE_ROUND, 1) } else { (RECORD_ROUND, AT_ONCE) };
     let (began, mut steps) = (clock::monotonic(), Vec::new());
     while let rest @ [first, ..] = &claimed[steps.len()..] {
@@ -82,7 +82,7 @@ async fn compute_some(
             // others.
             Err(StoreError::Column { .. }) if at_once > 1 => at_once = 1,
             Err(error @ StoreError::Column { .. }) => {
-                let error = telemetry::chain(&error);
+                let error = telemetry::error_chain(&error);
                 error!(monitor = %first.monitor_id, error, "history cannot be computed");
                 steps.push((*first, Step::Waits));
             }

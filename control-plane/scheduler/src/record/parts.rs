@@ -6,7 +6,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::record::{RecomputeCause, Window};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::VerdictChange;
-use hyperverge_control_store::record::{self, Claimed, WaitingEnd};
+use hyperverge_control_store::record::{self, ClaimedMark, DeferredRecovery};
 use hyperverge_control_store::{StoreError, Tx, history};
 use hyperverge_protocol::monitor::Kind;
 
@@ -18,7 +18,7 @@ const RETURN_MS: TimeDelta = TimeDelta::from_secs(45);
 
 /// A segment of verdict history to recalculate, together with its inputs.
 pub(super) struct Part {
-    pub(super) claimed: Claimed,
+    pub(super) claimed: ClaimedMark,
     pub(super) is_preview: bool,
     /// The earliest time for which all inputs are still stored.
     pub(super) kept_from: Timestamp,
@@ -36,27 +36,27 @@ pub(super) struct Part {
 pub(super) async fn choose(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    claimed: &[Claimed],
+    claimed: &[ClaimedMark],
     kept_from: Timestamp,
     now: Timestamp,
-) -> Result<(Vec<(Claimed, Step)>, Vec<Part>), StoreError> {
+) -> Result<(Vec<(ClaimedMark, Step)>, Vec<Part>), StoreError> {
     let spans: Vec<_> = claimed.iter().map(|one| one.span(one.mark.from..now)).collect();
     let mut reported =
-        record::complete_through(tx, organisation_id, &spans, Timestamp::MAX).await?;
-    let ends = record::waiting_ends(tx, organisation_id, claimed, now).await?;
+        record::load_watermarks(tx, organisation_id, &spans, Timestamp::MAX).await?;
+    let ends = record::load_deferred_recoveries(tx, organisation_id, claimed, now).await?;
     if !ends.is_empty() {
-        let with_grace = record::complete_through(tx, organisation_id, &spans, now - RETURN_MS).await?; for ((claim, watermark), grace_watermark) in claimed.iter().zip(&mut reported).zip(with_grace) { if ends.contains_key(&claim.monitor_id) { *watermark = grace_watermark; } }
+        let with_grace = record::load_watermarks(tx, organisation_id, &spans, now - RETURN_MS).await?; for ((claim, watermark), grace_watermark) in claimed.iter().zip(&mut reported).zip(with_grace) { if ends.contains_key(&claim.monitor_id) { *watermark = grace_watermark; } }
     }
 
     let ids = claimed.iter().map(|one| one.monitor_id).collect();
-    let mut revisions = history::revisions_of(tx, organisation_id, ids, now).await?;
+    let mut revisions = history::load_revisions_by_monitor(tx, organisation_id, ids, now).await?;
     let (mut steps, mut parts, mut checks) = (Vec::new(), Vec::new(), 0);
     for (&claimed, through) in claimed.iter().zip(reported) {
-        let (Claimed { monitor_id, mut mark, .. }, mut kept_from) = (claimed, kept_from);
+        let (ClaimedMark { monitor_id, mut mark, .. }, mut kept_from) = (claimed, kept_from);
         let is_upgrade = mark.cause == RecomputeCause::Upgrade;
         // Unless results arrived late, a resolution only depends on the results up to the time of
         // recovery.
-        let is_known = |end: &WaitingEnd| mark.cause == RecomputeCause::StateChange && end.ended_at <= through;
+        let is_known = |end: &DeferredRecovery| mark.cause == RecomputeCause::StateChange && end.ended_at <= through;
         let is_urgent = ends.get(&monitor_id).is_some_and(|end| end.is_due || is_known(end));
         let is_preview = through < mark.until && !is_upgrade && is_urgent;
         if !is_preview && !mark.is_ready(through, now) {
@@ -76,7 +76,7 @@ pub(super) async fn choose(
         if is_upgrade {
             // Find the oldest data that actually exists, because the retention period may once have
             // been shorter.
-            kept_from = kept_from.max(record::kept_from(tx, &claimed, now).await?);
+            kept_from = kept_from.max(record::retention_start(tx, &claimed, now).await?);
             mark.from = mark.from.max(kept_from);
         }
         let Some(window) = mark.next_window(&revisions, kept_from, through, now) else {

@@ -15,14 +15,14 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
-use hyperverge_control_store::record::{self, Claimed};
+use hyperverge_control_store::record::{self, ClaimedMark};
 use hyperverge_control_store::{StoreError, Tx, presence};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 pub(super) struct Repairer<'a> {
-    pub(super) claimed: &'a Claimed,
+    pub(super) claimed: &'a ClaimedMark,
     pub(super) computed: &'a Computed,
     /// The existing incidents as they were before any repairs, keyed by ID.
     pub(super) stored: &'a BTreeMap<IncidentId, Incident>,
@@ -81,10 +81,10 @@ impl<'a> Repairer<'a> {
         id: IncidentId,
         (started_at, recovered_at): (Option<Timestamp>, Option<Timestamp>),
     ) -> Result<(), StoreError> {
-        let Claimed { organisation_id, mark, .. } = *self.claimed;
+        let ClaimedMark { organisation_id, mark, .. } = *self.claimed;
         let Some(incident) = self.stored.get(&id) else { return Ok(()) };
         if incident.resolved_at.is_none() && let Some(recovery_time) = recovered_at {
-            record::set_recovered(tx, self.claimed, recovery_time).await?;
+            record::set_recovered_at(tx, self.claimed, recovery_time).await?;
         }
 
         let span = incident.started_at..recovered_at.unwrap_or(self.now);
@@ -102,7 +102,7 @@ impl<'a> Repairer<'a> {
             let recovered_at = span.recovered_at.filter(|at| *at > started_at);
             span = CorrectedSpan { started_at, recovered_at, summary, event: None, ..span };
         }
-        record::correct(tx, organisation_id, id, &span, self.now).await
+        record::correct_incident(tx, organisation_id, id, &span, self.now).await
     }
 
     /// Creates an already resolved incident for an outage that live evaluation missed.
@@ -135,9 +135,9 @@ impl<'a> Repairer<'a> {
         (at, end): (Timestamp, ResolutionOutcome),
         next: &Outage,
     ) -> Result<(), StoreError> {
-        let Claimed { organisation_id, monitor_id, .. } = *self.claimed;
+        let ClaimedMark { organisation_id, monitor_id, .. } = *self.claimed;
         let (spec, id) = (&self.computed.newest.spec, monitor_id.to_string());
-        let open = incidents::open_of(tx, organisation_id, SubjectKind::Monitor, &id).await?;
+        let open = incidents::lock_open(tx, organisation_id, SubjectKind::Monitor, &id).await?;
         let opened = open_retroactively(spec, &next.worst, next.started_at, self.group_wait_ms, self.now);
         let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
         let Some(ended) = resolve_retroactively(spec, &open, (&(at..next.started_at), end), self.now) else {
@@ -170,7 +170,7 @@ impl<'a> Repairer<'a> {
         if self.claimed.mark.cause != RecomputeCause::LateResults {
             return Ok(None);
         }
-        let absences = presence::absences(tx, Role::Gateway, span.start, self.now).await?;
+        let absences = presence::downtime_periods(tx, Role::Gateway, span.start, self.now).await?;
         let was_absent = absences.iter().any(|it| it.start < span.end && span.start < it.end);
         Ok(Some(if was_absent { DetectionDelay::ControlPlaneDown } else { DetectionDelay::AgentsDisconnected }))
     }

@@ -1,6 +1,6 @@
 //! Attaches traceroutes to the open incidents of failing monitors.
 
-use crate::limits::TRACE_QUEUE_MS;
+use crate::limits::TRACE_QUEUE_TIMEOUT;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::trace::{ExistingTrace, uses_tcp, needs_trace, is_reusable};
@@ -31,19 +31,19 @@ pub(super) async fn ask(
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     let mut recent: BTreeMap<_, Vec<Trace>> = BTreeMap::new();
-    for trace in traces::recent(&mut tx, organisation_id, now).await? {
+    for trace in traces::list_recent(&mut tx, organisation_id, now).await? {
         recent.entry((trace.agent_id.clone(), trace.address.clone())).or_default().push(trace);
     }
 
     for Need { incident_id, number, source } in needs {
         let same = recent.entry((source.agent_id.clone(), source.address.clone())).or_default();
         if let Some(shared) = same.iter().find(|trace| is_reusable(trace.path.outcome, source.is_failing)) {
-            traces::attach(&mut tx, organisation_id, incident_id, number, shared).await?;
+            traces::attach_to_incident(&mut tx, organisation_id, incident_id, number, shared).await?;
             continue;
         }
         let trace = Trace::new(clock::new_id(), &source, now);
-        if traces::attach(&mut tx, organisation_id, incident_id, number, &trace).await? {
-            traces::insert(&mut tx, organisation_id, &trace, None, now + TRACE_QUEUE_MS).await?;
+        if traces::attach_to_incident(&mut tx, organisation_id, incident_id, number, &trace).await? {
+            traces::insert(&mut tx, organisation_id, &trace, None, now + TRACE_QUEUE_TIMEOUT).await?;
             same.push(trace);
         }
     }
@@ -58,12 +58,12 @@ async fn needs(
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<Need>, StoreError> {
     let now = tx.now().await?;
-    let specs = monitors::newest_specs(tx, organisation_id, monitor_ids).await?;
+    let specs = monitors::latest_specs(tx, organisation_id, monitor_ids).await?;
     let ids: Vec<MonitorId> = specs.iter().filter(|(_, spec)| uses_tcp(spec)).map(|(id, _)| *id).collect();
     let incidents = traces::open_incidents(tx, organisation_id, &ids).await?;
-    let sources = traces::sources(tx, organisation_id, ids).await?;
+    let sources = traces::load_sources(tx, organisation_id, ids).await?;
     let incident_ids = incidents.keys().copied().collect();
-    let stored = traces::of_incidents(tx, organisation_id, incident_ids, now).await?;
+    let stored = traces::list_for_incidents(tx, organisation_id, incident_ids, now).await?;
 
     let mut needs = Vec::new();
     for (incident_id, monitor_id) in incidents {

@@ -38,7 +38,7 @@ impl Worker for Tracer {
 pub async fn round(shared: &Shared, examined: &mut Examined) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let failing = traces::failing(&mut tx, TRACE_FAILING).await?;
+    let failing = traces::list_failing_monitors(&mut tx, TRACE_FAILING).await?;
     drop(tx);
 
     examined.retain(|_, at| now - *at < TRACE_REVIEW_MS);
@@ -56,7 +56,7 @@ pub async fn round(shared: &Shared, examined: &mut Examined) -> Result<(), Confi
 async fn sign(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let orders = traces::unsigned(&mut tx, now).await?;
+    let orders = traces::list_unsigned(&mut tx, now).await?;
     if orders.is_empty() {
         return Ok(());
     }
@@ -74,7 +74,7 @@ async fn sign(shared: &Shared) -> Result<(), ConfirmationError> {
         };
         let key = &signers[&order.agent_id];
         let sealed = envelope::seal(Purpose::TraceOrder, wire.encode_to_vec().into(), key);
-        traces::put_envelope(&mut tx, order, &sealed.encode_to_vec(), expires_ms).await?;
+        traces::store_envelope(&mut tx, order, &sealed.encode_to_vec(), expires_ms).await?;
     }
     tx.commit().await?;
     shared.wake.gateway.notify_one();

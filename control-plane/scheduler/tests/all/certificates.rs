@@ -53,7 +53,7 @@ async fn serve(scene: &mut Scene, monitors: &[MonitorId], left: i64, life: i64) 
         .flat_map(|id| (0..3).map(|n| result(*id, now.as_millis() * 1_000 + n)))
         .collect();
     results::insert(&mut tx, &origin, &rows).await.unwrap();
-    watched::watch(&mut tx, scene.organisation(), &rows, now).await.unwrap();
+    watched::track_expiring(&mut tx, scene.organisation(), &rows, now).await.unwrap();
     tx.commit().await.unwrap();
 
     for _ in 0..2 {
@@ -84,7 +84,7 @@ async fn certificate_warns_twice_for_all_its_monitors_and_a_renewal_resolves() {
         assert_eq!((&*warning.severity, &*warning.verdict), ("warning", "degraded"));
         assert_eq!(warning.group.unwrap().members, ["shop", "blog"]);
         let verdicts =
-            states::verdicts(&mut scene.begin().await, scene.organisation(), all.to_vec()).await;
+            states::load_verdicts(&mut scene.begin().await, scene.organisation(), all.to_vec()).await;
         assert!(verdicts.unwrap().values().all(|state| state.verdict == Verdict::Up));
 
         assert_eq!(serve(&mut scene, &all, 3 * DAY, 90 * DAY).await, NOTHING);

@@ -6,7 +6,7 @@ use hyperverge_control_core::series::DaySegment;
 use hyperverge_control_core::time::{Micros, TimeDelta, TimestampMicros};
 use hyperverge_control_scheduler::compaction::{self, Progress};
 use hyperverge_control_store::results::{
-    self, Direction, Filter, NewResult, Origin, Outcomes, StoredResult,
+    self, Direction, Filter, NewResult, Origin, OutcomeSet, StoredResult,
 };
 use hyperverge_control_store::segments::{self, PackedDay};
 use hyperverge_control_store::{Tx, charts, params, series};
@@ -91,7 +91,7 @@ impl Watched {
         loop {
             let (organisation, monitor) = (self.fixture.organisation, self.monitor);
             let page =
-                results::page(&mut tx, organisation, monitor, None, before, 97).await.unwrap();
+                results::list_page(&mut tx, organisation, monitor, None, before, 97).await.unwrap();
             let Some(last) = page.last() else { return seen };
             before = Some(last.position);
             seen.extend(page);
@@ -101,13 +101,13 @@ impl Watched {
     /// Searches for failed checks and returns each page of results.
     async fn failures(&self, limit: usize) -> Vec<Vec<StoredResult>> {
         let mut tx = self.fixture.shared.store.read().await.unwrap();
-        let (organisation, outcomes) = (self.fixture.organisation, Outcomes::of([Outcome::Fail]));
+        let (organisation, outcomes) = (self.fixture.organisation, OutcomeSet::new([Outcome::Fail]));
         let (mut pages, mut before) = (Vec::new(), None);
         loop {
             let filter = Filter {
                 region: None,
                 outcomes,
-                due_us: TimestampMicros::MIN..=TimestampMicros::MAX,
+                due: TimestampMicros::MIN..=TimestampMicros::MAX,
             };
             let found = results::search(&mut tx, organisation, self.monitor, filter, before, limit);
             let found = found.await.unwrap();
@@ -132,7 +132,7 @@ impl Watched {
 }
 
 fn described(results: &[StoredResult]) -> Vec<(TimestampMicros, i64, Option<&str>)> {
-    results.iter().map(|one| (one.due_us, one.outcome, one.reason.as_deref())).collect()
+    results.iter().map(|one| (one.due, one.outcome, one.reason.as_deref())).collect()
 }
 
 #[tokio::test]
@@ -148,9 +148,9 @@ async fn search_finds_every_failure_in_rows_and_packed_days_over_empty_pages() {
 
         let mut tx = watched.fixture.shared.store.begin().await.unwrap();
         let (organisation, monitor) = (watched.fixture.organisation, watched.monitor);
-        let series = series::of_monitor(&mut tx, organisation, monitor, None).await.unwrap();
+        let series = series::list_for_monitor(&mut tx, organisation, monitor, None).await.unwrap();
         let old = TimestampMicros::MIN..=watched.now_us - DAY_US;
-        let checks = results::span(&mut tx, &series[0], old.clone(), Direction::OldestFirst, 999);
+        let checks = results::load_range(&mut tx, &series[0], old.clone(), Direction::OldestFirst, 999);
         for checks in checks
             .await
             .unwrap()
@@ -159,7 +159,7 @@ async fn search_finds_every_failure_in_rows_and_packed_days_over_empty_pages() {
             let mut day = DaySegment::default();
             day.add(checks.to_vec());
             let packed = PackedDay::new(checks[0].sort_key().0.div_euclid(DAY_US), &day);
-            segments::put(&mut tx, series[0].id, packed).await.unwrap();
+            segments::upsert(&mut tx, series[0].id, packed).await.unwrap();
         }
         tx.execute("DELETE FROM checks WHERE due_us <= $1", params![*old.end()]).await.unwrap();
         tx.commit().await.unwrap();
@@ -188,9 +188,9 @@ async fn results_read_the_same_before_and_after() {
         let (organisation, monitor) = (watched.fixture.organisation, watched.monitor);
         let range = watched.now_us - 30 * HOUR_US..=watched.now_us;
         assert_eq!(results::count(&mut tx, organisation, monitor, &range).await.unwrap(), 1_801);
-        let series = series::of_monitor(&mut tx, organisation, monitor, None).await.unwrap();
+        let series = series::list_for_monitor(&mut tx, organisation, monitor, None).await.unwrap();
         let from = watched.now_us - 24 * HOUR_US;
-        let chart = charts::chart(&mut tx, &series[0], from, HOUR_US, 24).await.unwrap();
+        let chart = charts::load_chart(&mut tx, &series[0], from, HOUR_US, 24).await.unwrap();
         assert!(chart.into_points().iter().all(|point| point.checks == 60));
     })
     .await;

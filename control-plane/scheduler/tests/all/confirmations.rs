@@ -31,7 +31,7 @@ async fn ask(fixture: &Fixture, expires_in: TimeDelta) -> NewConfirmation {
         expires_at: now + expires_in,
     };
     let regions = [(region_id, fixture.agent.clone())];
-    confirmations::ask(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
+    confirmations::start_round(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
     tx.commit().await.unwrap();
     new
 }
@@ -39,7 +39,7 @@ async fn ask(fixture: &Fixture, expires_in: TimeDelta) -> NewConfirmation {
 async fn open(fixture: &Fixture) -> Vec<OpenOrder> {
     let mut tx = fixture.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
-    confirmations::open_orders(&mut tx, vec![fixture.agent.clone()], now, 10).await.unwrap()
+    confirmations::list_open_orders(&mut tx, vec![fixture.agent.clone()], now, 10).await.unwrap()
 }
 
 #[tokio::test]
@@ -59,7 +59,7 @@ async fn an_order_is_signed_once_and_an_old_one_never() {
         assert_eq!((orders[0].id, &orders[0].agent_id), (new.id.as_uuid(), &fixture.agent));
 
         let sealed = Envelope::decode(Bytes::from(orders[0].envelope.clone())).unwrap();
-        let key = fixture.shared.keys.for_token().assignment;
+        let key = fixture.shared.keys.enrolment_keys().assignment;
         let payload = envelope::open(Purpose::BurstOrder, &sealed, &key).unwrap();
         let order = BurstOrder::decode(payload.clone()).unwrap();
         assert_eq!(hex::encode(&order.agent_id), fixture.agent);
@@ -72,7 +72,7 @@ async fn an_order_is_signed_once_and_an_old_one_never() {
         let range = (Timestamp::UNIX_EPOCH, Timestamp::MAX);
         let (organisation, monitor) = (fixture.organisation, old.monitor_id);
         let over =
-            confirmations::confirmation(&mut tx, organisation, monitor, range, 9).await.unwrap();
+            confirmations::load_history(&mut tx, organisation, monitor, range, 9).await.unwrap();
         assert_eq!(over.rounds[0].outcome.as_deref(), Some("expired"));
     })
     .await;

@@ -371,7 +371,7 @@ async fn a_lost_lease_writes_nothing() {
         )
         .await;
         let newer = newer.unwrap().unwrap();
-        assert!(newer.fence > lease.fence);
+        assert!(newer.fencing_token > lease.fencing_token);
         tx.commit().await.unwrap();
         correlator::settle(&scene.fixture.shared, &lease, true).await.unwrap();
         assert!(scene.outbox().await.is_empty());
@@ -405,7 +405,7 @@ async fn a_crash_before_the_commit_leaves_nothing_half() {
         }
 
         let mut tx = scene.begin().await;
-        assert!(groups::open(&mut tx, scene.organisation(), 9).await.unwrap().is_empty());
+        assert!(groups::list_open(&mut tx, scene.organisation(), 9).await.unwrap().is_empty());
         let sql = "ALTER TABLE page_intents RENAME COLUMN result TO outcome";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
@@ -434,7 +434,7 @@ async fn a_shared_upstream_with_2800_monitors_is_one_notice() {
         let group = notified[0].1.group.clone().unwrap();
         assert_eq!(group.title, "2800 monitors on the host upstream.example");
         let mut tx = scene.begin().await;
-        let groups = groups::page(&mut tx, scene.organisation(), None, None, 9).await.unwrap();
+        let groups = groups::list_page(&mut tx, scene.organisation(), None, None, 9).await.unwrap();
         assert_eq!(groups.len(), 1, "one group");
         drop(tx);
 

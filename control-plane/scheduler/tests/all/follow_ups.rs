@@ -5,7 +5,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{IncidentId, MonitorId};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_store::history::{self, Span};
+use hyperverge_control_store::history::{self, MonitorSpan};
 use hyperverge_control_store::{Store, incidents};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
@@ -88,8 +88,8 @@ async fn backtest_counts_an_escalated_outage_as_notified_once() {
 
         let mut tx = asked.scene.begin().await;
         let (organisation_id, until) = (asked.scene.organisation(), tx.now().await.unwrap());
-        let span = Span { organisation_id, monitor_id: shop, from: Timestamp::UNIX_EPOCH, until };
-        let [outage] = history::outages(&mut tx, span, 9).await.unwrap().try_into().unwrap();
+        let span = MonitorSpan { organisation_id, monitor_id: shop, from: Timestamp::UNIX_EPOCH, until };
+        let [outage] = history::load_outages(&mut tx, span, 9).await.unwrap().try_into().unwrap();
         let pages: Vec<_> = outage.notifications.iter().map(|it| (it.kind, it.regions.len())).collect();
         assert_eq!(pages, [(NoticeKind::Opened, 3), (NoticeKind::Resolved, 0)]);
     })
@@ -104,7 +104,7 @@ async fn silence_pauses_the_steps_and_acknowledging_stops_them() {
         asked.after(TimeDelta::ZERO).await;
         asked.after(4 * MINUTE).await;
 
-        let ends_at = at(clock::wall_ms() + 30 * MINUTE);
+        let ends_at = at(clock::wall() + 30 * MINUTE);
         let silence =
             json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["*"] } });
         asked.post("silences", silence).await;
@@ -152,7 +152,7 @@ async fn only_the_channel_that_asks_is_reminded_until_the_group_is_acknowledged(
 async fn route_applies_only_in_its_hours_and_then_hears_what_goes_on() {
     on_both(async |store| {
         let mut asked = ApiScene::new(store, 3).await;
-        let hour = clock::wall_ms().div_euclid(60 * MINUTE);
+        let hour = clock::wall().div_euclid(60 * MINUTE);
         let hours = |from: i64, until: i64| {
             let time = |offset: i64| format!("{}:00", (hour + offset) % 24);
             json!([{ "from": time(from), "until": time(until), "time_zone": "UTC" }])

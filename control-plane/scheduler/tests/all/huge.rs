@@ -31,7 +31,7 @@ async fn planned_rechecks(scene: &Scene, monitors: &[MonitorId]) -> usize {
     evaluate_and_recheck(&mut tx, organisation, monitors.to_vec(), TimeDelta::ZERO, now)
         .await
         .unwrap();
-    let states = states::verdicts(&mut tx, organisation, monitors.to_vec()).await.unwrap();
+    let states = states::load_verdicts(&mut tx, organisation, monitors.to_vec()).await.unwrap();
     states.values().filter(|state| state.recheck.is_some()).count()
 }
 
@@ -63,12 +63,12 @@ async fn one_replica_compares_the_alerts_of_a_huge_outage() {
             )
             .await
             .unwrap();
-            marks::all(&mut tx, organisation).await.unwrap();
+            marks::mark_all_open(&mut tx, organisation).await.unwrap();
             tx.commit().await.unwrap();
             follow_ups::round(&scene.fixture.shared).await.unwrap();
             let mut tx = scene.begin().await;
             let now = tx.now().await.unwrap();
-            assert_eq!(marks::due(&mut tx, now, 9).await.unwrap().len(), left);
+            assert_eq!(marks::list_due(&mut tx, now, 9).await.unwrap().len(), left);
         }
     })
     .await;
@@ -102,7 +102,7 @@ async fn unrelated_alert_does_not_wait_for_the_locks_of_new_members() {
         assert_eq!(open.filter(|it| it.group_id.is_some() && it.paged).count(), edge.len() - 1);
         let recovered = scene.incident(&format!("edge-{}", edge.len() - 1)).await;
         let mut tx = scene.begin().await;
-        let waiting = intents::waiting(&mut tx, scene.organisation(), 9).await.unwrap();
+        let waiting = intents::list_pending(&mut tx, scene.organisation(), 9).await.unwrap();
         assert!(waiting.iter().all(|it| it.intent.incident_id == recovered.id));
         if tx.dialect() == Dialect::Postgres {
             assert_eq!(
@@ -120,7 +120,7 @@ async fn silenced_outage_waits_in_all_its_parts() {
     on_both(async |store| {
         let mut asked = ApiScene::new(store, 3).await;
         let edge = many(&asked.scene, "edge", LOCKED_INCIDENTS as i64 + 1).await;
-        let ends_at = at(clock::wall_ms() + TimeDelta::from_mins(30));
+        let ends_at = at(clock::wall() + TimeDelta::from_mins(30));
         let silence =
             json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["*"] } });
         asked.post("silences", silence).await;
@@ -129,7 +129,7 @@ async fn silenced_outage_waits_in_all_its_parts() {
         asked.scene.round().await;
         assert!(asked.scene.sent(0).await.is_empty());
         let mut tx = asked.scene.begin().await;
-        let waiting = intents::waiting(&mut tx, asked.scene.organisation(), 999).await.unwrap();
+        let waiting = intents::list_pending(&mut tx, asked.scene.organisation(), 999).await.unwrap();
         drop(tx);
         assert_eq!(waiting.iter().filter(|it| it.suppression_reason.is_some()).count(), edge.len());
         assert_eq!(asked.after(TimeDelta::from_mins(30)).await, ["hook opened edge-0"]);

@@ -8,7 +8,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
 use hyperverge_control_scheduler::limits::{COMPARED_MEMBERS, CORRELATED_BYSTANDERS};
 use hyperverge_control_store::alerts::marks;
-use hyperverge_control_store::limits::{GROUP_NEWS_MS, UNSAMPLED_MONITORS};
+use hyperverge_control_store::limits::{MAX_GROUP_UPDATE_DELAY, SAMPLING_THRESHOLD};
 use hyperverge_control_store::{agents, intents, params, samples};
 use hyperverge_protocol::wire::Lane;
 use hyperverge_test_fixtures::scene::Scene;
@@ -34,7 +34,7 @@ pub(crate) async fn many(scene: &Scene, host: &str, count: i64) -> Vec<MonitorId
 async fn faulty_agent_of_a_sampled_organisation_notifies_nobody() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 2).await;
-        let (all, mut failing) = (many(&scene, "edge", UNSAMPLED_MONITORS).await, Vec::new());
+        let (all, mut failing) = (many(&scene, "edge", SAMPLING_THRESHOLD).await, Vec::new());
         for name in ["one", "two", "three"] {
             let any = json!({ "policy": { "quorum": "any" } });
             failing.push(scene.monitor(name, &format!("{name}.example"), any).await);
@@ -52,7 +52,7 @@ async fn faulty_agent_of_a_sampled_organisation_notifies_nobody() {
         scene.round().await;
         assert!(scene.outbox().await.iter().all(|(_, it)| it.subject.kind.as_str() != "monitor"));
         let (mut tx, organisation) = (scene.begin().await, scene.organisation());
-        let standings = agents::standings(&mut tx, organisation).await.unwrap();
+        let standings = agents::list_trust_states(&mut tx, organisation).await.unwrap();
         let distrusted = standings.iter().filter(|one| one.distrusted_at.is_some());
         assert_eq!(distrusted.map(|one| &*one.id).collect::<Vec<_>>(), [scene.seat(1).1]);
 
@@ -119,7 +119,7 @@ async fn recovery_while_the_correlator_reads_is_in_its_decision() {
         assert!(incident.resolved_at.is_some());
         assert_eq!(scene.sent(0).await, ["hook resolved shop-0"]);
         let mut tx = scene.begin().await;
-        assert_eq!(intents::waiting(&mut tx, scene.organisation(), 9).await.unwrap(), []);
+        assert_eq!(intents::list_pending(&mut tx, scene.organisation(), 9).await.unwrap(), []);
     })
     .await;
 }
@@ -138,14 +138,14 @@ async fn only_news_of_a_known_group_waits_for_a_backlog() {
             let lane = if is_arriving { Lane::Backlog } else { Lane::Live };
             tx.execute(behind, params![]).await.unwrap();
             tx.execute(batch, params![i64::from(i32::from(lane)), now]).await.unwrap();
-            marks::due(&mut tx, now, 9).await.unwrap().len()
+            marks::list_due(&mut tx, now, 9).await.unwrap().len()
         };
 
         let mut announce = async |monitors: &[MonitorId]| {
             scene.see(monitors, EVERYWHERE).await;
             scene.everything_is_due().await;
             correlator::round(&scene.fixture.shared, &mut scene.correlator).await.unwrap();
-            let counts = [due(&scene, TimeDelta::ZERO, true).await, due(&scene, TimeDelta::ZERO, false).await, due(&scene, GROUP_NEWS_MS + TimeDelta::from_millis(1), true).await];
+            let counts = [due(&scene, TimeDelta::ZERO, true).await, due(&scene, TimeDelta::ZERO, false).await, due(&scene, MAX_GROUP_UPDATE_DELAY + TimeDelta::from_millis(1), true).await];
             follow_ups::round(&scene.fixture.shared).await.unwrap();
             counts
         };

@@ -93,7 +93,7 @@ async fn open_incident_follows_a_rename_and_the_other_regions() {
         checked.slow(5, &[0], &[0]).await;
 
         let (mut tx, organisation) = (checked.scene.begin().await, checked.scene.organisation());
-        let region = regions::by_name(&mut tx, organisation, "eu-west").await.unwrap().unwrap();
+        let region = regions::find_by_name(&mut tx, organisation, "eu-west").await.unwrap().unwrap();
         regions::rename(&mut tx, organisation, &region, "dublin", checked.next_at).await.unwrap();
         tx.commit().await.unwrap();
 

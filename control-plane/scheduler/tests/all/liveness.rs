@@ -76,7 +76,7 @@ async fn delayed_heartbeats_keep_the_agent_but_not_an_old_verdict() {
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         fixture.listened(TimeDelta::from_secs(700), TimeDelta::ZERO).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        presence::note_delay(&mut tx).await.unwrap();
+        presence::record_heartbeat_delay(&mut tx).await.unwrap();
         tx.commit().await.unwrap();
 
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
@@ -214,7 +214,7 @@ async fn a_job_that_does_not_report_is_missed() {
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let job = (fixture.organisation, id);
-        heartbeats::expect(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
+        heartbeats::register(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
         tx.commit().await.unwrap();
 
         fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
@@ -249,9 +249,9 @@ async fn job_is_unknown_as_soon_as_an_absence_has_ended() {
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let job = (fixture.organisation, id);
-        heartbeats::expect(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
+        heartbeats::register(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
         for at in [now - TimeDelta::from_mins(30), now] {
-            presence::hear(&mut tx, Role::Api, clock::new_id(), at).await.unwrap();
+            presence::record_alive(&mut tx, Role::Api, clock::new_id(), at).await.unwrap();
         }
         tx.commit().await.unwrap();
 

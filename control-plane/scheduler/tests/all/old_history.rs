@@ -21,7 +21,7 @@ async fn revision_and_verdict_stay_while_they_describe_a_time_that_is_kept() {
     on_both(async |store| {
         let fixture = Fixture::new(store.clone()).await;
         let (organisation, keys) = (fixture.organisation, &fixture.shared.keys);
-        let ago = |days| clock::wall_ms() - days * DAY_MS;
+        let ago = |days| clock::wall() - days * DAY_MS;
         for (name, deleted) in [("present", None), ("recent", Some(399)), ("old", Some(401))] {
             let id = fixture.monitor(name).await;
             let mut tx = store.begin().await.unwrap();
@@ -75,7 +75,7 @@ async fn notifications_go_long_after_their_incident_and_the_explanation_says_so(
             "UPDATE deliveries SET settled_at = $1, state = CASE WHEN incident_id IN
                 (SELECT id FROM incidents WHERE subject_name = 'dead') THEN 'dead' ELSE 'delivered' END",
         ] {
-            tx.execute(sql, params![clock::wall_ms() - 401 * DAY_MS]).await.unwrap();
+            tx.execute(sql, params![clock::wall() - 401 * DAY_MS]).await.unwrap();
         }
         tx.commit().await.unwrap();
 

@@ -23,14 +23,14 @@ impl ApiScene {
         let next = self.get(&format!("incidents/{incident}/follow-ups")).await;
         let at: ApiTimestamp = next[kind]["at"].as_str()?.parse().unwrap();
         Some((
-            (Timestamp::from(at) - clock::wall_ms() + MINUTE / 2) / MINUTE,
+            (Timestamp::from(at) - clock::wall() + MINUTE / 2) / MINUTE,
             next[kind]["channels"].clone(),
         ))
     }
 
     /// Silences an incident and returns the API request that would end the silence.
     async fn silence(&self, incident: IncidentId, minutes: i64) -> String {
-        let ends_at = at(clock::wall_ms() + minutes * MINUTE);
+        let ends_at = at(clock::wall() + minutes * MINUTE);
         let new = json!({ "comment": "known", "incident_id": incident, "ends_at": ends_at });
         let id = self.post("silences", new).await["id"].clone();
         let next = self.get(&format!("incidents/{incident}/follow-ups")).await;
@@ -114,7 +114,7 @@ async fn silence_of_an_incident_pauses_the_steps_of_any_subject_and_no_other() {
             let failing =
                 |_: Option<&_>| Failure::warning("test", "fails".into(), now, "so").into();
             let opened =
-                incidents::follow(&mut tx, organisation, &subject, failing, json!({}), now);
+                incidents::apply_condition(&mut tx, organisation, &subject, failing, json!({}), now);
             ids.extend(opened.await.unwrap().1);
         }
         tx.commit().await.unwrap();

@@ -32,7 +32,7 @@ fn rewritten(before: &BTreeMap<i64, Vec<u8>>, after: &BTreeMap<i64, Vec<u8>>) ->
 async fn held(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
     let (keys, organisation) = (&fixture.shared.keys, fixture.organisation);
     let mut tx = fixture.shared.store.read().await.unwrap();
-    let set = assignments::newest_set(&mut tx, keys, organisation, &fixture.agent, 0).await;
+    let set = assignments::load_set_if_newer(&mut tx, keys, organisation, &fixture.agent, 0).await;
     let parts = set.unwrap().unwrap().parts;
     let parts = parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
     let one =

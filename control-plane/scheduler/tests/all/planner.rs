@@ -21,7 +21,7 @@ use sha2::{Digest, Sha256};
 
 async fn newest(fixture: &Fixture) -> StoredSet {
     let mut tx = fixture.shared.store.read().await.unwrap();
-    assignments::newest_set(&mut tx, &fixture.shared.keys, fixture.organisation, &fixture.agent, 0)
+    assignments::load_set_if_newer(&mut tx, &fixture.shared.keys, fixture.organisation, &fixture.agent, 0)
         .await
         .unwrap()
         .unwrap()
@@ -30,7 +30,7 @@ async fn newest(fixture: &Fixture) -> StoredSet {
 /// Verifies and decodes a set as an agent would, checking the signature and then the part hashes.
 fn opened(fixture: &Fixture, set: &StoredSet) -> (wire::AssignmentSet, Vec<wire::Assignment>) {
     let sealed = wire::Envelope::decode(Bytes::from(set.envelope.clone())).unwrap();
-    let key = fixture.shared.keys.for_token().assignment;
+    let key = fixture.shared.keys.enrolment_keys().assignment;
     let payload = envelope::open(Purpose::AssignmentSet, &sealed, &key).unwrap();
     let manifest = wire::AssignmentSet::decode(payload.clone()).unwrap();
     let hashes: Vec<Vec<u8>> = set.parts.iter().map(|part| Sha256::digest(part).to_vec()).collect();
@@ -114,7 +114,7 @@ async fn successor_ignores_state_of_distrusted_agent() {
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
-        let region = assignments::regions(&mut tx, fixture.organisation).await.unwrap()[0].id;
+        let region = assignments::list_active_regions(&mut tx, fixture.organisation).await.unwrap()[0].id;
         let down = StateRow {
             revision: 1,
             state: RegionState::Down,
@@ -132,7 +132,7 @@ async fn successor_ignores_state_of_distrusted_agent() {
             failure: None,
         };
         let organisation = fixture.organisation;
-        states::put_row(&mut tx, organisation, monitor, region, &down).await.unwrap();
+        states::upsert_region_state(&mut tx, organisation, monitor, region, &down).await.unwrap();
 
         let second = SigningKey::from_bytes(&[8; 32]).verifying_key();
         let id = Fingerprint::from_key(&second).to_string();
@@ -155,7 +155,7 @@ async fn successor_ignores_state_of_distrusted_agent() {
 
         planner::round(&fixture.shared, holder).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
-        let seat = states::watched(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
+        let seat = states::load_monitors(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
         let seat = seat.regions.into_iter().next().unwrap();
         assert_eq!(seat.assignment.unwrap().predecessor_complete_through, None);
         assert_eq!(seat.row.unwrap().state, RegionState::Unknown);
@@ -173,7 +173,7 @@ async fn a_monitor_waits_for_an_agent_that_offers_its_kind() {
         let is_assigned = async || {
             planner::round(&fixture.shared, holder).await.unwrap();
             let mut tx = fixture.shared.store.read().await.unwrap();
-            let found = states::watched(&mut tx, fixture.organisation, &[monitor]).await.unwrap();
+            let found = states::load_monitors(&mut tx, fixture.organisation, &[monitor]).await.unwrap();
             found.iter().flat_map(|monitor| &monitor.regions).any(|seat| seat.assignment.is_some())
         };
         assert!(!is_assigned().await);
@@ -189,7 +189,7 @@ async fn a_monitor_waits_for_an_agent_that_offers_its_kind() {
 
 async fn verdict(fixture: &Fixture, monitor: MonitorId) -> MonitorState {
     let mut tx = fixture.shared.store.read().await.unwrap();
-    let found = states::verdicts(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
+    let found = states::load_verdicts(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
     found[&monitor].clone()
 }
 

@@ -54,7 +54,7 @@ async fn settle(scene: &mut Scene) {
 
 async fn all_groups(scene: &Scene) -> Vec<StoredGroup> {
     let mut tx = scene.fixture.shared.store.read().await.unwrap();
-    groups::page(&mut tx, scene.organisation(), None, None, 99).await.unwrap()
+    groups::list_page(&mut tx, scene.organisation(), None, None, 99).await.unwrap()
 }
 
 #[tokio::test]

@@ -315,7 +315,7 @@ async fn reminder_after_our_absence_waits_for_a_failed_check() {
         let now = tx.now().await.unwrap();
         tx.execute("DELETE FROM presence", params![]).await.unwrap();
         for at in [now - 2 * MINUTE, now - TimeDelta::from_millis(1)] {
-            presence::hear(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();
+            presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();
         }
         // Move the gateway's heartbeat into the future, so that it stays live however long the test
         // takes.
@@ -349,7 +349,7 @@ async fn late_message_of_a_group_has_the_state_of_a_member_that_fails() {
             let opening =
                 deliveries::get(&mut tx, asked.scene.organisation(), id).await.unwrap().unwrap();
             assert_eq!(
-                deliveries::standing(&mut tx, &opening).await.unwrap().unwrap().state,
+                deliveries::load_alert_status(&mut tx, &opening).await.unwrap().unwrap().state,
                 state
             );
         }

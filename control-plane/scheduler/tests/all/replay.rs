@@ -8,7 +8,7 @@ use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::liveness::{Cursor, round};
-use hyperverge_control_store::history::{self, Span};
+use hyperverge_control_store::history::{self, MonitorSpan};
 use hyperverge_control_store::{Store, params};
 use hyperverge_test_fixtures::app::App;
 use hyperverge_test_fixtures::scene::Scene;
@@ -60,14 +60,14 @@ impl ApiScene {
         let opened = self.scene.incident("two").await.opened_at;
         for monitor in monitors {
             let now = self.scene.fixture.shared.store.now().await.unwrap();
-            let span = Span {
+            let span = MonitorSpan {
                 organisation_id: self.scene.organisation(),
                 monitor_id: monitor,
                 from: opened,
                 until: now,
             };
             let mut tx = self.scene.fixture.shared.store.read().await.unwrap();
-            let outages = history::outages(&mut tx, span, 9).await.unwrap();
+            let outages = history::load_outages(&mut tx, span, 9).await.unwrap();
             let pages = &outages[0].notifications;
             let kinds: Vec<NoticeKind> = pages.iter().map(|page| page.kind).collect();
             assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);

@@ -88,7 +88,7 @@ async fn suppression_is_kept_as_long_as_what_it_explains() {
         }
 
         let then = now - 95 * DAY_MS;
-        let held = suppressions::active(&mut tx, organisation, then).await.unwrap();
+        let held = suppressions::list_active(&mut tx, organisation, then).await.unwrap();
         assert_eq!(held.len(), 3, "the past is still answered for");
     })
     .await;
@@ -114,7 +114,7 @@ async fn confirmations_are_deleted_with_their_results() {
                 requested_at: asked_at,
                 expires_at: asked_at + TimeDelta::from_mins(1),
             };
-            confirmations::ask(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
+            confirmations::start_round(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
         }
         tx.commit().await.unwrap();
 
@@ -142,17 +142,17 @@ async fn what_explains_results_goes_with_them() {
             tx.execute(lost, params![organisation, &agents[0], at - TimeDelta::from_millis(1)])
                 .await
                 .unwrap();
-            agents::regain_trust(&mut tx, organisation, agents, at).await.unwrap();
+            agents::mark_trusted(&mut tx, organisation, agents, at).await.unwrap();
             let (monitor_id, region_id) = (clock::new_id(), clock::new_id());
             let (agent_id, reason) = ("it".to_owned(), SkipReason::Cooldown);
             let skipped = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
             confirmations::record_skipped(&mut tx, organisation, &skipped, at).await.unwrap();
-            presence::hear(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();
+            presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();
         }
         let lost =
             "INSERT INTO discredits (organisation_id, agent_id, lost_at) VALUES ($1, 'it', 1)";
         tx.execute(lost, params![organisation]).await.unwrap();
-        presence::hear(&mut tx, Role::Gateway, clock::new_id(), now).await.unwrap();
+        presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), now).await.unwrap();
         tx.commit().await.unwrap();
 
         retention::round(&fixture.shared, clock::new_id()).await.unwrap();

@@ -45,7 +45,7 @@ async fn what_one_agent_alone_fails_is_about_the_agent() {
         );
 
         let mut tx = scene.begin().await;
-        let standings = agents::standings(&mut tx, scene.organisation()).await.unwrap();
+        let standings = agents::list_trust_states(&mut tx, scene.organisation()).await.unwrap();
         assert_eq!(standings.iter().filter(|one| one.distrusted_at.is_some()).count(), 1);
         drop(tx);
 
@@ -89,7 +89,7 @@ async fn distrusted(scene: &mut Scene) -> Vec<MonitorId> {
     scene.round().await;
 
     let mut tx = scene.begin().await;
-    let standings = agents::standings(&mut tx, scene.organisation()).await.unwrap();
+    let standings = agents::list_trust_states(&mut tx, scene.organisation()).await.unwrap();
     assert_eq!(standings.iter().filter(|one| one.distrusted_at.is_some()).count(), 1);
     all
 }
@@ -148,7 +148,7 @@ async fn what_comes_in_while_an_agent_is_believed_again_stays() {
         states::lock(&mut ingest, organisation, vec![all[0]]).await.unwrap();
         let now = ingest.now().await.unwrap();
         let newer = StateRow { latest_slot: now.as_millis() / 60_000 + 7, ..failed(now, "status") };
-        states::put_row(&mut ingest, organisation, all[0], region, &newer).await.unwrap();
+        states::upsert_region_state(&mut ingest, organisation, all[0], region, &newer).await.unwrap();
 
         let shared = scene.fixture.shared.clone();
         let mut correlator = std::mem::replace(&mut scene.correlator, Correlator::new(shared.run));
@@ -159,9 +159,9 @@ async fn what_comes_in_while_an_agent_is_believed_again_stays() {
         round.await.unwrap().unwrap();
 
         let mut tx = store.read().await.unwrap();
-        let standings = agents::standings(&mut tx, organisation).await.unwrap();
+        let standings = agents::list_trust_states(&mut tx, organisation).await.unwrap();
         assert!(standings.iter().all(|one| one.distrusted_at.is_none()), "believed again");
-        let rows = states::rows(&mut tx, organisation, vec![all[0]]).await.unwrap();
+        let rows = states::load_region_states(&mut tx, organisation, vec![all[0]]).await.unwrap();
         assert_eq!(rows[0].2.latest_slot, newer.latest_slot, "the newest is not forgotten");
         assert_eq!(rows[0].2.state, RegionState::Unknown, "and counts no more than the others");
     })
@@ -202,7 +202,7 @@ async fn a_region_whose_agents_are_all_at_fault_is_one_incident() {
         };
         for monitor in &all {
             let region = scene.seat(0).0;
-            states::put_row(&mut tx, scene.organisation(), *monitor, region, &up).await.unwrap();
+            states::upsert_region_state(&mut tx, scene.organisation(), *monitor, region, &up).await.unwrap();
         }
         tx.commit().await.unwrap();
 
@@ -216,7 +216,7 @@ async fn a_region_whose_agents_are_all_at_fault_is_one_incident() {
         let distrusted = "region-1 is distrusted: its agents see 8 monitors fail";
         assert!(summary.starts_with(distrusted), "{summary}");
         let mut tx = scene.begin().await;
-        let standings = agents::standings(&mut tx, scene.organisation()).await.unwrap();
+        let standings = agents::list_trust_states(&mut tx, scene.organisation()).await.unwrap();
         assert_eq!(standings.iter().filter(|one| one.distrusted_at.is_some()).count(), 2);
     })
     .await;

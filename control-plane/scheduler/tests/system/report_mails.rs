@@ -66,7 +66,7 @@ async fn mail_waits_until_the_record_of_its_period_is_complete() {
         tx.execute("UPDATE report_schedules SET due_at = due_at - $1", params![24 * HOUR_MS])
             .await
             .unwrap();
-        record::mark_all(&mut tx, now - 72 * HOUR_MS, now).await.unwrap();
+        record::mark_all_outdated(&mut tx, now - 72 * HOUR_MS, now).await.unwrap();
         tx.commit().await.unwrap();
 
         report_mails::round(&editor.app.shared).await.unwrap();

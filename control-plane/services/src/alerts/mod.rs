@@ -33,11 +33,11 @@ pub fn load_alerts(
     Box::pin(async move {
         let (mut snapshot, marks) = related(tx, organisation_id, incidents).await?;
         snapshot.announced_since = marks.iter().filter_map(|(_, it)| it.announced_since).min();
-        let recipients = channels::recipients(tx, organisation_id, times.start).await?;
+        let recipients = channels::load_recipient_resolver(tx, organisation_id, times.start).await?;
         add_facts(tx, organisation_id, &mut snapshot, times.start).await?;
 
         let all = times.start..times.end + TimeDelta::MILLISECOND;
-        snapshot.paging.suppressions = suppressions::within(tx, organisation_id, &all).await?;
+        snapshot.paging.suppressions = suppressions::list_in_range(tx, organisation_id, &all).await?;
         if recipients.routes.iter().any(|route| !route.escalate.is_empty()) {
             add_pauses(tx, organisation_id, &mut snapshot, times.end).await?;
         }
@@ -56,22 +56,22 @@ async fn related(
     let (mut snapshot, mut found_marks, mut held) =
         (AlertSnapshot::default(), Vec::new(), BTreeMap::new());
     while !next.is_empty() {
-        found_marks.extend(marks::of(tx, organisation_id, &next).await?);
-        let mut new = incidents::these(tx, organisation_id, next.clone()).await?;
-        let led = groups::all_led_by(tx, organisation_id, next).await?;
+        found_marks.extend(marks::list_for_incidents(tx, organisation_id, &next).await?);
+        let mut new = incidents::get_many(tx, organisation_id, next.clone()).await?;
+        let led = groups::find_by_leads(tx, organisation_id, next).await?;
         if !led.is_empty() {
             found_marks.extend(
-                marks::of_groups(tx, organisation_id, led.iter().map(|it| it.id).collect()).await?,
+                marks::list_for_groups(tx, organisation_id, led.iter().map(|it| it.id).collect()).await?,
             );
             new.extend(
-                incidents::in_groups(tx, organisation_id, led.iter().map(|it| it.id).collect())
+                incidents::list_in_groups(tx, organisation_id, led.iter().map(|it| it.id).collect())
                     .await?,
             );
         }
         snapshot.groups.extend(led.into_iter().map(|group| (group.id, group)));
 
         let ids: Vec<IncidentId> = new.iter().map(|it| it.id).collect();
-        let rows = alerts::members(tx, organisation_id, &ids).await?;
+        let rows = alerts::load_members(tx, organisation_id, &ids).await?;
         let others =
             new.iter().filter_map(|it| it.group_id).filter(|id| !snapshot.groups.contains_key(id));
         let others: BTreeSet<GroupId> = others.collect();
@@ -82,7 +82,7 @@ async fn related(
 
         named.retain(|id| !snapshot.paging.incidents.contains_key(id));
         if !others.is_empty() {
-            let others = groups::some(tx, organisation_id, others.into_iter().collect()).await?;
+            let others = groups::get_many(tx, organisation_id, others.into_iter().collect()).await?;
             named.extend(others.iter().map(|group| group.lead_incident_id));
         }
         next = named.into_iter().collect();
@@ -100,13 +100,13 @@ async fn add_facts(
 ) -> Result<(), StoreError> {
     let paging = &mut snapshot.paging;
     let (incidents, ids) = (&paging.incidents, Vec::from_iter(paging.incidents.keys().copied()));
-    snapshot.pending = intents::waiting_among(tx, organisation_id, ids.clone()).await?;
-    snapshot.outbox = alerts::outbox(tx, organisation_id, ids).await?;
+    snapshot.pending = intents::incidents_with_pending(tx, organisation_id, ids.clone()).await?;
+    snapshot.outbox = alerts::load_outboxes(tx, organisation_id, ids).await?;
 
     let older: Vec<&Incident> = incidents.values().filter(|it| it.has_legacy_announcement()).collect();
     if !older.is_empty() {
         let decided =
-            intents::decided_at(tx, organisation_id, older.iter().map(|it| it.id).collect())
+            intents::opening_decision_times(tx, organisation_id, older.iter().map(|it| it.id).collect())
                 .await?;
         let at = |it: &&Incident| (it.id, decided.get(&it.id).copied().unwrap_or(it.opened_at));
         snapshot.legacy_announcements = older.iter().map(at).collect();
@@ -114,11 +114,11 @@ async fn add_facts(
 
     let open: Vec<&Incident> = incidents.values().filter(|it| it.resolved_at.is_none()).collect();
     paging.affected = affected(tx, organisation_id, &open).await?;
-    snapshot.resumed_at = presence::returned_at(tx, now - RESUME_GRACE_PERIOD, now).await?;
+    snapshot.resumed_at = presence::last_resumed_at(tx, now - RESUME_GRACE_PERIOD, now).await?;
     let doubted = open.iter().filter_map(|it| snapshot.resumed_at.and(it.monitor_id()));
     let doubted: Vec<MonitorId> = doubted.collect();
     paging.monitors = monitor_facts(tx, organisation_id, incidents, &doubted, now).await?;
-    paging.objectives = objectives::of_incidents(tx, organisation_id, incidents).await?;
+    paging.objectives = objectives::specs_for_incidents(tx, organisation_id, incidents).await?;
     Ok(())
 }
 
@@ -139,8 +139,8 @@ async fn add_pauses(
     if let Some(range) = from.map(|from| from..until).filter(|range| !range.is_empty()) {
         let monitors: BTreeSet<MonitorId> = open.filter_map(Incident::monitor_id).collect();
         let monitors = monitors.into_iter().collect();
-        let by_monitor = suppressions::covering(tx, organisation_id, monitors, &range).await?;
-        let by_incident = suppressions::of_incidents(tx, organisation_id, &range).await?;
+        let by_monitor = suppressions::suppressed_periods(tx, organisation_id, monitors, &range).await?;
+        let by_incident = suppressions::incident_silence_periods(tx, organisation_id, &range).await?;
         snapshot.suppressed_periods = by_monitor.into_iter().map(|(id, times)| (id.as_uuid(), times)).collect();
         snapshot.suppressed_periods.extend(by_incident.into_iter().map(|(id, times)| (id.as_uuid(), times)));
     }

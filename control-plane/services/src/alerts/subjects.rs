@@ -25,14 +25,14 @@ pub async fn monitor_facts(
 ) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
     let ids: BTreeSet<MonitorId> = incidents.values().filter_map(Incident::monitor_id).collect();
     let ids: Vec<MonitorId> = ids.into_iter().collect();
-    let specs = monitors::newest_specs(tx, organisation_id, ids.clone()).await?;
-    let states = states::verdicts(tx, organisation_id, ids).await?;
+    let specs = monitors::latest_specs(tx, organisation_id, ids.clone()).await?;
+    let states = states::load_verdicts(tx, organisation_id, ids).await?;
     let mut verdicts: BTreeMap<MonitorId, Verdict> =
         states.iter().map(|(id, state)| (*id, state.verdict)).collect();
 
     let (mut in_doubt, mut revised, mut failed) =
         (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
-    for monitor in states::watched(tx, organisation_id, speaking).await? {
+    for monitor in states::load_monitors(tx, organisation_id, speaking).await? {
         in_doubt.extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
         revised.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
         failed.extend(monitor.quorum_failed_at(now).map(|at| (monitor.monitor_id, at)));
@@ -41,7 +41,7 @@ pub async fn monitor_facts(
 
     let jobs = specs.iter().filter(|(_, spec)| spec.kind == Kind::Heartbeat);
     let mut outputs =
-        heartbeats::outputs(tx, organisation_id, jobs.map(|(id, _)| *id).collect()).await?;
+        heartbeats::load_log_tails(tx, organisation_id, jobs.map(|(id, _)| *id).collect()).await?;
 
     let facts = specs.into_iter().map(|(id, spec)| {
         let facts = MonitorFacts {
@@ -81,8 +81,8 @@ pub async fn affected(
         return Ok(BTreeMap::new());
     }
 
-    let monitors = monitors::enabled(tx, organisation_id).await?;
-    let states = states::verdicts(tx, organisation_id, monitors.keys().copied().collect()).await?;
+    let monitors = monitors::load_all_enabled(tx, organisation_id).await?;
+    let states = states::load_verdicts(tx, organisation_id, monitors.keys().copied().collect()).await?;
     let mut all: Vec<_> = monitors
         .iter()
         .map(|(id, monitor)| {
@@ -91,7 +91,7 @@ pub async fn affected(
         .collect();
     all.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
 
-    let regions = assignments::regions(tx, organisation_id).await?;
+    let regions = assignments::list_active_regions(tx, organisation_id).await?;
     let of = |incident: &&&Incident| {
         let region = incident.regions.first().map(|region| region.region.as_str());
         let is_private = regions.iter().any(|it| it.is_private && Some(&*it.name) == region);

@@ -102,7 +102,7 @@ impl AccessTokens {
         };
 
         let mut header = Header::new(Algorithm::EdDSA);
-        let key = self.keys.session();
+        let key = self.keys.session_key();
         header.kid = Some(identity::fingerprint(&key).short());
         // Despite the constructor's name, these bytes aren't DER. The library passes them unchanged
         // to `PROVIDER`, which expects a raw key.
@@ -118,7 +118,7 @@ impl AccessTokens {
         }
 
         let key_id = jsonwebtoken::decode_header(token).ok().and_then(|header| header.kid);
-        let key = key_id.and_then(|id| self.keys.session_public(&id));
+        let key = key_id.and_then(|id| self.keys.session_public_key(&id));
         let decoding = DecodingKey::from_ed_der(key.ok_or(AccessError::Invalid)?.as_bytes());
         let data = jsonwebtoken::decode::<Claims>(token, &decoding, &self.validation).map_err(
             |error| match error.kind() {
@@ -211,7 +211,7 @@ mod tests {
     fn a_token_says_what_was_put_in() {
         let tokens = tokens(1);
         let claims =
-            tokens.read(&issue(&tokens, hyperverge_control_base::clock::wall_ms())).expect("good");
+            tokens.read(&issue(&tokens, hyperverge_control_base::clock::wall())).expect("good");
         assert_eq!((claims.role, claims.generation), (Role::Editor, 3));
         assert_eq!(claims.exp - claims.iat, 900);
     }
@@ -220,14 +220,14 @@ mod tests {
     fn an_old_token_has_expired() {
         let tokens = tokens(1);
         let old =
-            issue(&tokens, hyperverge_control_base::clock::wall_ms() - TimeDelta::from_mins(16));
+            issue(&tokens, hyperverge_control_base::clock::wall() - TimeDelta::from_mins(16));
         assert!(matches!(tokens.read(&old), Err(AccessError::Expired)));
     }
 
     #[test]
     fn another_key_another_algorithm_and_a_changed_claim_are_refused() {
         let ours = tokens(1);
-        let now = hyperverge_control_base::clock::wall_ms();
+        let now = hyperverge_control_base::clock::wall();
         let foreign = issue(&tokens(2), now);
         let good = issue(&ours, now);
         let parts: Vec<&str> = good.split('.').collect();

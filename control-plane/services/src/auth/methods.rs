@@ -32,7 +32,7 @@ pub async fn is_linked(
     settings: &OidcSettings,
     user: &User,
 ) -> Result<bool, StoreError> {
-    Ok(identities::of_user(tx, &settings.issuer, (user.organisation, user.id)).await?.is_some())
+    Ok(identities::find_by_user(tx, &settings.issuer, (user.organisation, user.id)).await?.is_some())
 }
 
 /// Returns `true` if the user may set a password through an emailed link.
@@ -52,6 +52,6 @@ pub async fn may_reset_password(
     // needs a password in order to link their account.
     let account = accounts::get(tx, (user.organisation, user.id)).await?;
     let may_be_theirs =
-        user.role != Role::Owner && account.is_some_and(|one| one.may_be_of_provider());
+        user.role != Role::Owner && account.is_some_and(|one| one.may_be_legacy_sso_account());
     Ok(settings.passwords && !may_be_theirs && !is_linked(tx, settings, user).await?)
 }

@@ -101,13 +101,13 @@ impl PageGuard {
 /// Issues a pass that grants access to the page until `expires_at`, or until its password changes.
 pub fn pass(keys: &Keys, stored: &PagePassword, until: Timestamp) -> String {
     BASE64_URL_SAFE_NO_PAD
-        .encode(keys.seal(place(stored).as_bytes(), &until.as_millis().to_be_bytes()))
+        .encode(keys.encrypt(place(stored).as_bytes(), &until.as_millis().to_be_bytes()))
 }
 
 /// Returns `true` if `token` is an unexpired pass for the page's current password.
 pub fn is_pass(keys: &Keys, stored: &PagePassword, text: &str, now: Timestamp) -> bool {
     let sealed = BASE64_URL_SAFE_NO_PAD.decode(text).unwrap_or_default();
-    let until = keys.open_sealed(place(stored).as_bytes(), &sealed).unwrap_or_default();
+    let until = keys.decrypt(place(stored).as_bytes(), &sealed).unwrap_or_default();
     <[u8; 8]>::try_from(until)
         .is_ok_and(|until| now < Timestamp::from_millis(i64::from_be_bytes(until)))
 }

@@ -10,7 +10,7 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
 use hyperverge_control_store::record::MarkReason;
-use hyperverge_control_store::states::{self, Outlook, Place};
+use hyperverge_control_store::states::{self, EvaluationHints, RegionStateKey};
 use hyperverge_control_store::{StoreError, Tx, record};
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeMap;
@@ -52,19 +52,19 @@ async fn write(
     let (mut outdated, mut resolved, mut opened) = (BTreeMap::new(), Vec::new(), Vec::new());
 
     let size = OutageSize::read(tx, organisation_id, monitors, now).await?;
-    let outlook = |one: &mut LoadedMonitor| Outlook {
+    let outlook = |one: &mut LoadedMonitor| EvaluationHints {
         monitor_id: one.snapshot.state.monitor_id,
         unchanged_until: size.unchanged_until(one, now),
         recent: one.changes.recent_checks.take(),
     };
-    let outlooks: Vec<Outlook> = monitors.iter_mut().map(outlook).collect();
+    let outlooks: Vec<EvaluationHints> = monitors.iter_mut().map(outlook).collect();
 
     let mut waits = BTreeMap::new();
     for monitor in monitors {
         let wait = size.wait_for_regions(monitor, now);
         let state = &monitor.snapshot.state;
         for (region_id, row) in std::mem::take(&mut monitor.changes.rows) {
-            let place = Place { monitor_id: state.monitor_id, region_id };
+            let place = RegionStateKey { monitor_id: state.monitor_id, region_id };
             match row {
                 Some(row) => rows.push((place, row)),
                 None => steady.push(place),
@@ -88,7 +88,7 @@ async fn write(
             None if new.change.intent.is_some_and(|it| !it.is_low_priority) => opened.push(monitor_id),
             Some(known) if new.recovered_at.is_some() => {
                 let is_uncertain = monitor.changes.is_recovery_uncertain;
-                resolved.push(record::End { incident_id: known.id, monitor_id, is_uncertain });
+                resolved.push(record::ResolvedIncident { incident_id: known.id, monitor_id, is_uncertain });
             }
             Some(_) if new.change.intent.is_some_and(|it| !it.is_low_priority) => opened.push(monitor_id),
             _ => {}
@@ -96,20 +96,20 @@ async fn write(
         changes.push(new);
     }
 
-    states::put_rows(tx, organisation_id, &rows).await?;
-    states::delete_rows_at(tx, organisation_id, &steady).await?;
-    summary.reached = incidents::newly_reached(tx, organisation_id, &changes).await?;
+    states::upsert_region_states(tx, organisation_id, &rows).await?;
+    states::delete_region_states(tx, organisation_id, &steady).await?;
+    summary.reached = incidents::newly_reached_scopes(tx, organisation_id, &changes).await?;
     let events = incidents::record_all(tx, organisation_id, &changes, now).await?;
     summary.events = events.into_iter().zip(&changes).filter_map(IncidentEvent::new).collect();
     states::set_verdicts(tx, organisation_id, &verdicts).await?;
-    states::set_outlooks(tx, organisation_id, &outlooks).await?;
+    states::save_evaluation_hints(tx, organisation_id, &outlooks).await?;
 
-    record::mark(tx, organisation_id, &outdated, MarkReason::Evaluation(&waits), now).await?;
+    record::mark_outdated(tx, organisation_id, &outdated, MarkReason::Evaluation(&waits), now).await?;
     resolved.retain(|end| outdated.contains_key(&end.monitor_id));
-    record::hold_ends(tx, organisation_id, &resolved, now).await?;
+    record::defer_recoveries(tx, organisation_id, &resolved, now).await?;
     // Expedite pending recovery notifications, so that they don't arrive after the next outage's
     // alert.
-    record::hurry_ends(tx, organisation_id, &opened, now).await?;
+    record::expedite_recoveries(tx, organisation_id, &opened, now).await?;
 
     for NewChange { subject, change, .. } in &changes {
         summary.note(&subject.name, change);

@@ -25,24 +25,24 @@ pub async fn evaluate_channel(
     now: Timestamp,
 ) -> Result<bool, StoreError> {
     let (organisation, name, id) = (channel.organisation_id, &channel.name, channel.id.to_string());
-    let open = incidents::open_of(tx, organisation, SubjectKind::Channel, &id).await?;
+    let open = incidents::lock_open(tx, organisation, SubjectKind::Channel, &id).await?;
     let condition = match (open, channel.failing_since) {
-        (Some(_), _) if !channel.is_wanted() => condition::unrecovered_condition(name, ClosureReason::Disabled),
+        (Some(_), _) if !channel.is_expected_to_deliver() => condition::unrecovered_condition(name, ClosureReason::Disabled),
         (Some((_, open)), None) => {
             let accepted_at = deliveries::last_accepted_at(tx, organisation, channel.id).await?;
             condition::cleared_condition(&open, name, accepted_at, now)
         }
         (open, Some(since))
-            if channel.is_wanted()
+            if channel.is_expected_to_deliver()
                 && (open.is_some()
-                    || channel.disabled.is_some()
+                    || channel.disabled_reason.is_some()
                     || now - since >= condition::FAILURE_GRACE_PERIOD) =>
         {
             let last = deliveries::last_error(tx, organisation, channel.id).await?;
             condition::failing_condition(
                 name,
                 since,
-                &channel.disabled.clone().or(last).unwrap_or_default(),
+                &channel.disabled_reason.clone().or(last).unwrap_or_default(),
                 now,
             )
         }
@@ -61,6 +61,6 @@ async fn follow(
     let (subject, organisation) =
         (Subject { kind: SubjectKind::Channel, id, name }, channel.organisation_id);
     let (change, _) =
-        incidents::follow(tx, organisation, &subject, |_| condition, json!({}), now).await?;
+        incidents::apply_condition(tx, organisation, &subject, |_| condition, json!({}), now).await?;
     Ok(change.inspect(|change| warn!(summary = change.summary, "a channel")).is_some())
 }

@@ -59,12 +59,12 @@ pub async fn ask(
         budget = recent(tx, organisation_id, now).await?;
         budget.targets = confirmations::confirmation_targets(tx, organisation_id, wanted).await?;
     }
-    budget.latest_by_monitor = confirmations::newest(tx, organisation_id, ids, now).await?;
+    budget.latest_by_monitor = confirmations::load_latest(tx, organisation_id, ids, now).await?;
 
     let evaluated = began.map(|one| (&one.snapshot.monitor, &one.changes));
     let decided = confirm(evaluated, budget, &mut clock::new_id, now);
     for (confirmation, regions) in &decided.requested {
-        confirmations::ask(tx, organisation_id, confirmation, regions).await?;
+        confirmations::start_round(tx, organisation_id, confirmation, regions).await?;
         confirmed.asked += 1;
     }
     for skipped in &decided.skipped {
@@ -80,6 +80,6 @@ pub(super) async fn recent(
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<ConfirmationBudget, StoreError> {
-    let recent = confirmations::recent(tx, organisation_id, now.saturating_sub(RATE_LIMIT_WINDOW)).await?;
+    let recent = confirmations::count_recent(tx, organisation_id, now.saturating_sub(RATE_LIMIT_WINDOW)).await?;
     Ok(ConfirmationBudget { recent, ..ConfirmationBudget::default() })
 }

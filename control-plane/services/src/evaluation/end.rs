@@ -49,10 +49,10 @@ pub fn end_all<'a>(
         let stops_checks = matches!(ending, ClosureReason::Deleted | ClosureReason::Disabled);
         reset(tx, organisation_id, locked, now).await?;
         if stops_checks {
-            states::unwatch(tx, organisation_id, ids.clone(), now).await?;
+            states::mark_unmonitored(tx, organisation_id, ids.clone(), now).await?;
         }
-        states::delete_rows(tx, organisation_id, ids.clone()).await?;
-        confirmations::end(tx, organisation_id, ids.clone(), now).await?;
+        states::reset_region_states(tx, organisation_id, ids.clone()).await?;
+        confirmations::close_open_rounds(tx, organisation_id, ids.clone(), now).await?;
 
         let kind = SubjectKind::Monitor;
         // A monitor can have three open incidents: an outage, a warning that preceded it, and a
@@ -60,7 +60,7 @@ pub fn end_all<'a>(
         for of_certificates in [false, false, true] {
             let ids = ids.iter().map(MonitorId::to_string).collect();
             let mut found =
-                incidents::open_on(tx, organisation_id, kind, ids, of_certificates).await?;
+                incidents::load_open_by_track(tx, organisation_id, kind, ids, of_certificates).await?;
             let (mut changes, mut ends) = (Vec::new(), Vec::new());
             for &(monitor_id, MonitorSpec { name, labels, .. }) in monitors {
                 let Some((id, (incident, open))) = found.remove_entry(&monitor_id.to_string())
@@ -73,7 +73,7 @@ pub fn end_all<'a>(
                 });
                 summary.note(name, &change);
                 if stops_checks && open.max_down_scope.is_some() {
-                    ends.push(record::End {
+                    ends.push(record::ResolvedIncident {
                         incident_id: incident.id,
                         monitor_id,
                         is_uncertain: false,
@@ -93,7 +93,7 @@ pub fn end_all<'a>(
             }
 
             incidents::record_all(tx, organisation_id, &changes, now).await?;
-            record::hold_ends(tx, organisation_id, &ends, now).await?;
+            record::defer_recoveries(tx, organisation_id, &ends, now).await?;
         }
         Ok(summary)
     })
@@ -121,7 +121,7 @@ async fn reset(
 
     let outdated =
         next.iter().map(|it| (it.monitor_id, OutdatedHistory { from: now, is_late: false })).collect();
-    record::mark(
+    record::mark_outdated(
         tx,
         organisation_id,
         &outdated,
@@ -132,7 +132,7 @@ async fn reset(
 
     let outlooks: Vec<_> = next
         .iter()
-        .map(|it| states::Outlook::with_recent(it.monitor_id, Default::default()))
+        .map(|it| states::EvaluationHints::with_recent(it.monitor_id, Default::default()))
         .collect();
-    states::set_outlooks(tx, organisation_id, &outlooks).await
+    states::save_evaluation_hints(tx, organisation_id, &outlooks).await
 }

@@ -25,12 +25,12 @@ pub fn evaluate_jobs(
         let ids: Vec<MonitorId> = locked.iter().map(|state| state.monitor_id).collect();
         let summary = evaluate_locked(tx, organisation_id, locked, group_wait_ms, now).await?;
 
-        let reported = heartbeats::reported(tx, organisation_id, ids.clone()).await?;
-        for (id, _, spec) in states::specs(tx, organisation_id, &ids).await? {
+        let reported = heartbeats::load_states(tx, organisation_id, ids.clone()).await?;
+        for (id, _, spec) in states::load_specs(tx, organisation_id, &ids).await? {
             let known = reported.get(&id).filter(|_| spec.kind == Kind::Heartbeat);
             let look_at =
                 known.map_or(Timestamp::MAX, |known| next_look(&job_status(&spec, known, now), now));
-            heartbeats::look_at(tx, organisation_id, id, look_at).await?;
+            heartbeats::schedule_next(tx, organisation_id, id, look_at).await?;
         }
         Ok(summary)
     })
@@ -51,7 +51,7 @@ pub async fn add_report(
     };
 
     reported.record_ping(&spec, report.kind, report.exit_code, report.at);
-    heartbeats::add(tx, job, report, &reported).await?;
+    heartbeats::insert_report(tx, job, report, &reported).await?;
     let now = tx.now().await?.max(report.at);
     summary.add(evaluate_jobs(tx, organisation_id, locked, group_wait_ms, now).await?);
     Ok(Some(summary))
@@ -69,8 +69,8 @@ pub async fn lock_job(
 ) -> Result<Option<LockedJob>, StoreError> {
     let mut locked = states::lock(tx, organisation_id, vec![monitor_id]).await?;
     let reported =
-        heartbeats::reported(tx, organisation_id, vec![monitor_id]).await?.remove(&monitor_id);
-    let spec = states::specs(tx, organisation_id, &[monitor_id]).await?.pop();
+        heartbeats::load_states(tx, organisation_id, vec![monitor_id]).await?.remove(&monitor_id);
+    let spec = states::load_specs(tx, organisation_id, &[monitor_id]).await?.pop();
     let Some((reported, (.., spec))) = reported.zip(spec) else { return Ok(None) };
 
     let (now, mut summary) = (tx.now().await?, EvaluationSummary::default());

@@ -32,10 +32,10 @@ pub async fn load(
 
     let mut states: BTreeMap<MonitorId, MonitorState> =
         locked.into_iter().map(|state| (state.monitor_id, state)).collect();
-    let watched = states::watched(tx, organisation_id, &ids).await?;
+    let watched = states::load_monitors(tx, organisation_id, &ids).await?;
     let subjects = ids.iter().map(MonitorId::to_string).collect();
     let mut open =
-        incidents::open_of_all(tx, organisation_id, SubjectKind::Monitor, subjects).await?;
+        incidents::lock_open_many(tx, organisation_id, SubjectKind::Monitor, subjects).await?;
 
     let loaded = watched.into_iter().filter_map(|monitor| {
         let state = states.remove(&monitor.monitor_id)?;

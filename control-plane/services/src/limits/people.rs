@@ -16,4 +16,4 @@ pub const PROVIDER_RETRY_MS: TimeDelta = TimeDelta::from_hours(1);
 /// Maximum number of users revalidated with the SSO provider per run.
 pub const PROVIDER_CHECKS: usize = 100;
 /// How long the SSO provider's confirmation of a user remains valid.
-pub const CONFIRMED_FOR_MS: TimeDelta = super::PROVIDER_CHECK_MS.saturating_mul(2);
+pub const CONFIRMED_FOR_MS: TimeDelta = super::SSO_REVALIDATION_INTERVAL.saturating_mul(2);

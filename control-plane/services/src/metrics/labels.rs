@@ -170,7 +170,7 @@ pub(super) fn channel_kinds() -> Vec<String> {
 }
 
 pub(super) fn tables() -> Vec<String> {
-    let others = retention::TABLES.iter().map(|table| table.name);
+    let others = retention::RULES.iter().map(|table| table.name);
     std::iter::once("results").chain(others).map(str::to_owned).collect()
 }
 

@@ -60,7 +60,7 @@ pub async fn send_account_mail(
         id: clock::new_id(),
         channel_name: String::new(),
         recipient: mail.to,
-        content: Content::Test { at: clock::wall_ms() },
+        content: Content::Test { at: clock::wall() },
         message: Message {
             headline: mail.subject.to_owned(),
             lead: mail.lead,

@@ -59,12 +59,12 @@ impl ActionTicket {
         let ids = [self.organisation.as_uuid(), self.incident.as_uuid(), self.channel.as_uuid()];
         let mut plain: Vec<u8> = ids.iter().flat_map(|id| id.into_bytes()).collect();
         plain.extend(self.until.as_millis().to_be_bytes());
-        URL_SAFE_NO_PAD.encode(keys.seal_repeatably(PLACE, &plain))
+        URL_SAFE_NO_PAD.encode(keys.encrypt_deterministic(PLACE, &plain))
     }
 
     /// Decrypts a link's token. Returns `None` if it wasn't created by this installation.
     pub fn open(keys: &Keys, token: &str) -> Option<Self> {
-        let plain = keys.open_sealed(PLACE, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
+        let plain = keys.decrypt(PLACE, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
         let (ids, until) = plain.split_at_checked(48)?;
         let id = |at: usize| Uuid::from_slice(&ids[at * 16..(at + 1) * 16]).ok();
         let until = i64::from_be_bytes(until.try_into().ok()?);

@@ -20,7 +20,7 @@ use hyperverge_control_core::notification::{
 };
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::Channel;
-use hyperverge_control_store::deliveries::{self, Claimed, Opening};
+use hyperverge_control_store::deliveries::{self, ClaimedDelivery, OpeningNotification};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::{error, info, warn};
 use serde_json::Value;
@@ -32,7 +32,7 @@ use tokio_util::sync::CancellationToken;
 /// A claimed delivery with everything needed to send it.
 #[derive(Debug)]
 pub(super) struct Attempt {
-    pub(super) claimed: Arc<Claimed>,
+    pub(super) claimed: Arc<ClaimedDelivery>,
     pub(super) kind: ChannelKind,
     /// The decrypted channel, or an error message if its secrets couldn't be decrypted.
     channel: Arc<Result<OpenChannel, String>>,
@@ -57,9 +57,9 @@ enum Run {
 
 /// A claimed delivery with the stored context needed to compose its message.
 pub(super) struct Known {
-    claimed: Claimed,
+    claimed: ClaimedDelivery,
     circumstances: DeliveryContext,
-    opening: Option<Opening>,
+    opening: Option<OpeningNotification>,
     reference: Option<Value>,
     trace: Option<DeliveryTrace>,
 }
@@ -68,7 +68,7 @@ pub(super) struct Known {
 pub(super) async fn gather(
     tx: &mut Tx,
     exporter: Option<&Exporter>,
-    claimed: Claimed,
+    claimed: ClaimedDelivery,
     now: Timestamp,
 ) -> Result<Known, StoreError> {
     let delivery = &claimed.delivery;
@@ -79,17 +79,17 @@ pub(super) async fn gather(
         incident_state: None,
     };
     if circumstances.late_by().is_some() {
-        circumstances.incident_state = deliveries::standing(tx, delivery).await?;
+        circumstances.incident_state = deliveries::load_alert_status(tx, delivery).await?;
     }
 
-    let opening = match claimed.is_only {
+    let opening = match claimed.is_sole_delivery {
         true => None,
-        false => deliveries::opening_of(tx, delivery).await?,
+        false => deliveries::find_opening_notification(tx, delivery).await?,
     };
-    let is_answer = !claimed.is_only
+    let is_answer = !claimed.is_sole_delivery
         && delivery.notice.digest.is_none()
         && delivery.attempts < ANSWERING_ATTEMPTS;
-    let reference = if is_answer { deliveries::reference_of(tx, delivery).await? } else { None };
+    let reference = if is_answer { deliveries::find_provider_reference(tx, delivery).await? } else { None };
     let trace = DeliveryTrace::read(tx, exporter, delivery).await?;
     Ok(Known { claimed, circumstances, opening, reference, trace })
 }
@@ -106,7 +106,7 @@ impl Attempt {
         let delivery = &claimed.delivery;
         // A digest covers several incidents, so it has no opening notification to refer to.
         let opening = if delivery.notice.digest.is_none() { opening } else { None };
-        let is_old = opening.as_ref().map_or(delivery.is_old, |opening| opening.is_old);
+        let is_old = opening.as_ref().map_or(delivery.is_legacy, |opening| opening.is_legacy);
         let (opening_id, opening) = opening.map(|opening| (opening.id, opening.notice)).unzip();
 
         let mut outgoing = OutgoingMessage {
@@ -283,7 +283,7 @@ fn tell(shared: &Shared, attempt: &Attempt, label: &str, after: &DeliveryUpdate,
     }
 }
 
-async fn give_back(shared: &Shared, claimed: &Claimed) {
+async fn give_back(shared: &Shared, claimed: &ClaimedDelivery) {
     let release = async {
         let mut tx = shared.store.begin().await?;
         deliveries::release(&mut tx, claimed).await?;

@@ -4,7 +4,7 @@ use super::signing::SigningKeys;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::notification::ChannelConfig;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::channel_secrets::sent_config;
+use hyperverge_control_store::channel_secrets::decrypt_resolved_config;
 use hyperverge_control_store::channels::Channel;
 
 /// A channel with its secrets decrypted. Only kept in memory for the duration of an attempt.
@@ -18,7 +18,7 @@ pub(super) struct OpenChannel {
 impl OpenChannel {
     /// Decrypts the channel's secrets, returning an error message on failure.
     pub(super) fn open(keys: &Keys, channel: &Channel, now: Timestamp) -> Result<Self, String> {
-        let config = sent_config(keys, channel).map_err(|error| error.to_string())?;
+        let config = decrypt_resolved_config(keys, channel).map_err(|error| error.to_string())?;
         let is_signed = channel.kind().info().is_signed;
         let signing = is_signed.then(|| SigningKeys::open(keys, channel, now));
         let signing = signing.transpose().map_err(|error| error.to_string())?;

@@ -145,7 +145,7 @@ impl Connector {
             // behind a proxy.
             Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
                 if proxy.is_some()
-                    && !self.egress.is_direct(host, &[])
+                    && !self.egress.bypasses_proxy(host, &[])
                     && (self.owner == Owner::Operator
                         || (self.owner == Owner::Editor && is_tls)) =>
             {
@@ -165,7 +165,7 @@ impl Connector {
             self.owner == Owner::Operator && ips.iter().any(|ip| ip.to_canonical().is_loopback());
 
         let (stream, proxy_login): (Box<dyn Stream>, _) =
-            match proxy.filter(|_| !is_local && !self.egress.is_direct(host, &ips)) {
+            match proxy.filter(|_| !is_local && !self.egress.bypasses_proxy(host, &ips)) {
                 None => (Box::new(first_that_takes(&addresses).await?), None),
                 Some(proxy) if is_tls => (self.tunnel(&proxy, url).await?, None),
                 Some(proxy) => {

@@ -18,7 +18,7 @@ use hyperverge_control_core::ids::{ChannelId, OrganisationId, ProcessId};
 use hyperverge_control_core::notification::{DeliveryUpdate, NextStep};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::channels::{self, Channel};
-use hyperverge_control_store::deliveries::{self, Claim, Claimed};
+use hyperverge_control_store::deliveries::{self, ClaimRequest, ClaimedDelivery};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::{error, warn};
 use std::collections::BTreeMap;
@@ -176,7 +176,7 @@ impl Notifier {
         let mut due = deliveries::due_channels(&mut tx, now, limits::DUE_CHANNELS).await?;
         let monotonic = clock::monotonic();
         if self.counted_at.is_none_or(|at| monotonic - at >= limits::OUTBOX_COUNT) {
-            let (pending, dead) = deliveries::counts(&mut tx).await?;
+            let (pending, dead) = deliveries::count_pending_and_dead(&mut tx).await?;
             self.shared.metrics.deliveries_pending.set(pending);
             self.shared.metrics.deliveries_dead.set(dead);
             self.counted_at = Some(monotonic);
@@ -188,7 +188,7 @@ impl Notifier {
         self.quiet.retain(|_, until| *until > monotonic);
         let mut is_stalled = false;
         for channel in due {
-            if self.running.len() >= limits::DELIVERIES {
+            if self.running.len() >= limits::MAX_CONCURRENT_DELIVERIES {
                 break;
             }
             if self.quiet.contains_key(&channel) {
@@ -207,7 +207,7 @@ impl Notifier {
         if is_stalled {
             return Ok(());
         }
-        let done = (clock::wall_ms() - Timestamp::UNIX_EPOCH).to_std();
+        let done = (clock::wall() - Timestamp::UNIX_EPOCH).to_std();
         let last = &self.shared.metrics.task_last_success_timestamp_seconds;
         last.with_label_values(&["delivery"]).set(done.as_secs_f64());
         Ok(())
@@ -216,7 +216,7 @@ impl Notifier {
     /// Claims deliveries of one channel and starts their attempts.
     async fn start(&mut self, key: ChannelKey) -> Result<(), StoreError> {
         let busy = self.busy.get(&key).copied().unwrap_or(0);
-        if busy >= limits::CHANNEL_DELIVERIES {
+        if busy >= limits::MAX_CONCURRENT_CHANNEL_DELIVERIES {
             return Ok(());
         }
 
@@ -228,27 +228,27 @@ impl Notifier {
             return tx.commit().await;
         };
 
-        let places = if channel.failing_since.is_some() { 1 } else { limits::CHANNEL_DELIVERIES };
+        let places = if channel.failing_since.is_some() { 1 } else { limits::MAX_CONCURRENT_CHANNEL_DELIVERIES };
         let places = places.min(channel.kind().info().max_connections);
-        let free = places.min(limits::DELIVERIES - self.running.len() + busy).saturating_sub(busy);
+        let free = places.min(limits::MAX_CONCURRENT_DELIVERIES - self.running.len() + busy).saturating_sub(busy);
         if free == 0 {
             return Ok(());
         }
 
-        let claim = Claim {
+        let claim = ClaimRequest {
             organisation_id: key.0,
             channel_id: key.1,
-            holder: self.holder,
+            lease_holder: self.holder,
             now,
-            lease_ms: lease::milliseconds(self.pace.lease),
+            lease: lease::milliseconds(self.pace.lease),
             limit: i64::try_from(free).unwrap_or(1),
-            is_read: channel.kind().info().is_human_facing,
+            is_human_facing: channel.kind().info().is_human_facing,
         };
         let mut gathered = Vec::new();
         let recipients = channel.config.recipients();
         for claimed in deliveries::claim(&mut tx, &claim).await? {
             if !recipients.contains(&claimed.delivery.recipient) {
-                deliveries::finish(&mut tx, &claimed, &no_longer_notified(&claimed), now).await?;
+                deliveries::finish_attempt(&mut tx, &claimed, &no_longer_notified(&claimed), now).await?;
                 continue;
             }
             gathered.push(attempt::gather(&mut tx, self.shared.spans.get(), claimed, now).await?);
@@ -278,13 +278,13 @@ impl Notifier {
         let channel = channels::get(tx, key.0, key.1).await?;
         let reason = match &channel {
             None => "the channel was deleted".to_owned(),
-            Some(Channel { disabled: Some(cause), .. }) => {
+            Some(Channel { disabled_reason: Some(cause), .. }) => {
                 format!("the channel is disabled: {cause}")
             }
             Some(_) => return Ok(channel),
         };
 
-        let count = deliveries::bury_channel(tx, key.0, key.1, &reason, now).await?;
+        let count = deliveries::fail_pending_for_channel(tx, key.0, key.1, &reason, now).await?;
         warn!(channel = %key.1, buried = count, why = reason, "deliveries of a channel became dead letters");
         Ok(None)
     }
@@ -331,10 +331,10 @@ impl Notifier {
 }
 
 /// Returns the outcome that dead-letters a delivery whose recipient was removed from the channel.
-fn no_longer_notified(claimed: &Claimed) -> DeliveryUpdate {
+fn no_longer_notified(claimed: &ClaimedDelivery) -> DeliveryUpdate {
     DeliveryUpdate {
         next: NextStep::DeadLetter,
-        outcome_unknown: claimed.was_unknown,
+        outcome_unknown: claimed.prior_outcome_unknown,
         error: Some("no longer a recipient of the channel".to_owned()),
         disable_channel: false,
         channel_pause: None,

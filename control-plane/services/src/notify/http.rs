@@ -248,7 +248,7 @@ fn build(
 
     if let Some(keys) = &channel.signing {
         let (id, timestamp) =
-            (id.to_string(), clock::wall_ms().div_euclid(TimeDelta::from_secs(1)));
+            (id.to_string(), clock::wall().div_euclid(TimeDelta::from_secs(1)));
         let signature = keys.header(&id, timestamp, body.as_bytes());
         request = request
             .header("webhook-id", id)
@@ -274,7 +274,7 @@ async fn read(
     may_quote: bool,
 ) -> (HttpResponse, bool) {
     let status = response.status();
-    let retry_after = retry_after(response.headers(), clock::wall_ms());
+    let retry_after = retry_after(response.headers(), clock::wall());
     let mut why = format!("answered {status}");
     if status.is_redirection() {
         why.push_str("; redirects are not followed");

@@ -6,7 +6,7 @@ use crate::limits::LEASE_EXTENSIONS_APART_MS;
 use crate::shared::Shared;
 use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_store::deliveries::{self, Claimed};
+use hyperverge_control_store::deliveries::{self, ClaimedDelivery};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::warn;
 use std::ops::Range;
@@ -14,13 +14,13 @@ use std::time::Duration;
 
 /// Keeps renewing a delivery's lease until the delivery is finished or another process takes it
 /// over.
-pub(super) async fn keep(shared: &Shared, claimed: &Claimed, lease: Duration) {
+pub(super) async fn keep(shared: &Shared, claimed: &ClaimedDelivery, lease: Duration) {
     loop {
         tokio::time::sleep(lease / 3).await;
         let renew = async {
             let mut tx = shared.store.begin().await?;
             let until = tx.now().await?.saturating_add(milliseconds(lease));
-            let is_held = deliveries::renew(&mut tx, claimed, until).await?;
+            let is_held = deliveries::renew_lease(&mut tx, claimed, until).await?;
             tx.commit().await?;
             Ok::<_, StoreError>(is_held)
         };

@@ -7,7 +7,7 @@ use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryUpdate, AttemptResult, NextStep, plan_after_attempt};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::deliveries::{self, Claimed};
+use hyperverge_control_store::deliveries::{self, ClaimedDelivery};
 use hyperverge_control_store::{StoreError, channels};
 use hyperverge_logging::warn;
 use serde_json::Value;
@@ -22,7 +22,7 @@ const AGAIN: Duration = Duration::from_millis(250);
 /// The result of a finished attempt, waiting to be stored.
 #[derive(Debug, Clone)]
 pub(super) struct Outcome {
-    pub(super) claimed: Arc<Claimed>,
+    pub(super) claimed: Arc<ClaimedDelivery>,
     pub(super) result: AttemptResult,
     /// The provider's identifier for the message, used in later requests about it.
     pub(super) reference: Option<Value>,
@@ -106,7 +106,7 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, 
     let after = |outcome: &Outcome| {
         let Outcome { claimed, result, .. } = outcome;
         let (attempts, rng) = (claimed.delivery.attempts, &mut clock::rng());
-        let mut after = plan_after_attempt(attempts, claimed.was_unknown, result.clone(), now, rng);
+        let mut after = plan_after_attempt(attempts, claimed.prior_outcome_unknown, result.clone(), now, rng);
         after.error = after.error.map(|why| one_line(&why, DELIVERY_ERROR_CHARS));
         after
     };
@@ -115,15 +115,15 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, 
 
     let is_delivered = |after: &DeliveryUpdate| after.next == NextStep::Delivered;
     let delivered = decided.iter().filter(|(_, after)| is_delivered(after));
-    let delivered: Vec<&Claimed> = delivered.map(|(outcome, _)| &*outcome.claimed).collect();
-    let settled = deliveries::finish_delivered(&mut tx, &delivered, now).await?;
+    let delivered: Vec<&ClaimedDelivery> = delivered.map(|(outcome, _)| &*outcome.claimed).collect();
+    let settled = deliveries::mark_delivered(&mut tx, &delivered, now).await?;
 
     let (mut recorded, mut health) = (Vec::with_capacity(outcomes.len()), BTreeMap::new());
     for (outcome, after) in decided {
         let (claimed, delivery) = (&outcome.claimed, &outcome.claimed.delivery);
         let is_held = match is_delivered(&after) {
             true => settled.contains(&delivery.id),
-            false => deliveries::finish(&mut tx, claimed, &after, now).await?,
+            false => deliveries::finish_attempt(&mut tx, claimed, &after, now).await?,
         };
         if !is_held {
             recorded.push(None);
@@ -131,7 +131,7 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, 
         }
 
         if let Some(reference) = &outcome.reference {
-            deliveries::keep_reference(&mut tx, delivery, reference).await?;
+            deliveries::save_provider_reference(&mut tx, delivery, reference).await?;
         }
         let channel = (delivery.organisation_id, delivery.channel_id);
         health.insert(channel, (!is_delivered(&after)).then_some(now));
@@ -143,7 +143,7 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, 
     }
 
     for ((organisation_id, id), failing_since) in health {
-        channels::note_health(&mut tx, organisation_id, id, failing_since).await?;
+        channels::update_health(&mut tx, organisation_id, id, failing_since).await?;
     }
     tx.commit().await?;
     Ok(recorded)

@@ -34,13 +34,13 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
     let mut requests = Vec::new();
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    for organisation in organisations::ids(&mut tx).await? {
-        for channel in channels::all(&mut tx, organisation).await? {
-            if !channel.kind().info().alerts_expire || channel.disabled.is_some() {
+    for organisation in organisations::list_ids(&mut tx).await? {
+        for channel in channels::list_all(&mut tx, organisation).await? {
+            if !channel.kind().info().alerts_expire || channel.disabled_reason.is_some() {
                 continue;
             }
             let since = now.saturating_sub(ENDED_MS);
-            let known = deliveries::references(&mut tx, organisation, channel.id, since).await?;
+            let known = deliveries::list_provider_references(&mut tx, organisation, channel.id, since).await?;
             let Ok(opened) = OpenChannel::open(&shared.keys, &channel, now) else { continue };
             if let Some(request) = opened.config.refresh_request(known, now) {
                 requests.push((channel.name, opened, request));

@@ -4,7 +4,7 @@ use super::sender::Senders;
 use crate::reports::{self, CsvTable, Report};
 use crate::shared::Shared;
 use hyperverge_control_core::notification::AttemptResult;
-use hyperverge_control_store::report_mails::QueuedMail;
+use hyperverge_control_store::report_mails::QueuedEmail;
 use lettre::message::header::ContentType;
 use lettre::message::{Attachment, MultiPart};
 
@@ -37,7 +37,7 @@ impl ReportLetter {
     }
 
     /// Makes a single attempt to send the report to the recipient of `queued`.
-    pub async fn send(&self, shared: &Shared, mail: &QueuedMail) -> anyhow::Result<AttemptResult> {
+    pub async fn send(&self, shared: &Shared, mail: &QueuedEmail) -> anyhow::Result<AttemptResult> {
         let summary =
             MultiPart::alternative_plain_html(self.text.clone(), self.summary_html.clone());
         let mut body = MultiPart::mixed().multipart(summary);

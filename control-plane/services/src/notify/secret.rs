@@ -5,7 +5,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hyperverge_control_base::keys::{Keys, SealError};
+use hyperverge_control_base::keys::{Keys, DecryptError};
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_store::channels::Channel;
 use rand::{CryptoRng, RngExt};
@@ -23,7 +23,7 @@ pub enum SecretError {
     #[error("the channel has no signing secret")]
     Missing,
     #[error("cannot decrypt the channel's signing secret")]
-    Sealed(#[from] SealError),
+    Sealed(#[from] DecryptError),
 }
 
 impl SigningSecret {
@@ -45,14 +45,14 @@ impl SigningSecret {
         organisation_id: OrganisationId,
         channel_id: ChannelId,
     ) -> Vec<u8> {
-        keys.seal(sealed_secret_place(organisation_id, channel_id).as_bytes(), &self.0)
+        keys.encrypt(sealed_secret_place(organisation_id, channel_id).as_bytes(), &self.0)
     }
 
     /// Decrypts a stored channel's signing secret.
     pub fn open(keys: &Keys, channel: &Channel) -> Result<Self, SecretError> {
         let sealed = channel.sealed_secret.as_ref().ok_or(SecretError::Missing)?;
         let place = sealed_secret_place(channel.organisation_id, channel.id);
-        Ok(Self(keys.open_sealed(place.as_bytes(), sealed)?))
+        Ok(Self(keys.decrypt(place.as_bytes(), sealed)?))
     }
 }
 

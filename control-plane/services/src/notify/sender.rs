@@ -6,7 +6,7 @@ use super::email::EmailSender;
 use super::http;
 use crate::limits::FOLLOW_UP;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_base::settings::smtp_url::SmtpUrlRule;
+use hyperverge_control_base::settings::smtp_url::SmtpUrlError;
 use hyperverge_control_core::notification::{AttemptResult, OutgoingMessage, Payload};
 use hyperverge_logging::info;
 use hyperverge_protocol::egress::EgressViolation;
@@ -64,7 +64,7 @@ impl Progress {
 #[derive(Debug, thiserror::Error)]
 pub enum NotifyError {
     #[error("mail.smtp_url {0}")]
-    SmtpUrl(SmtpUrlRule),
+    SmtpUrl(SmtpUrlError),
     #[error("mail.from must be a mail address, such as Name <name@host>")]
     From,
     #[error("egress.allow must hold networks such as 10.0.0.0/8")]

@@ -44,7 +44,7 @@ impl SigningKeys {
         if let Some(sealed) = previous.filter(|_| signing.previous_until.is_some_and(|at| now < at))
         {
             let place = sealed_previous_place(channel.organisation_id, channel.id);
-            let json = keys.open_sealed(place.as_bytes(), sealed)?;
+            let json = keys.decrypt(place.as_bytes(), sealed)?;
             pairs.extend(serde_json::from_slice::<Pair>(&json).ok());
         }
 
@@ -78,7 +78,7 @@ pub fn renew_keys(
 
     let signer = SigningKey::from_bytes(&rng.random());
     let secret = SigningSecret::generate(rng);
-    let seal = |place: String, plain: &[u8]| keys.seal(place.as_bytes(), plain);
+    let seal = |place: String, plain: &[u8]| keys.encrypt(place.as_bytes(), plain);
     let public = STANDARD.encode(signer.verifying_key().as_bytes());
 
     let signing = &mut channel.signing;
@@ -95,7 +95,7 @@ pub fn renew_keys(
 fn newest(keys: &Keys, channel: &Channel) -> Result<Pair, SecretError> {
     let sealed = channel.sealed_secret.as_ref().ok_or(SecretError::Missing)?;
     let (organisation, id) = (channel.organisation_id, channel.id);
-    let open = |place: String, sealed: &[u8]| keys.open_sealed(place.as_bytes(), sealed);
+    let open = |place: String, sealed: &[u8]| keys.decrypt(place.as_bytes(), sealed);
     let signer = channel.signing.sealed_signer.as_ref();
     let signer =
         signer.map(|sealed| open(sealed_signer_place(organisation, id), sealed)).transpose()?;

@@ -61,7 +61,7 @@ async fn send_one(
     recipient: &str,
     progress: &Progress,
 ) -> AttemptResult {
-    let opened = match OpenChannel::open(&shared.keys, channel, clock::wall_ms()) {
+    let opened = match OpenChannel::open(&shared.keys, channel, clock::wall()) {
         Ok(opened) => opened,
         Err(why) => return AttemptResult::Failed { error: why, retry_after: None },
     };
@@ -70,7 +70,7 @@ async fn send_one(
         id: clock::new_id(),
         channel_name: channel.name.clone(),
         recipient: recipient.to_owned(),
-        content: Content::Test { at: clock::wall_ms() },
+        content: Content::Test { at: clock::wall() },
         message: words(channel, shared),
         channel_id: None,
         opening_id: None,

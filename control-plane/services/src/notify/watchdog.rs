@@ -65,10 +65,10 @@ async fn beat(shared: &Shared) -> Result<(), String> {
 async fn read(shared: &Shared) -> Result<PipelineHealth, StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let pulse = pulse::read(&mut tx, now).await?;
+    let pulse = pulse::load(&mut tx, now).await?;
     tx.commit().await?;
 
     let last = &shared.metrics.task_last_success_timestamp_seconds;
     let sent_at = last.with_label_values(&["delivery"]).get() * 1_000.0;
-    Ok(PipelineHealth { outbox_age: clock::wall_ms() - Timestamp::from_millis(sent_at as i64), ..pulse })
+    Ok(PipelineHealth { outbox_age: clock::wall() - Timestamp::from_millis(sent_at as i64), ..pulse })
 }

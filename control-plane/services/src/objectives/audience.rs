@@ -62,22 +62,22 @@ impl<'a> Audience<'a> {
             return Ok(());
         }
 
-        let stored = incidents::these(tx, organisation, ids.clone()).await?;
+        let stored = incidents::get_many(tx, organisation, ids.clone()).await?;
         // An outage suppressed by a parent monitor is listed in the parent's alert, so look up that
         // alert too.
         let listed = stored.iter().filter(|it| !it.paged).filter_map(|it| it.group_id).collect();
         let listing =
-            groups::some(tx, organisation, listed).await?.into_iter().filter(|it| !it.quiet);
+            groups::get_many(tx, organisation, listed).await?.into_iter().filter(|it| !it.quiet);
         let leads: BTreeMap<GroupId, IncidentId> =
             listing.map(|it| (it.id, it.lead_incident_id)).collect();
-        let receptions = alerts::receptions(
+        let receptions = alerts::load_delivery_statuses(
             tx,
             organisation,
             ids.into_iter().chain(leads.values().copied()).collect(),
         )
         .await?;
         let specs =
-            monitors::newest_specs(tx, organisation, outages.keys().copied().collect()).await?;
+            monitors::latest_specs(tx, organisation, outages.keys().copied().collect()).await?;
         let stored: BTreeMap<IncidentId, Incident> =
             stored.into_iter().map(|it| (it.id, it)).collect();
 

@@ -11,7 +11,7 @@ use hyperverge_control_core::objective::burn::MAX_BURN_WINDOW;
 use hyperverge_control_core::objective::{MemberHistory, ObjectiveHistory, ObjectiveSpec};
 use hyperverge_control_core::selection::SelectedMonitor;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_store::slow_days::SlowKey;
+use hyperverge_control_store::slow_days::SlowDayKey;
 use hyperverge_control_store::{Store, StoreError, pasts, suppressions};
 use std::ops::Range;
 
@@ -29,12 +29,12 @@ pub async fn past(
     for some in members.chunks(PASTS_READ) {
         let ids = Vec::from_iter(some.iter().map(|it| it.monitor.id));
         let mut tx = store.read().await?;
-        let mut pasts = pasts::read(&mut tx, organisation, &ids, range).await?;
+        let mut pasts = pasts::load(&mut tx, organisation, &ids, range).await?;
         let mut incidents = pasts::outage_incidents(&mut tx, organisation, &ids, &recent).await?;
         if let Some(audience) = &mut audience {
             audience.judge(&mut tx, organisation, &mut incidents).await?;
         }
-        let mut suppressed = suppressions::covering(&mut tx, organisation, ids, &recent).await?;
+        let mut suppressed = suppressions::suppressed_periods(&mut tx, organisation, ids, &recent).await?;
         drop(tx);
 
         let mut parts = vec![whole];
@@ -42,10 +42,10 @@ pub async fn past(
             let monitor = member.monitor.id;
             let slow = match spec.latency {
                 Some(limit) => {
-                    let key = SlowKey {
+                    let key = SlowDayKey {
                         organisation,
                         monitor,
-                        limit_ms: TimeDelta::from_millis(limit.as_millis() as i64),
+                        limit: TimeDelta::from_millis(limit.as_millis() as i64),
                     };
                     Some(slow::timeline(store, key, range).await?)
                 }

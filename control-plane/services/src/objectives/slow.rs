@@ -6,7 +6,7 @@ use crate::limits::SLOW_DAYS_READ;
 use hyperverge_control_core::objective::slow::{SlowPolicy, SlowRule};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::Timeline;
-use hyperverge_control_store::slow_days::{self, SlowDay, SlowKey};
+use hyperverge_control_store::slow_days::{self, SlowDay, SlowDayKey};
 use hyperverge_control_store::{Store, StoreError, Tx, durations, history, series};
 use std::ops::Range;
 
@@ -15,20 +15,20 @@ const DAY_MS: TimeDelta = TimeDelta::from_days(1);
 /// Returns the timeline of slow periods for all days that overlap `range`.
 pub(super) async fn timeline(
     store: &Store,
-    key: SlowKey,
+    key: SlowDayKey,
     range: &Range<Timestamp>,
 ) -> Result<Timeline, StoreError> {
     let mut tx = store.read().await?;
     let day_of = |at: Timestamp| (at - Timestamp::UNIX_EPOCH) / DAY_MS;
     let (now, days) =
         (tx.now().await?, day_of(range.start)..=day_of(range.end - TimeDelta::MILLISECOND));
-    let revisions = history::revisions(&mut tx, key.organisation, key.monitor, now).await?;
+    let revisions = history::load_revisions(&mut tx, key.organisation, key.monitor, now).await?;
     let policies = revisions.iter().map(|it| SlowPolicy::from_spec(&it.spec, it.created_at));
-    let Some(rule) = SlowRule::new(key.limit_ms, policies.collect()) else {
+    let Some(rule) = SlowRule::new(key.limit, policies.collect()) else {
         return Ok(Timeline::default());
     };
 
-    let mut known = slow_days::read(&mut tx, key, &days).await?;
+    let mut known = slow_days::load(&mut tx, key, &days).await?;
     let mut counts = slow_days::check_counts(&mut tx, key, &days).await?;
     // Include today even if it has no checks yet, because yesterday's last checks carry over.
     if days.contains(&day_of(now)) {
@@ -48,7 +48,7 @@ pub(super) async fn timeline(
     if over > 0 {
         let mut tx = store.begin().await?;
         for day in &new[..over] {
-            slow_days::put(&mut tx, key, day).await?;
+            slow_days::upsert(&mut tx, key, day).await?;
         }
         tx.commit().await?;
     }
@@ -60,7 +60,7 @@ pub(super) async fn timeline(
 /// Calculates the slow periods of consecutive `days`, given as `(day, check count)` pairs.
 async fn calculate(
     tx: &mut Tx,
-    key: SlowKey,
+    key: SlowDayKey,
     rule: &SlowRule,
     days: &[(i64, i64)],
     now: Timestamp,
@@ -68,9 +68,9 @@ async fn calculate(
     let (first, last) = (time_of(days[0].0), time_of(days[days.len() - 1].0));
     let read = first.start - rule.margin()..last.end + rule.margin();
     let mut regions = Vec::new();
-    for series in series::of_monitor(tx, key.organisation, key.monitor, None).await? {
+    for series in series::list_for_monitor(tx, key.organisation, key.monitor, None).await? {
         regions
-            .push(rule.region_timeline(&durations::timings(tx, series.id, &read).await?, now.min(read.end)));
+            .push(rule.region_timeline(&durations::load_timings(tx, series.id, &read).await?, now.min(read.end)));
     }
 
     let whole = rule.monitor_timeline(regions, &(first.start..last.end.min(now + TimeDelta::MILLISECOND)));

@@ -41,11 +41,11 @@ pub(super) async fn monitors<'a>(
     let ids = Vec::from_iter(members.iter().map(|it| it.monitor.id));
     // Read up to the current time, because an outage may end after the reporting period.
     let until_now = period.start..tx.now().await? + TimeDelta::MILLISECOND;
-    let mut pasts = pasts::read(tx, organisation, &ids, &until_now).await?;
+    let mut pasts = pasts::load(tx, organisation, &ids, &until_now).await?;
     let mut incidents = pasts::outage_incidents(tx, organisation, &ids, period).await?;
     let mut then = pasts::specs_before(tx, organisation, &ids, period.end).await?;
-    let mut present = monitors::newest_specs(tx, organisation, ids.clone()).await?;
-    let all_series = series::of_monitors(tx, organisation, ids).await?;
+    let mut present = monitors::latest_specs(tx, organisation, ids.clone()).await?;
+    let all_series = series::list_for_monitors(tx, organisation, ids).await?;
 
     let (mut loaded, mut wanted, mut owners) = (Vec::new(), Vec::new(), Vec::new());
     for member in members {
@@ -67,7 +67,7 @@ pub(super) async fn monitors<'a>(
         });
     }
 
-    let histograms = durations::histograms(tx, &wanted).await?;
+    let histograms = durations::load_histograms(tx, &wanted).await?;
     for ((place, series, starts_at), histogram) in owners.into_iter().zip(histograms) {
         if histogram != Histogram::default() {
             loaded[place].checks.push(RegionChecks {

@@ -20,7 +20,7 @@ pub use mail::{mail_html, mail_text};
 pub use model::Report;
 
 use crate::limits::{
-    COMPACTED_AFTER, COMPACTION_INTERVAL, PASTS_READ, REPORT_MONITORS, REPORT_READERS,
+    MIN_COMPACTION_AGE, COMPACTION_INTERVAL, PASTS_READ, REPORT_MONITORS, REPORT_READERS,
     REPORTS_AT_ONCE,
 };
 use crate::objectives;
@@ -34,7 +34,7 @@ use hyperverge_control_core::objective::Budget;
 use hyperverge_control_core::report::ScheduleSpec;
 use hyperverge_control_core::selection::{KnownMonitor, SelectedMonitor, Selection};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_store::charts::SUMMARISED_FROM_US;
+use hyperverge_control_store::charts::MIN_SUMMARY_STEP;
 use hyperverge_control_store::objectives::StoredObjective;
 use hyperverge_control_store::{Store, StoreError, definitions, organisations, pasts};
 use hyperverge_protocol::problem::FieldProblem;
@@ -79,8 +79,8 @@ impl ReportRequest {
 
     /// Returns the time after which checks are omitted, or `None` if all checks are included.
     fn checks_until(&self, monitors: usize, now: Timestamp) -> Option<Timestamp> {
-        let packed_until = now - TimeDelta::from_std(COMPACTED_AFTER + COMPACTION_INTERVAL);
-        let summarised_until = packed_until - packed_until % SUMMARISED_FROM_US.to_millis();
+        let packed_until = now - TimeDelta::from_std(MIN_COMPACTION_AGE + COMPACTION_INTERVAL);
+        let summarised_until = packed_until - packed_until % MIN_SUMMARY_STEP.to_millis();
         (monitors > self.recent_monitors && packed_until < self.period.end)
             .then_some(summarised_until)
     }
@@ -111,9 +111,9 @@ pub fn build<'a>(
     Box::pin(async move {
         let (_place, period) = (PLACES.acquire().await, &request.period);
         let mut tx = store.read().await?;
-        let known = pasts::known(&mut tx, organisation, period.start).await?;
+        let known = pasts::load_known_monitors(&mut tx, organisation, period.start).await?;
         let name = organisations::name(&mut tx, organisation).await?;
-        let name = name.filter(|name| name != organisations::FIRST_NAME).unwrap_or_default();
+        let name = name.filter(|name| name != organisations::DEFAULT_NAME).unwrap_or_default();
         let now = tx.now().await?;
         drop(tx);
 

@@ -44,7 +44,7 @@ pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, Secret
     let mut request = http::Request::post(url.as_str());
     let own = HEADERS.map(|(name, value)| (name, value.to_owned()));
     for (name, value) in
-        own.into_iter().chain(sigv4::sign(&keys, &signed, clock::wall_ms().as_millis()))
+        own.into_iter().chain(sigv4::sign(&keys, &signed, clock::wall().as_millis()))
     {
         request = request.header(name, value);
     }

@@ -85,7 +85,7 @@ impl Managers {
         organisation: OrganisationId,
         source: &SecretSource,
     ) -> Result<String, SecretReadError> {
-        let granted = self.settings.granted(organisation, source);
+        let granted = self.settings.granted_paths(organisation, source);
         if granted.is_empty() {
             return Err(SecretReadError::NotAllowed);
         }
@@ -102,7 +102,7 @@ impl Managers {
         source: &SecretSource,
         granted: Option<Vec<String>>,
     ) -> Result<String, SecretReadError> {
-        if let Some(keys) = self.settings.missing(source.manager) {
+        if let Some(keys) = self.settings.missing_settings(source.manager) {
             return Err(SecretReadError::MissingSettings(keys));
         }
         let content = match source.manager {

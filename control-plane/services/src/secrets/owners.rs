@@ -5,7 +5,7 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{ChannelId, MonitorId, OrganisationId, SecretId};
 use hyperverge_control_core::notification::resolve_channel_secrets;
 use hyperverge_control_core::secrets::named::substitute_monitor_secrets;
-use hyperverge_control_store::channel_secrets::{conceal_filled, whole_config};
+use hyperverge_control_store::channel_secrets::{encrypt_resolved_config, decrypt_config};
 use hyperverge_control_store::named_secrets::uses::{self, Owner};
 use hyperverge_control_store::{StoreError, Tx, channels, monitors};
 use hyperverge_protocol::problem::FieldProblem;
@@ -31,7 +31,7 @@ pub async fn renew_owners(
     (organisation, secret): (OrganisationId, SecretId),
     has_new_value: bool,
 ) -> Result<(), RenewError> {
-    let mut owners = uses::owners(tx, organisation, secret, i64::MAX).await?;
+    let mut owners = uses::list_owners(tx, organisation, secret, i64::MAX).await?;
     // Use the same lock order as other transactions: monitors by ID, then channels.
     owners.sort_by_key(|owner| (owner.kind == "channel", owner.id));
 
@@ -68,13 +68,13 @@ async fn renew(
         }
         _ => (None, channels::lock(tx, organisation, ChannelId::from_uuid(owner.id)).await?),
     };
-    let secrets = match uses::values(tx, keys, organisation, owner.id).await {
+    let secrets = match uses::decrypt_secrets(tx, keys, organisation, owner.id).await {
         Err(StoreError::Column { .. }) => return Ok(()),
         read => read?,
     };
 
     if let Some(monitor) = monitor
-        && let Ok(spec) = monitor.whole_spec(keys, organisation)
+        && let Ok(spec) = monitor.decrypt_spec(keys, organisation)
     {
         if writes {
             let (revision, now) = (monitor.revision + 1, tx.now().await?);
@@ -91,15 +91,15 @@ async fn renew(
         }
         return unfit(
             substitute_monitor_secrets(&spec, &secrets)
-                .map_or_else(|problems| problems, |resolved| feasible::key_problems(&resolved)),
+                .map_or_else(|problems| problems, |resolved| feasible::validate_tls_key(&resolved)),
         );
     }
 
     let Some(mut channel) = channel else { return Ok(()) };
-    let Ok(config) = whole_config(keys, &channel) else { return Ok(()) };
+    let Ok(config) = decrypt_config(keys, &channel) else { return Ok(()) };
     match resolve_channel_secrets(&config, &secrets) {
         Ok(filled) if writes => {
-            (channel.config, channel.sealed_config) = conceal_filled(
+            (channel.config, channel.sealed_config) = encrypt_resolved_config(
                 keys,
                 (organisation, ChannelId::from_uuid(owner.id)),
                 &config,

@@ -2,14 +2,14 @@
 
 use super::{Managers, SecretReadError};
 use crate::limits::SECRET_READ;
-use hyperverge_control_base::settings::{LoadError, Loaded, Settings, SettingsArgs, Source};
+use hyperverge_control_base::settings::{LoadError, LoadedSettings, Settings, SettingsArgs, ConfigLoader};
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_trust::Roots;
 use std::sync::Arc;
 
-/// Reads the configuration. See [`Source::read`].
-pub fn read_settings(source: &Source) -> Result<Loaded, LoadError> {
-    source.read(&|settings, source| {
+/// Reads the configuration. See [`ConfigLoader::load`].
+pub fn read_settings(source: &ConfigLoader) -> Result<LoadedSettings, LoadError> {
+    source.load(&|settings, source| {
         // Use a separate thread, because the caller may or may not be inside a Tokio runtime.
         let read = std::thread::scope(|scope| scope.spawn(|| value(settings, source)).join());
         Ok(read.unwrap_or(Err(SecretReadError::ThreadPanicked))?)

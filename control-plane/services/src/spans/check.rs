@@ -86,7 +86,7 @@ async fn names(store: &Store, checks: &[TracedCheck]) -> Result<Names, StoreErro
 
     let (mut tx, mut names) = (store.read().await?, Names::new());
     for (organisation_id, ids) in monitors {
-        names.extend(spans::names(&mut tx, organisation_id, ids).await?);
+        names.extend(spans::load_names(&mut tx, organisation_id, ids).await?);
     }
     Ok(names)
 }
@@ -94,7 +94,7 @@ async fn names(store: &Store, checks: &[TracedCheck]) -> Result<Names, StoreErro
 impl TracedCheck {
     fn export_root(&self, exporter: &Exporter, names: &Names) {
         let Self { origin, row, .. } = self;
-        let outcome = history::outcome(row.outcome);
+        let outcome = history::decode_outcome(row.outcome);
         Span::new("check", self.context, None, time(row.started))
             .kind(SpanKind::Client)
             .with("hyperverge.organisation.id", origin.organisation_id.to_string())

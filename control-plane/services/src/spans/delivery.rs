@@ -35,7 +35,7 @@ impl DeliveryTrace {
 
         let notice = &delivery.notice;
         let event = EventKey { incident_id: notice.incident_id, number: notice.event_number };
-        let stored = spans::traceparent(tx, delivery.organisation_id, event).await?;
+        let stored = spans::find_traceparent(tx, delivery.organisation_id, event).await?;
         let parent = stored.as_deref().and_then(parse_context).map(|(parent, _)| parent);
         Ok(Some(Self { context: random_context(parent), parent }))
     }
@@ -49,7 +49,7 @@ impl DeliveryTrace {
         error: Option<&'static str>,
         took: Duration,
     ) {
-        let now = clock::wall();
+        let now = clock::system_time();
         Span::new(format!("notify {}", kind.as_str()), self.context, self.parent, now - took)
             .kind(SpanKind::Client)
             .with("hyperverge.incident.id", delivery.notice.incident_id.to_string())

@@ -112,7 +112,7 @@ impl StoredChecks {
     /// duration.
     pub fn export(mut self, exporter: Option<&Exporter>, took: Duration) {
         let Some(exporter) = exporter else { return };
-        let now = clock::wall();
+        let now = clock::system_time();
         for (origin, rows) in self.batches {
             for row in rows {
                 let context = context(&origin, &row);

@@ -29,7 +29,7 @@ impl<'a> RequestSpan<'a> {
 
     pub fn end(self, method: &str, route: &str, id: &str, status: StatusCode, took: Duration) {
         let Some(exporter) = self.exporter else { return };
-        let now = clock::wall();
+        let now = clock::system_time();
         Span::new(format!("{method} {route}"), self.context, self.parent, now - took)
             .kind(SpanKind::Server)
             .with("http.request.method", method.to_owned())

@@ -142,9 +142,9 @@ impl PageCache {
     /// Pre-renders every published page, so that pages stay available during a database outage.
     pub async fn refresh(&self, store: &Store, server: &ServerSettings) -> Result<(), StoreError> {
         let mut tx = store.read().await?;
-        let pages = status_pages::hosts(&mut tx).await?;
-        let hosts = Hosts { pages, organisations: organisations::ids(&mut tx).await?.len() };
-        let names = status_pages::published(&mut tx).await?;
+        let pages = status_pages::names_by_host(&mut tx).await?;
+        let hosts = Hosts { pages, organisations: organisations::list_ids(&mut tx).await?.len() };
+        let names = status_pages::list_published_names(&mut tx).await?;
         drop(tx);
 
         *self.hosts.write().unwrap_or_else(PoisonError::into_inner) = hosts;
@@ -187,13 +187,13 @@ async fn make(
     last: Option<Arc<Made>>,
 ) -> Result<Option<Arc<Made>>, StoreError> {
     let found = tokio::time::timeout(STATUS_PAGE_MAKING, facts::standing_of(store, name)).await;
-    let found = found.map_err(|_| StoreError::NoServer("no answer in time".to_owned()))??;
+    let found = found.map_err(|_| StoreError::NoWritableServer("no answer in time".to_owned()))??;
     let Some((organisation, stored, standing)) = found else { return Ok(None) };
 
     let times = match last.filter(|last| last.times.fit(&stored)) {
         Some(last) => last.times.clone(),
         None => KeptTimes::read(store, organisation, &stored).await,
     };
-    let page = server.served(&stored.page);
+    let page = server.effective_page(&stored.page);
     Ok(Some(Arc::new(Made::new(stored.id, page, &standing, times, &server.public_url))))
 }

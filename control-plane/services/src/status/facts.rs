@@ -22,7 +22,7 @@ pub(super) async fn standing_of(
     name: &str,
 ) -> Result<Option<(OrganisationId, StoredPage, PageSnapshot)>, StoreError> {
     let mut tx = store.read().await?;
-    let Some((organisation, stored)) = status_pages::at_address(&mut tx, name).await? else {
+    let Some((organisation, stored)) = status_pages::find_published(&mut tx, name).await? else {
         return Ok(None);
     };
     let standing = now(&mut tx, organisation, (&stored.page, Some(stored.id))).await?;
@@ -39,8 +39,8 @@ pub(super) async fn response_times(
     let firsts = page.components().filter_map(|part| Some((&part.name, part.monitors.first()?)));
     let firsts: Vec<_> = firsts.take(MAX_CHARTED_COMPONENTS).collect();
     let names = firsts.iter().map(|(_, monitor)| (*monitor).clone()).collect();
-    let ids = monitors::ids_of(tx, organisation, names).await?;
-    let all = series::of_monitors(tx, organisation, ids.values().copied().collect()).await?;
+    let ids = monitors::ids_by_name(tx, organisation, names).await?;
+    let all = series::list_for_monitors(tx, organisation, ids.values().copied().collect()).await?;
     let from = tx.now().await?.floor(HALF_HOUR_MS) + HALF_HOUR_MS - DAY_MS;
 
     let mut found = ResponseTimes::new();
@@ -51,7 +51,7 @@ pub(super) async fn response_times(
             };
             let Some(one) = all.iter().find(is_it) else { continue };
             let chart =
-                charts::chart(tx, one, from.to_micros(), HALF_HOUR_MS.to_micros(), 48).await?;
+                charts::load_chart(tx, one, from.to_micros(), HALF_HOUR_MS.to_micros(), 48).await?;
             let half_hours = Vec::from_iter(chart.into_points().into_iter().map(|point| point.p50));
             if half_hours.iter().any(Option::is_some) {
                 let times = RegionResponseTimes { label: public.label.clone(), half_hour_medians: half_hours };
@@ -71,21 +71,21 @@ pub(super) async fn now(
     let now = tx.now().await?;
     let range = now - HISTORY_DAYS * DAY_MS..now;
     let mut names: Vec<String> = page.monitor_names().into_iter().collect();
-    let mut ids = monitors::ids_of(tx, organisation, names.clone()).await?;
+    let mut ids = monitors::ids_by_name(tx, organisation, names.clone()).await?;
     names.retain(|name| !ids.contains_key(name));
-    ids.extend(monitors::deleted_ids_of(tx, organisation, &names, range.start).await?);
+    ids.extend(monitors::deleted_ids_by_name(tx, organisation, &names, range.start).await?);
 
     let all: Vec<MonitorId> = ids.values().copied().collect();
-    let verdicts = states::shown_verdicts(tx, organisation, &all).await?;
+    let verdicts = states::load_display_verdicts(tx, organisation, &all).await?;
     let mut pasts =
-        pasts::read(tx, organisation, &all, &(range.start..now + TimeDelta::MILLISECOND)).await?;
-    let open = incidents::open_of_monitors(tx, organisation, &all).await?;
+        pasts::load(tx, organisation, &all, &(range.start..now + TimeDelta::MILLISECOND)).await?;
+    let open = incidents::list_open_for_monitors(tx, organisation, &all).await?;
     let failing = verdicts.values().filter(|state| state.verdict.severity_rank() > 0);
     let failing =
         failing.map(|state| state.monitor_id).chain(open.iter().filter_map(Incident::monitor_id));
     let failing = Vec::from_iter(failing.collect::<BTreeSet<MonitorId>>());
-    let watched = states::watched(tx, organisation, &failing).await?;
-    let specs = monitors::newest_specs(tx, organisation, all).await?;
+    let watched = states::load_monitors(tx, organisation, &failing).await?;
+    let specs = monitors::latest_specs(tx, organisation, all).await?;
 
     let facts = ids.into_iter().map(|(name, id)| {
         let state = verdicts.get(&id);
@@ -107,7 +107,7 @@ pub(super) async fn now(
     let facts = facts.collect();
 
     let posts = match stored {
-        Some(id) => status_pages::posts(tx, organisation, id, range.start).await?,
+        Some(id) => status_pages::list_posts(tx, organisation, id, range.start).await?,
         None => Vec::new(),
     };
     Ok(build_snapshot(page, &facts, posts, now))

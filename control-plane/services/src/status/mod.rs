@@ -56,7 +56,7 @@ pub async fn preview(
     page: &StatusPage,
     public_url: &str,
 ) -> Result<String, StoreError> {
-    let stored = status_pages::by_name(tx, &page.name).await?;
+    let stored = status_pages::find_by_name(tx, &page.name).await?;
     let page_id = stored.filter(|(owner, _)| *owner == organisation).map(|(_, stored)| stored.id);
     let status = facts::now(tx, organisation, (page, page_id)).await?;
     let times = facts::response_times(tx, organisation, page).await?;

@@ -11,7 +11,7 @@ use hyperverge_control_core::notification::{
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::notify::{Notifier, Pace, Senders, SigningSecret};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::channel_secrets::conceal;
+use hyperverge_control_store::channel_secrets::encrypt_config;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::deliveries::{self, Delivery, NewDelivery};
 use hyperverge_control_store::{Store, params};
@@ -135,7 +135,7 @@ impl Stage {
 
     async fn insert_channel(&self, id: ChannelId, config: ChannelConfig, sealed: Option<Vec<u8>>) {
         let (config, sealed_config) =
-            conceal(&self.shared.keys, self.organisation, id, &config).unwrap();
+            encrypt_config(&self.shared.keys, self.organisation, id, &config).unwrap();
         let channel = Channel {
             organisation_id: self.organisation,
             id,
@@ -146,7 +146,7 @@ impl Stage {
             templates: Default::default(),
             signing: Default::default(),
             is_default: true,
-            disabled: None,
+            disabled_reason: None,
             failing_since: None,
             revision: 1,
             created_at: Timestamp::UNIX_EPOCH,
@@ -191,7 +191,7 @@ impl Stage {
             };
             assert!(deliveries::insert(&mut tx, &new).await.unwrap());
             if paced {
-                deliveries::pace(&mut tx, &new, 1).await.unwrap();
+                deliveries::throttle(&mut tx, &new, 1).await.unwrap();
             }
             ids.push(id);
         }

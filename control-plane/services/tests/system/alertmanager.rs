@@ -122,7 +122,7 @@ async fn an_incident_is_one_alert_from_its_beginning_to_its_end() {
         .await
         .unwrap();
     let repeated =
-        deliveries::references(&mut tx, stage.organisation, channel, Timestamp::UNIX_EPOCH)
+        deliveries::list_provider_references(&mut tx, stage.organisation, channel, Timestamp::UNIX_EPOCH)
             .await
             .unwrap();
     assert!(repeated.is_empty(), "a repetition could overtake the end");

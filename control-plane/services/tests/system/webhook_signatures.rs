@@ -105,7 +105,7 @@ async fn old_and_new_secrets_are_good_until_the_old_one_ends() {
     let _running = stage.run(QUICK);
     let renew = async |keep_ms: TimeDelta| {
         let mut channel = stage.channel(id).await;
-        let until = Some(clock::wall_ms() + keep_ms);
+        let until = Some(clock::wall() + keep_ms);
         let secret =
             renew_keys(&stage.shared.keys, &mut channel, until, &mut clock::rng()).unwrap();
         let mut tx = stage.shared.store.begin().await.unwrap();

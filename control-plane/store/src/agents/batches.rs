@@ -1,7 +1,7 @@
 //! Locks the spool lanes of many agents at once, and advances them as batches are stored.
 
 use super::{AgentState, Batch};
-use crate::{Row, StoreError, Tx, listed_bytes, listed_id, rows_text};
+use crate::{Row, StoreError, Tx, encode_json_bytes, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -44,14 +44,14 @@ pub async fn lock_lanes(
         lanes!("IN (SELECT value FROM json_each($1))", ""),
         lanes!("= ANY($1)", " FOR NO KEY UPDATE OF l, a"),
     );
-    let read = |row: &Row| {
+    let parse_row = |row: &Row| {
         let lane = from_row!(row => LockedLane {
             get: organisation_id, next_number, content_version, session_id;
-            word: state;
+            parse: state;
         });
         Ok(((row.get("id")?, row.get("lane")?), lane))
     };
-    tx.fetch_all(sql, params![agent_ids]).await?.iter().map(read).collect()
+    tx.fetch_all(sql, params![agent_ids]).await?.iter().map(parse_row).collect()
 }
 
 /// Stores one batch per agent and advances each lane. Each entry is an organisation ID, an agent ID
@@ -73,11 +73,11 @@ pub async fn insert_batches(
         "INSERT INTO agent_batches (organisation_id, agent_id, lane, number, payload_hash, stored,
             duplicates, refused, complete_through, received_at) SELECT l.*, $2 FROM listed l");
 
-    let rows = rows_text(batches.iter().map(|(organisation_id, agent_id, batch)| {
+    let rows = encode_json_rows(batches.iter().map(|(organisation_id, agent_id, batch)| {
         json!({
-            "organisation_id": listed_id(*organisation_id), "agent_id": agent_id,
+            "organisation_id": encode_json_uuid(*organisation_id), "agent_id": agent_id,
             "lane": batch.lane, "number": batch.number,
-            "payload_hash": listed_bytes(batch.payload_hash.clone()),
+            "payload_hash": encode_json_bytes(batch.payload_hash.clone()),
             "stored": batch.stored, "duplicates": batch.duplicates, "refused": batch.refused,
             "complete_through": batch.complete_through,
         })
@@ -94,10 +94,10 @@ pub async fn insert_batches(
 ///
 /// A stored time only decreases if it is later than `max_valid_time`, which means that the clock
 /// has been set back.
-pub async fn raise_complete_through(
+pub async fn advance_complete_through(
     tx: &mut Tx,
     reported: &[(&str, Timestamp)],
-    latest: Timestamp,
+    max_valid_time: Timestamp,
 ) -> Result<u64, StoreError> {
     if reported.is_empty() {
         return Ok(0);
@@ -107,5 +107,5 @@ pub async fn raise_complete_through(
         "UPDATE agents SET complete_through = l.through FROM listed l WHERE agents.id = l.id
             AND (complete_through IS NULL OR complete_through < l.through OR complete_through > $2)");
     let rows = reported.iter().map(|(id, through)| json!({ "id": id, "through": through }));
-    tx.execute(sql, params![rows_text(rows), latest]).await
+    tx.execute(sql, params![encode_json_rows(rows), max_valid_time]).await
 }

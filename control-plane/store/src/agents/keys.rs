@@ -1,6 +1,6 @@
 //! Stores each agent's own key and the control plane keys that the agent trusts.
 
-use super::{Agent, read};
+use super::{Agent, agent_from_row};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_base::keys::Fingerprints;
@@ -11,7 +11,7 @@ pub async fn find_by_key(tx: &mut Tx, key_id: &str) -> Result<Option<Agent>, Sto
     const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
         WHERE a.id = $1 OR a.key_id = $1 OR a.next_key_id = $1 ORDER BY a.enrolled_at LIMIT 1";
-    tx.fetch_optional(SQL, params![key_id]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![key_id]).await?.as_ref().map(agent_from_row).transpose()
 }
 
 /// Stores the key that the agent will use next.
@@ -21,7 +21,7 @@ pub async fn announce_key(tx: &mut Tx, agent: &Agent, key_id: &str) -> Result<()
 }
 
 /// Replaces the agent's key with the key that it announced.
-pub async fn use_next_key(tx: &mut Tx, agent: &Agent, public_key: &[u8]) -> Result<(), StoreError> {
+pub async fn activate_next_key(tx: &mut Tx, agent: &Agent, public_key: &[u8]) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE agents SET public_key = $4, key_id = next_key_id, next_key_id = NULL
         WHERE organisation_id = $1 AND id = $2 AND next_key_id = $3";
     let values = params![agent.organisation_id, &agent.id, agent.next_key_id.clone(), public_key];
@@ -29,7 +29,7 @@ pub async fn use_next_key(tx: &mut Tx, agent: &Agent, public_key: &[u8]) -> Resu
 }
 
 /// Returns the ID and current key fingerprint of each agent in `ids` that has rotated its key.
-pub async fn later_keys(
+pub async fn rotated_keys(
     tx: &mut Tx,
     ids: Vec<String>,
 ) -> Result<Vec<(String, String)>, StoreError> {
@@ -40,7 +40,7 @@ pub async fn later_keys(
 }
 
 /// Records which control plane keys the agent trusts.
-pub async fn trust(tx: &mut Tx, id: &str, trusted: &Fingerprints) -> Result<(), StoreError> {
+pub async fn set_trusted_keys(tx: &mut Tx, id: &str, trusted: &Fingerprints) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE agents SET trusted_keys = $2 WHERE id = $1";
     tx.execute(SQL, params![id, trusted.to_string()]).await.map(drop)
 }
@@ -55,13 +55,13 @@ pub async fn trusted_keys(
     }
     let sql = crate::among!(tx, "SELECT id, trusted_keys FROM agents WHERE id ", texts "$1", "");
     let rows = tx.fetch_all(sql, params![ids]).await?;
-    rows.iter().map(|row| Ok((row.get("id")?, row.word("trusted_keys")?))).collect()
+    rows.iter().map(|row| Ok((row.get("id")?, row.parse("trusted_keys")?))).collect()
 }
 
 /// Returns the enrolled agents of all organisations.
-pub async fn all_enrolled(tx: &mut Tx) -> Result<Vec<Agent>, StoreError> {
+pub async fn list_all_enrolled(tx: &mut Tx) -> Result<Vec<Agent>, StoreError> {
     const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
         WHERE a.state = 'enrolled' ORDER BY r.name, a.host_name, a.id";
-    tx.fetch_all(SQL, params![]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![]).await?.iter().map(agent_from_row).collect()
 }

@@ -8,7 +8,7 @@ use hyperverge_control_core::time::Timestamp;
 
 /// The number of the next batch that a lane expects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LaneMark {
+pub struct LaneCursor {
     /// Numeric value of the protobuf `Lane` enum: 1 for live and 2 for backlog.
     pub lane: i64,
     /// The next expected batch number, starting at 1.
@@ -30,21 +30,21 @@ pub struct Batch {
 }
 
 /// Returns the next expected batch number for each of the agent's lanes.
-pub async fn lanes(
+pub async fn lane_cursors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
-) -> Result<Vec<LaneMark>, StoreError> {
+) -> Result<Vec<LaneCursor>, StoreError> {
     const SQL: &str = "SELECT lane, next_number FROM agent_lanes
         WHERE organisation_id = $1 AND agent_id = $2 ORDER BY lane";
     let rows = tx.fetch_all(SQL, params![organisation_id, agent_id]).await?;
     rows.iter()
-        .map(|row| Ok(LaneMark { lane: row.get("lane")?, next_number: row.get("next_number")? }))
+        .map(|row| Ok(LaneCursor { lane: row.get("lane")?, next_number: row.get("next_number")? }))
         .collect()
 }
 
 /// Advances a lane's next batch number to `number`. The number never decreases.
-pub async fn raise_lane(
+pub async fn advance_lane(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,

@@ -6,22 +6,22 @@ use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
 
 /// Records that the agent in this session is shutting down. Returns `true` if another agent in its
 /// region is online.
-pub async fn leave(
+pub async fn record_shutdown(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
     session_id: AgentSessionId,
 ) -> Result<bool, StoreError> {
-    const LEAVE: &str = "UPDATE agents SET has_left = TRUE
+    const MARK_LEFT: &str = "UPDATE agents SET has_left = TRUE
         WHERE organisation_id = $1 AND id = $2 AND session_id = $3 RETURNING region_id";
-    const OTHER: &str = "SELECT id FROM agents WHERE organisation_id = $1 AND region_id = $2
+    const FIND_ONLINE_PEER: &str = "SELECT id FROM agents WHERE organisation_id = $1 AND region_id = $2
         AND state = 'enrolled' AND last_heartbeat_at IS NOT NULL AND lost_at IS NULL
         AND NOT has_left LIMIT 1";
 
-    let left = tx.fetch_optional(LEAVE, params![organisation_id, agent_id, session_id]).await?;
-    let Some(left) = left else { return Ok(false) };
-    let region_id: RegionId = left.get("region_id")?;
-    Ok(tx.fetch_optional(OTHER, params![organisation_id, region_id]).await?.is_some())
+    let row = tx.fetch_optional(MARK_LEFT, params![organisation_id, agent_id, session_id]).await?;
+    let Some(row) = row else { return Ok(false) };
+    let region_id: RegionId = row.get("region_id")?;
+    Ok(tx.fetch_optional(FIND_ONLINE_PEER, params![organisation_id, region_id]).await?.is_some())
 }
 
 /// Starts or stops draining an agent.

@@ -16,15 +16,15 @@ use hyperverge_control_base::keys::Fingerprints;
 use hyperverge_control_core::ids::{AgentSessionId, EnrollmentTokenId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-pub use batches::{LockedLane, insert_batches, lock_lanes, raise_complete_through};
+pub use batches::{LockedLane, insert_batches, lock_lanes, advance_complete_through};
 pub use keys::{
-    all_enrolled, announce_key, find_by_key, later_keys, trust, trusted_keys, use_next_key,
+    list_all_enrolled, announce_key, find_by_key, rotated_keys, set_trusted_keys, trusted_keys, activate_next_key,
 };
-pub use lanes::{Batch, LaneMark, find_batch, lanes, raise_lane};
-pub use leaving::{leave, set_draining};
+pub use lanes::{Batch, LaneCursor, find_batch, lane_cursors, advance_lane};
+pub use leaving::{record_shutdown, set_draining};
 pub use presence::{
-    Heartbeat, Hello, begin_session, heartbeats, lock_processes, lose_trust, mark_found, mark_lost,
-    regain_trust, standings,
+    Heartbeat, AgentHello, start_session, list_heartbeats, lock_processes, mark_distrusted, mark_online, mark_offline,
+    mark_trusted, list_trust_states,
 };
 pub use reports::{SessionReport, store_reports};
 
@@ -56,11 +56,11 @@ impl AgentState {
 
 impl std::str::FromStr for AgentState {
     type Err = UnknownAgentState;
-    fn from_str(word: &str) -> Result<Self, Self::Err> {
+    fn from_str(name: &str) -> Result<Self, Self::Err> {
         [Self::Enrolled, Self::Quarantined, Self::Revoked]
             .into_iter()
-            .find(|state| state.as_str() == word)
-            .ok_or_else(|| UnknownAgentState(word.to_owned()))
+            .find(|state| state.as_str() == name)
+            .ok_or_else(|| UnknownAgentState(name.to_owned()))
     }
 }
 
@@ -121,28 +121,28 @@ pub struct NewAgent<'a> {
 /// Enrols an agent, creates its two spool lanes and records that its region has had an agent.
 ///
 /// Returns [`StoreError::Conflict`] if the key is already enrolled.
-pub async fn enroll(tx: &mut Tx, new: &NewAgent<'_>, now: Timestamp) -> Result<(), StoreError> {
-    const AGENT: &str = "INSERT INTO agents (organisation_id, id, public_key, region_id, state,
+pub async fn enroll(tx: &mut Tx, agent: &NewAgent<'_>, now: Timestamp) -> Result<(), StoreError> {
+    const INSERT_AGENT: &str = "INSERT INTO agents (organisation_id, id, public_key, region_id, state,
             host_name, version, capabilities, enrolled_at)
         VALUES ($1, $2, $3, $4, 'enrolled', $5, $6, '[]', $7)";
-    const LANES: &str = "INSERT INTO agent_lanes (organisation_id, agent_id, lane, next_number)
+    const INSERT_LANES: &str = "INSERT INTO agent_lanes (organisation_id, agent_id, lane, next_number)
         VALUES ($1, $2, 1, 1), ($1, $2, 2, 1)";
-    const REGION: &str = "UPDATE regions SET first_agent_at = $3
+    const UPDATE_REGION: &str = "UPDATE regions SET first_agent_at = $3
         WHERE organisation_id = $1 AND id = $2 AND first_agent_at IS NULL";
 
     let values = params![
-        new.organisation_id,
-        new.id,
-        new.public_key,
-        new.region_id,
-        new.host_name,
-        new.version,
+        agent.organisation_id,
+        agent.id,
+        agent.public_key,
+        agent.region_id,
+        agent.host_name,
+        agent.version,
         now
     ];
-    tx.execute(AGENT, values).await?;
-    tx.execute(LANES, params![new.organisation_id, new.id]).await?;
-    tx.execute(REGION, params![new.organisation_id, new.region_id, now]).await?;
-    super::votes::follow_agents(tx, new.organisation_id, new.region_id, now).await
+    tx.execute(INSERT_AGENT, values).await?;
+    tx.execute(INSERT_LANES, params![agent.organisation_id, agent.id]).await?;
+    tx.execute(UPDATE_REGION, params![agent.organisation_id, agent.region_id, now]).await?;
+    super::votes::sync_region_revocation(tx, agent.organisation_id, agent.region_id, now).await
 }
 
 /// Finds an agent by ID in any organisation.
@@ -150,7 +150,7 @@ pub async fn find(tx: &mut Tx, id: &str) -> Result<Option<Agent>, StoreError> {
     const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
         WHERE a.id = $1";
-    tx.fetch_optional(SQL, params![id]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![id]).await?.as_ref().map(agent_from_row).transpose()
 }
 
 /// Returns a page of an organisation's agents, sorted by ID and starting after the ID `after`.
@@ -166,10 +166,10 @@ pub async fn list(
         WHERE a.organisation_id = $1 AND a.id > $2 AND ($4 OR r.name = $5) AND a.state ",
         texts "$6", " ORDER BY a.id LIMIT $3");
 
-    let states: Vec<String> = filter.states.iter().map(|it| it.as_str().to_owned()).collect();
+    let states: Vec<String> = filter.states.iter().map(|state| state.as_str().to_owned()).collect();
     let (any_region, region) = (filter.region.is_none(), filter.region.as_deref().unwrap_or(""));
     let values = params![organisation_id, after.unwrap_or(""), limit, any_region, region, states];
-    tx.fetch_all(sql, values).await?.iter().map(read).collect()
+    tx.fetch_all(sql, values).await?.iter().map(agent_from_row).collect()
 }
 
 /// Sets an agent's state, returning `true` if it changed. A revoked agent can't be reinstated.
@@ -184,34 +184,34 @@ pub async fn set_state(
         WHERE organisation_id = $1 AND id = $2 AND state <> $3 AND state <> 'revoked'
         RETURNING region_id";
     let values = params![organisation_id, id, state.as_str(), reason];
-    let Some(changed) = tx.fetch_optional(SQL, values).await? else { return Ok(false) };
+    let Some(row) = tx.fetch_optional(SQL, values).await? else { return Ok(false) };
 
     if state == AgentState::Revoked {
         let now = tx.now().await?;
-        super::votes::follow_agents(tx, organisation_id, changed.get("region_id")?, now).await?;
+        super::votes::sync_region_revocation(tx, organisation_id, row.get("region_id")?, now).await?;
     }
     Ok(true)
 }
 
 /// Returns the agents in `ids` that are quarantined or revoked, with their state. Each gateway
 /// polls this every second for its sessions.
-pub async fn barred(
+pub async fn find_barred(
     tx: &mut Tx,
     ids: Vec<String>,
 ) -> Result<Vec<(String, AgentState)>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, state FROM agents WHERE id ", texts "$1",
         " AND state <> 'enrolled' ORDER BY id");
     let rows = tx.fetch_all(sql, params![ids]).await?;
-    rows.iter().map(|row| Ok((row.get("id")?, row.word("state")?))).collect()
+    rows.iter().map(|row| Ok((row.get("id")?, row.parse("state")?))).collect()
 }
 
-fn read(row: &Row) -> Result<Agent, StoreError> {
+fn agent_from_row(row: &Row) -> Result<Agent, StoreError> {
     Ok(from_row!(row => Agent {
         get: organisation_id, id, public_key, region_id, region, state_reason, host_name, version,
             enrolled_at, last_heartbeat_at, session_id, wall_skew_ms, complete_through,
             accepted_version, lost_at, token_id, is_draining, is_ephemeral, key_id,
             next_key_id;
-        word: state, trusted_keys;
+        parse: state, trusted_keys;
         json: capabilities;
     }))
 }

@@ -4,8 +4,8 @@
 //! overwrite the current session.
 
 use super::AgentState;
-use crate::limits::{SETTLE_AFTER_LOSS_MS, SETTLE_MS};
-use crate::{StoreError, Tx, json_text};
+use crate::limits::{AGENT_RECONNECT_WARMUP, AGENT_WARMUP};
+use crate::{StoreError, Tx, to_json_column};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
 use hyperverge_control_core::shared_key::RecentProcesses;
@@ -14,14 +14,14 @@ use hyperverge_control_core::vantage::AgentTrust;
 
 /// Information that an agent sends about itself at the start of a session.
 #[derive(Debug, Clone)]
-pub struct Hello<'a> {
+pub struct AgentHello<'a> {
     pub session_id: AgentSessionId,
     pub processes: RecentProcesses,
     pub version: &'a str,
     pub host_name: &'a str,
     pub capabilities: &'a [String],
     /// The agent's wall clock minus the database clock. Used for display only.
-    pub wall_skew_ms: TimeDelta,
+    pub wall_skew: TimeDelta,
 }
 
 /// Locks the agent's row and returns the process IDs of its most recent sessions.
@@ -30,13 +30,13 @@ pub async fn lock_processes(
     organisation_id: OrganisationId,
     agent_id: &str,
 ) -> Result<RecentProcesses, StoreError> {
-    const PLAIN: &str = "SELECT process_id AS newest, replaced_process_id AS replaced,
+    const SELECT: &str = "SELECT process_id AS newest, replaced_process_id AS replaced,
         process_returns AS returns FROM agents WHERE organisation_id = $1 AND id = $2";
-    const LOCKING: &str = "SELECT process_id AS newest, replaced_process_id AS replaced,
+    const SELECT_FOR_UPDATE: &str = "SELECT process_id AS newest, replaced_process_id AS replaced,
         process_returns AS returns FROM agents WHERE organisation_id = $1 AND id = $2
         FOR NO KEY UPDATE";
 
-    let sql = tx.for_update(PLAIN, LOCKING);
+    let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     let Some(row) = tx.fetch_optional(sql, params![organisation_id, agent_id]).await? else {
         return Ok(RecentProcesses::default());
     };
@@ -46,11 +46,11 @@ pub async fn lock_processes(
 /// Makes this the agent's current session and records a heartbeat.
 ///
 /// Returns `false` if the agent is not in the enrolled state.
-pub async fn begin_session(
+pub async fn start_session(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
-    hello: &Hello<'_>,
+    hello: &AgentHello<'_>,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE agents SET session_id = $3, version = $4, host_name = $5,
@@ -60,7 +60,7 @@ pub async fn begin_session(
                 WHEN lost_at IS NOT NULL THEN $11 ELSE settled_at END
         WHERE organisation_id = $1 AND id = $2 AND state = 'enrolled'";
 
-    let capabilities = json_text("capabilities", &hello.capabilities)?;
+    let capabilities = to_json_column("capabilities", &hello.capabilities)?;
     let values = params![
         organisation_id,
         agent_id,
@@ -68,11 +68,11 @@ pub async fn begin_session(
         hello.version,
         hello.host_name,
         capabilities,
-        hello.wall_skew_ms,
+        hello.wall_skew,
         now,
         hello.processes.newest,
-        now + SETTLE_MS,
-        now + SETTLE_AFTER_LOSS_MS,
+        now + AGENT_WARMUP,
+        now + AGENT_RECONNECT_WARMUP,
         hello.processes.replaced,
         hello.processes.returns
     ];
@@ -80,7 +80,7 @@ pub async fn begin_session(
 }
 
 /// Marks the agent as offline. Returns `false` if it was already offline.
-pub async fn mark_lost(
+pub async fn mark_offline(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
@@ -92,7 +92,7 @@ pub async fn mark_lost(
 }
 
 /// Marks the agent as online. Returns `false` if it was already online.
-pub async fn mark_found(
+pub async fn mark_online(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
@@ -114,7 +114,7 @@ pub struct Heartbeat {
 }
 
 /// Returns the last heartbeat of each agent in `state`, ordered by agent ID.
-pub async fn heartbeats(
+pub async fn list_heartbeats(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     state: AgentState,
@@ -132,41 +132,41 @@ pub async fn heartbeats(
 }
 
 /// Marks the given agents as distrusted, starting at `now`.
-pub async fn lose_trust(
+pub async fn mark_distrusted(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_ids: Vec<String>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let lost = crate::among!(tx, "UPDATE agents SET discredited_at = $2
+    let update_agents = crate::among!(tx, "UPDATE agents SET discredited_at = $2
         WHERE organisation_id = $1 AND id ", texts "$3", "");
-    let noted = crate::among!(tx, "INSERT INTO discredits (organisation_id, agent_id, lost_at)
+    let insert_history = crate::among!(tx, "INSERT INTO discredits (organisation_id, agent_id, lost_at)
         SELECT organisation_id, id, discredited_at FROM agents
         WHERE organisation_id = $1 AND discredited_at = $2 AND id ", texts "$3",
         " ON CONFLICT DO NOTHING");
 
-    tx.execute(lost, params![organisation_id, now, agent_ids.clone()]).await?;
-    tx.execute(noted, params![organisation_id, now, agent_ids]).await.map(drop)
+    tx.execute(update_agents, params![organisation_id, now, agent_ids.clone()]).await?;
+    tx.execute(insert_history, params![organisation_id, now, agent_ids]).await.map(drop)
 }
 
 /// Marks the given agents as trusted again, starting at `now`.
-pub async fn regain_trust(
+pub async fn mark_trusted(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_ids: Vec<String>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let regained = crate::among!(tx, "UPDATE agents SET discredited_at = NULL
+    let update_agents = crate::among!(tx, "UPDATE agents SET discredited_at = NULL
         WHERE organisation_id = $1 AND id ", texts "$2", "");
-    let noted = crate::among!(tx, "UPDATE discredits SET regained_at = $2
+    let update_history = crate::among!(tx, "UPDATE discredits SET regained_at = $2
         WHERE organisation_id = $1 AND regained_at IS NULL AND agent_id ", texts "$3", "");
 
-    tx.execute(regained, params![organisation_id, agent_ids.clone()]).await?;
-    tx.execute(noted, params![organisation_id, now, agent_ids]).await.map(drop)
+    tx.execute(update_agents, params![organisation_id, agent_ids.clone()]).await?;
+    tx.execute(update_history, params![organisation_id, now, agent_ids]).await.map(drop)
 }
 
 /// Returns the trust state of every enrolled agent, ordered by agent ID.
-pub async fn standings(
+pub async fn list_trust_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<Vec<AgentTrust>, StoreError> {

@@ -3,7 +3,7 @@
 //! Updates from many sessions are batched, because each write blocks result ingest.
 
 use crate::params;
-use crate::{Dialect, StoreError, Tx, listed_id, rows_text};
+use crate::{Dialect, StoreError, Tx, encode_json_uuid, encode_json_rows};
 use hyperverge_control_core::ids::AgentSessionId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use serde_json::json;
@@ -15,7 +15,7 @@ pub struct SessionReport<'a> {
     pub agent_id: &'a str,
     pub session_id: AgentSessionId,
     /// The agent's clock skew, or `None` if no heartbeat was received.
-    pub wall_skew_ms: Option<TimeDelta>,
+    pub wall_skew: Option<TimeDelta>,
     pub accepted_version: Option<i64>,
 }
 
@@ -36,7 +36,7 @@ pub async fn store_reports(
     }
 
     if tx.dialect() == Dialect::Postgres {
-        let ids: Vec<String> = reports.iter().map(|it| it.agent_id.to_owned()).collect();
+        let ids: Vec<String> = reports.iter().map(|report| report.agent_id.to_owned()).collect();
         tx.execute(LOCK, params![ids]).await?;
     }
 
@@ -50,12 +50,12 @@ pub async fn store_reports(
     let rows = reports.iter().map(|report| {
         json!({
             "agent": report.agent_id,
-            "sender": listed_id(report.session_id),
-            "skew": report.wall_skew_ms,
+            "sender": encode_json_uuid(report.session_id),
+            "skew": report.wall_skew,
             "accepted": report.accepted_version,
         })
     });
 
-    let stored = tx.fetch_all(sql, params![rows_text(rows), now]).await?;
-    stored.iter().map(|row| row.get("session_id")).collect()
+    let updated = tx.fetch_all(sql, params![encode_json_rows(rows), now]).await?;
+    updated.iter().map(|row| row.get("session_id")).collect()
 }

@@ -3,8 +3,8 @@
 //! Marks are immutable. Reconciliation deletes only the marks that it read before loading the
 //! incident state, so a concurrently added mark is never lost.
 
-use crate::limits::GROUP_NEWS_MS;
-use crate::{Row, StoreError, Tx, listed_id, rows_text, states};
+use crate::limits::MAX_GROUP_UPDATE_DELAY;
+use crate::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows, states};
 use crate::{from_row, params};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{GroupId, IncidentId, MonitorId, OrganisationId};
@@ -29,9 +29,9 @@ pub async fn insert(
         "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at, announced_since)
         SELECT $1, incident_id, $2, due_at, announced_since FROM listed");
     let rows = marks.iter().map(|ReconcileRequest { incident_id, due_at, announced_since }| {
-        json!({ "incident_id": listed_id(*incident_id), "due_at": due_at, "announced_since": announced_since })
+        json!({ "incident_id": encode_json_uuid(*incident_id), "due_at": due_at, "announced_since": announced_since })
     });
-    tx.execute(sql, params![organisation_id, clock::new_id::<Uuid>(), rows_text(rows)])
+    tx.execute(sql, params![organisation_id, clock::new_id::<Uuid>(), encode_json_rows(rows)])
         .await
         .map(drop)
 }
@@ -39,7 +39,7 @@ pub async fn insert(
 /// Marks all open incidents for reconciliation by inserting a single wildcard mark.
 ///
 /// Call this after changing a channel, route, suppression or SLO.
-pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
+pub async fn mark_all_open(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
         SELECT organisation_id, $2, $3, 0 FROM incidents
         WHERE organisation_id = $1 AND resolved_at IS NULL LIMIT 1";
@@ -49,7 +49,7 @@ pub async fn all(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), Sto
 }
 
 /// Marks a monitor's open incidents for reconciliation after the monitor is edited.
-pub async fn monitor(
+pub async fn mark_monitor(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
@@ -64,15 +64,15 @@ pub async fn monitor(
 
 /// Replaces the wildcard marks from [`mark_all_open`] with one mark per incident group or ungrouped
 /// incident.
-pub async fn spread(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
-    const ALL: &str = "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id = $2";
-    const EACH: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
+pub async fn expand_wildcards(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), StoreError> {
+    const DELETE_WILDCARDS: &str = "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id = $2";
+    const INSERT_PER_LEAD: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
         SELECT $1, lead_id, $2, 0 FROM (SELECT DISTINCT COALESCE(g.lead_incident_id, i.id) AS lead_id
             FROM incidents i
             LEFT JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
             WHERE i.organisation_id = $1 AND i.resolved_at IS NULL AND i.announced_at IS NOT NULL) AS leads";
-    tx.execute(ALL, params![organisation_id, IncidentId::nil()]).await?;
-    tx.execute(EACH, params![organisation_id, clock::new_id::<Uuid>()]).await.map(drop)
+    tx.execute(DELETE_WILDCARDS, params![organisation_id, IncidentId::nil()]).await?;
+    tx.execute(INSERT_PER_LEAD, params![organisation_id, clock::new_id::<Uuid>()]).await.map(drop)
 }
 
 /// Returns the `(organisation ID, incident ID)` pairs that need reconciling at `now`.
@@ -82,51 +82,51 @@ pub async fn spread(tx: &mut Tx, organisation_id: OrganisationId) -> Result<(), 
 ///
 /// While a result backlog is being ingested, updates to groups that have already paged are
 /// deferred, so that one pass covers more changes.
-pub async fn due(
+pub async fn list_due(
     tx: &mut Tx,
     now: Timestamp,
     limit: i64,
 ) -> Result<Vec<(OrganisationId, IncidentId)>, StoreError> {
-    const MARKED: &str = "SELECT organisation_id, incident_id FROM alert_marks m
+    const SELECT_MARKED: &str = "SELECT organisation_id, incident_id FROM alert_marks m
         WHERE due_at <= $1 AND CASE WHEN announced_since BETWEEN $3 AND $1
             THEN (SELECT 1 FROM incidents i CROSS JOIN incident_groups g
                 WHERE i.organisation_id = m.organisation_id AND i.id = m.incident_id
                     AND g.organisation_id = i.organisation_id AND g.id = i.group_id AND g.paged) IS NULL
             ELSE TRUE END
         ORDER BY due_at DESC LIMIT $2";
-    const OLDER: &str = "SELECT organisation_id, id AS incident_id FROM incidents
+    const SELECT_LEGACY: &str = "SELECT organisation_id, id AS incident_id FROM incidents
         WHERE resolved_at IS NULL AND announced_at IS NULL AND (paged OR told_quietly) LIMIT $1";
 
-    let waits_from =
-        if states::is_catching_up(tx, now).await? { now - GROUP_NEWS_MS } else { Timestamp::MAX };
-    let mut rows = tx.fetch_all(MARKED, params![now, limit, waits_from]).await?;
-    rows.extend(tx.fetch_all(OLDER, params![limit]).await?);
+    let defer_from =
+        if states::is_catching_up(tx, now).await? { now - MAX_GROUP_UPDATE_DELAY } else { Timestamp::MAX };
+    let mut rows = tx.fetch_all(SELECT_MARKED, params![now, limit, defer_from]).await?;
+    rows.extend(tx.fetch_all(SELECT_LEGACY, params![limit]).await?);
     rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("incident_id")?))).collect()
 }
 
 /// Returns the reconciliation marks for the given incidents.
-pub async fn of(
+pub async fn list_for_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    ids: &[IncidentId],
+    incident_ids: &[IncidentId],
 ) -> Result<Vec<StoredMark>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM alert_marks WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
-    tx.fetch_as(sql, params![organisation_id, ids.to_vec()], read).await
+    tx.fetch_as(sql, params![organisation_id, incident_ids.to_vec()], mark_from_row).await
 }
 
 /// Returns the marks created by changes to incidents in the given groups.
-pub async fn of_groups(
+pub async fn list_for_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    groups: Vec<GroupId>,
+    group_ids: Vec<GroupId>,
 ) -> Result<Vec<StoredMark>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.* FROM alert_marks m CROSS JOIN incidents i
         WHERE m.due_at = 0 AND m.organisation_id = $1 AND i.organisation_id = $1 AND i.id = m.incident_id
             AND i.group_id ", uuids "$2", "");
-    tx.fetch_as(sql, params![organisation_id, groups], read).await
+    tx.fetch_as(sql, params![organisation_id, group_ids], mark_from_row).await
 }
 
-fn read(row: &Row) -> Result<StoredMark, StoreError> {
+fn mark_from_row(row: &Row) -> Result<StoredMark, StoreError> {
     Ok((row.get("id")?, from_row!(row => ReconcileRequest { get: incident_id, due_at, announced_since; })))
 }
 
@@ -143,7 +143,7 @@ pub async fn delete(
         "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id IN (SELECT incident FROM listed)
             AND (incident_id, id) IN (SELECT incident, mark FROM listed)");
     let rows = marks.iter().map(
-        |(id, mark)| json!({ "incident": listed_id(mark.incident_id), "mark": listed_id(*id) }),
+        |(id, mark)| json!({ "incident": encode_json_uuid(mark.incident_id), "mark": encode_json_uuid(*id) }),
     );
-    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }

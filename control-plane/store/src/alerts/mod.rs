@@ -6,9 +6,9 @@
 pub mod marks;
 mod reception;
 
-pub use reception::{receptions, unaccepted};
+pub use reception::{load_delivery_statuses, find_undelivered};
 
-use super::{Row, StoreError, Tx, json_text, listed_id, rows_text};
+use super::{Row, StoreError, Tx, to_json_column, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::paging::{AlertKey, AlertMembership, Outbox};
@@ -17,30 +17,30 @@ use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Maximum number of rows written per statement.
-const TOGETHER: usize = 5_000;
+const UPSERT_BATCH_SIZE: usize = 5_000;
 
 /// Returns the alert memberships of the given incidents. If an incident is the lead of an open
 /// alert, that alert's other members are included.
-pub async fn members(
+pub async fn load_members(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    ids: &[IncidentId],
+    incident_ids: &[IncidentId],
 ) -> Result<Vec<AlertMembership>, StoreError> {
-    let own = crate::among!(tx, "SELECT * FROM alert_members
+    let select_by_incident = crate::among!(tx, "SELECT * FROM alert_members
         WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
-    let led = crate::among!(tx, "SELECT * FROM alert_members
+    let select_by_lead = crate::among!(tx, "SELECT * FROM alert_members
         WHERE organisation_id = $1 AND NOT is_ended AND incident_id <> lead_id AND lead_id ", uuids "$2", "");
 
-    let mut found = tx.fetch_as(own, params![organisation_id, ids.to_vec()], read).await?;
-    found.extend(tx.fetch_as(led, params![organisation_id, ids.to_vec()], read).await?);
-    Ok(found)
+    let mut members = tx.fetch_as(select_by_incident, params![organisation_id, incident_ids.to_vec()], member_from_row).await?;
+    members.extend(tx.fetch_as(select_by_lead, params![organisation_id, incident_ids.to_vec()], member_from_row).await?);
+    Ok(members)
 }
 
 /// Inserts or replaces alert memberships.
-pub async fn put(
+pub async fn upsert_members(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    rows: &[AlertMembership],
+    members: &[AlertMembership],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
         [incident_id uuid, channel_id uuid, lead_id uuid, level text, event_number bigint, is_ended boolean],
@@ -49,20 +49,20 @@ pub async fn put(
         ON CONFLICT (organisation_id, incident_id, channel_id) DO UPDATE SET lead_id = excluded.lead_id,
             level = excluded.level, event_number = excluded.event_number, is_ended = excluded.is_ended");
 
-    let row = |member: &AlertMembership| {
+    let to_json = |member: &AlertMembership| {
         Ok(json!({
-            "incident_id": listed_id(member.incident_id),
-            "channel_id": listed_id(member.key.channel_id),
-            "lead_id": listed_id(member.key.lead),
-            "level": json_text("level", &member.level)?,
+            "incident_id": encode_json_uuid(member.incident_id),
+            "channel_id": encode_json_uuid(member.key.channel_id),
+            "lead_id": encode_json_uuid(member.key.lead),
+            "level": to_json_column("level", &member.level)?,
             "event_number": member.event_number,
             "is_ended": member.is_ended,
         }))
     };
 
-    for some in rows.chunks(TOGETHER) {
-        let some: Vec<_> = some.iter().map(row).collect::<Result<_, StoreError>>()?;
-        tx.execute(sql, params![organisation_id, rows_text(some.into_iter())]).await?;
+    for batch in members.chunks(UPSERT_BATCH_SIZE) {
+        let rows: Vec<_> = batch.iter().map(to_json).collect::<Result<_, StoreError>>()?;
+        tx.execute(sql, params![organisation_id, encode_json_rows(rows.into_iter())]).await?;
     }
     Ok(())
 }
@@ -71,10 +71,10 @@ pub async fn put(
 ///
 /// Reminders cancelled by an acknowledgement are ignored, so that they become due again if the
 /// acknowledgement is undone.
-pub async fn outbox(
+pub async fn load_outboxes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    leads: Vec<IncidentId>,
+    lead_ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<AlertKey, Outbox>, StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id, channel_id,
             COALESCE(MAX(CASE WHEN kind <> 'reminder' OR state <> 'superseded' OR outcome_unknown
@@ -86,23 +86,23 @@ pub async fn outbox(
         FROM deliveries WHERE organisation_id = $1 AND incident_id ", uuids "$2",
         " GROUP BY incident_id, channel_id");
 
-    let mut found = BTreeMap::new();
-    for row in &tx.fetch_all(sql, params![organisation_id, leads]).await? {
-        let is_ended = row.get::<Option<Timestamp>>("ended_at")? == Some(row.get("at")?);
+    let mut outboxes = BTreeMap::new();
+    for row in &tx.fetch_all(sql, params![organisation_id, lead_ids]).await? {
+        let is_resolved = row.get::<Option<Timestamp>>("ended_at")? == Some(row.get("at")?);
         let outbox = from_row!(row => Outbox {
             get: at, first_event;
-            .. end_event: row.get::<Option<i64>>("end_event")?.filter(|_| is_ended),
+            .. end_event: row.get::<Option<i64>>("end_event")?.filter(|_| is_resolved),
             is_pending: row.get::<i64>("pending")? > 0,
         });
-        found.insert(
+        outboxes.insert(
             AlertKey { lead: row.get("incident_id")?, channel_id: row.get("channel_id")? },
             outbox,
         );
     }
-    Ok(found)
+    Ok(outboxes)
 }
 
-fn read(row: &Row) -> Result<AlertMembership, StoreError> {
+fn member_from_row(row: &Row) -> Result<AlertMembership, StoreError> {
     Ok(from_row!(row => AlertMembership {
         get: incident_id, event_number, is_ended;
         json: level;

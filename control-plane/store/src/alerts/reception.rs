@@ -12,10 +12,10 @@ use std::collections::{BTreeMap, BTreeSet};
 ///
 /// A delivery that was merged into a summary takes the summary's state. A missing delivery is
 /// treated as accepted, because retention never deletes pending deliveries or dead letters.
-pub async fn receptions(
+pub async fn load_delivery_statuses(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    ids: Vec<IncidentId>,
+    incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<IncidentId, BTreeMap<ChannelId, AlertDeliveryStatus>>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.incident_id, m.channel_id, MAX(CAST(CASE
             WHEN m.event_number IS NULL OR COALESCE(s.state, d.state) = 'pending' THEN 1
@@ -28,33 +28,33 @@ pub async fn receptions(
         LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
         WHERE m.organisation_id = $1 AND m.incident_id ", uuids "$2", " GROUP BY m.incident_id, m.channel_id");
 
-    let mut found: BTreeMap<IncidentId, BTreeMap<ChannelId, AlertDeliveryStatus>> = BTreeMap::new();
-    if ids.is_empty() {
-        return Ok(found);
+    let mut statuses: BTreeMap<IncidentId, BTreeMap<ChannelId, AlertDeliveryStatus>> = BTreeMap::new();
+    if incident_ids.is_empty() {
+        return Ok(statuses);
     }
 
-    for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let reception = match row.get::<i64>("reception")? {
+    for row in &tx.fetch_all(sql, params![organisation_id, incident_ids]).await? {
+        let status = match row.get::<i64>("reception")? {
             0 => AlertDeliveryStatus::Failed,
             1 => AlertDeliveryStatus::Pending,
             _ => AlertDeliveryStatus::Accepted,
         };
-        found.entry(row.get("incident_id")?).or_default().insert(row.get("channel_id")?, reception);
+        statuses.entry(row.get("incident_id")?).or_default().insert(row.get("channel_id")?, status);
     }
-    Ok(found)
+    Ok(statuses)
 }
 
 /// Returns the incidents in `lead_ids` that have deliveries but no accepted delivery.
-pub async fn unaccepted(
+pub async fn find_undelivered(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    leads: Vec<IncidentId>,
+    lead_ids: Vec<IncidentId>,
 ) -> Result<BTreeSet<IncidentId>, StoreError> {
     let sql = crate::among!(tx, "SELECT d.incident_id FROM deliveries d
         LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
         WHERE d.organisation_id = $1 AND d.incident_id ", uuids "$2", " GROUP BY d.incident_id
         HAVING COUNT(CASE WHEN d.state = 'delivered' OR (d.state = 'superseded' AND d.outcome_unknown
             AND COALESCE(s.state, 'delivered') = 'delivered') THEN 1 END) = 0");
-    let rows = tx.fetch_all(sql, params![organisation_id, leads]).await?;
+    let rows = tx.fetch_all(sql, params![organisation_id, lead_ids]).await?;
     rows.iter().map(|row| row.get("incident_id")).collect()
 }

@@ -2,7 +2,7 @@
 
 use super::Assignment;
 use crate::params;
-use crate::{StoreError, Tx, listed_id, rows_text};
+use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
@@ -13,7 +13,7 @@ use serde_json::json;
 pub async fn assign(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    all: &[Assignment],
+    assignments: &[Assignment],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
         [monitor_id uuid, region_id uuid, agent_id text, revision bigint, first_slot bigint,
@@ -27,31 +27,31 @@ pub async fn assign(
             predecessor_through = excluded.predecessor_through, first_due_ms = excluded.first_due_ms
         WHERE assignments.ended_at IS NOT NULL");
 
-    let rows = all.iter().map(|new| {
+    let rows = assignments.iter().map(|assignment| {
         json!({
-            "monitor_id": listed_id(new.monitor_id),
-            "region_id": listed_id(new.region_id),
-            "agent_id": new.agent_id,
-            "revision": new.revision,
-            "first_slot": new.first_slot,
-            "anchor_ms": new.anchor_ms,
-            "interval_ms": new.interval_ms,
-            "assigned_at": new.assigned_at,
-            "predecessor_through": new.predecessor_through,
-            "first_due_ms": new.first_due_ms,
+            "monitor_id": encode_json_uuid(assignment.monitor_id),
+            "region_id": encode_json_uuid(assignment.region_id),
+            "agent_id": assignment.agent_id,
+            "revision": assignment.revision,
+            "first_slot": assignment.first_slot,
+            "anchor_ms": assignment.anchor_ms,
+            "interval_ms": assignment.interval_ms,
+            "assigned_at": assignment.assigned_at,
+            "predecessor_through": assignment.predecessor_through,
+            "first_due_ms": assignment.first_due_ms,
         })
     });
 
-    let stored = tx.execute(sql, params![organisation_id, rows_text(rows)]).await?;
-    if stored == all.len() as u64 { Ok(()) } else { Err(StoreError::Conflict) }
+    let stored_count = tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await?;
+    if stored_count == assignments.len() as u64 { Ok(()) } else { Err(StoreError::Conflict) }
 }
 
 /// Ends the assignments given as `(monitor ID, region ID, last slot)`, and returns the number
 /// ended.
-pub async fn end(
+pub async fn unassign(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    all: &[(MonitorId, RegionId, i64)],
+    assignments: &[(MonitorId, RegionId, i64)],
     now: Timestamp,
 ) -> Result<u64, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor uuid, region uuid, slot bigint],
@@ -60,8 +60,8 @@ pub async fn end(
             AND ended_at IS NULL",
         hint "monitor_id IN (SELECT monitor FROM listed)");
 
-    let rows = all.iter().map(|(monitor, region, slot)| {
-        json!({ "monitor": listed_id(*monitor), "region": listed_id(*region), "slot": slot })
+    let rows = assignments.iter().map(|(monitor, region, slot)| {
+        json!({ "monitor": encode_json_uuid(*monitor), "region": encode_json_uuid(*region), "slot": slot })
     });
-    tx.execute(sql, params![organisation_id, rows_text(rows), now]).await
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows), now]).await
 }

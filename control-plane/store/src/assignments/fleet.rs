@@ -37,22 +37,22 @@ pub struct FleetAgent {
 
 impl FleetAgent {
     /// Returns `true` if the agent is enrolled, and therefore eligible for assignments.
-    pub fn takes_part(&self) -> bool {
+    pub fn is_enrolled(&self) -> bool {
         self.state == AgentState::Enrolled
     }
 
     /// Returns `true` if the agent is available to accept monitors and commands.
     pub fn is_online(&self) -> bool {
-        let is_heard = self.last_heartbeat_at.is_some() && self.lost_at.is_none();
-        self.takes_part() && is_heard && !self.has_left
+        let is_reachable = self.last_heartbeat_at.is_some() && self.lost_at.is_none();
+        self.is_enrolled() && is_reachable && !self.has_left
     }
 
     /// Returns the planner's view of the agent at `now`.
-    pub fn at(&self, now: Timestamp) -> Agent {
+    pub fn to_planner_agent(&self, now: Timestamp) -> Agent {
         Agent {
             id: self.id.clone(),
             region_id: self.region_id,
-            health: match (self.takes_part(), self.is_online()) {
+            health: match (self.is_enrolled(), self.is_online()) {
                 (_, true) => Health::Healthy,
                 (true, false) => Health::Offline,
                 (false, false) => Health::Barred,
@@ -61,7 +61,7 @@ impl FleetAgent {
             complete_through: self.complete_through,
             distrusted: self.distrusted,
             is_draining: self.is_draining,
-            is_stable: self.settled_at.is_none_or(|at| at <= now),
+            is_stable: self.settled_at.is_none_or(|settled_at| settled_at <= now),
         }
     }
 }
@@ -69,8 +69,8 @@ impl FleetAgent {
 /// Loads the organisation's regions and agents, with agents ordered by ID.
 ///
 /// A revoked agent is omitted once its monitors have been reassigned.
-pub async fn fleet(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Fleet, StoreError> {
-    const AGENTS: &str = "SELECT id, region_id, state, capabilities, last_heartbeat_at, lost_at,
+pub async fn load_fleet(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Fleet, StoreError> {
+    const SQL: &str = "SELECT id, region_id, state, capabilities, last_heartbeat_at, lost_at,
             complete_through, discredited_at, version, settled_at, has_left, is_draining,
             trusted_keys
         FROM agents a WHERE organisation_id = $1 AND (state <> 'revoked' OR EXISTS (
@@ -78,16 +78,16 @@ pub async fn fleet(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Fleet
             WHERE organisation_id = $1 AND agent_id = a.id AND ended_at IS NULL))
         ORDER BY id";
 
-    let agents = tx.fetch_all(AGENTS, params![organisation_id]).await?;
+    let agents = tx.fetch_all(SQL, params![organisation_id]).await?;
     Ok(Fleet {
-        regions: regions(tx, organisation_id).await?,
+        regions: list_active_regions(tx, organisation_id).await?,
         agents: agents
             .iter()
             .map(|row| {
                 Ok(from_row!(row => FleetAgent {
                     get: id, region_id, last_heartbeat_at, lost_at, complete_through, version,
                         settled_at, has_left, is_draining;
-                    word: state, trusted_keys;
+                    parse: state, trusted_keys;
                     json: capabilities;
                     .. distrusted: row.get::<Option<Timestamp>>("discredited_at")?.is_some(),
                 }))
@@ -97,7 +97,7 @@ pub async fn fleet(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Fleet
 }
 
 /// Returns the regions that have had an agent and are not retired, ordered by name.
-pub async fn regions(
+pub async fn list_active_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<Vec<Region>, StoreError> {
@@ -111,7 +111,7 @@ pub async fn regions(
 }
 
 /// Returns the number of monitors currently assigned to the agent.
-pub async fn count_of(
+pub async fn count_for_agent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
@@ -126,7 +126,7 @@ pub async fn count_of(
 ///
 /// Each assignment is paired with `true` if its own region is failing. Assignments without results
 /// are omitted. At most `limit` failing region states are read.
-pub async fn of_failing(
+pub async fn list_for_failing_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     limit: i64,
@@ -139,11 +139,11 @@ pub async fn of_failing(
         failing.insert((row.get("monitor_id")?, row.get("region_id")?));
     }
 
-    let monitors = failing.iter().map(|(monitor_id, _)| *monitor_id).collect();
-    let current = super::current_of(tx, organisation_id, monitors).await?.into_iter();
-    let judged = current.filter(|it| it.able_at.is_some() && it.refusal.is_none()).map(|it| {
-        let fails = failing.contains(&(it.monitor_id, it.region_id));
-        (it.into(), fails)
+    let monitor_ids = failing.iter().map(|(monitor_id, _)| *monitor_id).collect();
+    let current = super::list_current(tx, organisation_id, monitor_ids).await?.into_iter();
+    let with_results = current.filter(|assignment| assignment.able_at.is_some() && assignment.refusal.is_none()).map(|assignment| {
+        let is_failing = failing.contains(&(assignment.monitor_id, assignment.region_id));
+        (assignment.into(), is_failing)
     });
-    Ok(judged.collect())
+    Ok(with_results.collect())
 }

@@ -2,7 +2,7 @@
 //!
 //! Ingest reads one assignment row per result, so the query selects as few columns as possible.
 
-use crate::{StoreError, Tx, gather, gathered, params};
+use crate::{StoreError, Tx, fetch_json_rows, gathered, params};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::AssignedSlots;
@@ -12,65 +12,68 @@ use std::collections::HashMap;
 
 /// An agent's current or ended assignment.
 #[derive(Debug, Clone)]
-pub struct HeldAssignment {
+pub struct AgentAssignment {
     pub assigned: AssignedSlots,
     /// Whether the agent has rejected a check. `None` once any check has succeeded or failed.
-    pub has_refused: Option<bool>,
+    pub has_rejected: Option<bool>,
     /// Whether the latest check was rejected since the agent last started, or `None` if it was not
     /// rejected.
-    pub is_refusal_current: Option<bool>,
+    pub is_rejection_current: Option<bool>,
 }
 
 /// Returns all assignments of the given monitors in a region, keyed by agent ID.
-pub async fn held_by(
+pub async fn load_by_agent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: RegionId,
     monitor_ids: Vec<MonitorId>,
-) -> Result<HashMap<String, Vec<HeldAssignment>>, StoreError> {
-    let mut held: HashMap<String, Vec<HeldAssignment>> = HashMap::new();
+) -> Result<HashMap<String, Vec<AgentAssignment>>, StoreError> {
+    let mut by_agent: HashMap<String, Vec<AgentAssignment>> = HashMap::new();
     if monitor_ids.is_empty() {
-        return Ok(held);
+        return Ok(by_agent);
     }
 
     let sql = gathered!(tx, "agent_id, revision, first_slot, last_slot, anchor_ms, interval_ms, first_due_ms, refusal,
         CASE WHEN able_at IS NOT NULL THEN NULL WHEN has_refused THEN 1 ELSE 0 END", bytes [], uuids ["monitor_id"],
         "FROM assignments WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", among "$3");
-    let mut rows: Vec<HeldRow> =
-        gather(tx, sql, params![organisation_id, region_id, monitor_ids]).await?;
+    let mut rows: Vec<AssignmentRow> =
+        fetch_json_rows(tx, sql, params![organisation_id, region_id, monitor_ids]).await?;
     rows.sort_unstable_by_key(|row| (row.monitor_id, row.revision, row.first_slot));
 
     for row in rows {
-        let HeldRow {
+        let AssignmentRow {
             monitor_id,
             revision,
             first_slot,
             last_slot,
-            anchor_ms,
-            interval_ms,
-            first_due_ms,
+            anchor,
+            interval,
+            first_due,
             ..
         } = row;
-        let slots = Slots { anchor_ms, interval_ms, first_due_ms };
-        held.entry(row.agent_id).or_default().push(HeldAssignment {
+        let slots = Slots { anchor_ms: anchor, interval_ms: interval, first_due_ms: first_due };
+        by_agent.entry(row.agent_id).or_default().push(AgentAssignment {
             assigned: AssignedSlots { monitor_id, revision, first_slot, last_slot, slots },
-            has_refused: row.has_refused.map(|it| it == 1),
-            is_refusal_current: row.refusal.map(|it| it == "current"),
+            has_rejected: row.has_refused.map(|flag| flag == 1),
+            is_rejection_current: row.refusal.map(|rejection| rejection == "current"),
         });
     }
-    Ok(held)
+    Ok(by_agent)
 }
 
 /// A row read by [`load_by_agent`]. The field order must match the query's column order.
 #[derive(Deserialize)]
-struct HeldRow {
+struct AssignmentRow {
     agent_id: String,
     revision: i64,
     first_slot: i64,
     last_slot: Option<i64>,
-    anchor_ms: Timestamp,
-    interval_ms: TimeDelta,
-    first_due_ms: Option<Timestamp>,
+    #[serde(rename = "anchor_ms")]
+anchor: Timestamp,
+    #[serde(rename = "interval_ms")]
+interval: TimeDelta,
+    #[serde(rename = "first_due_ms")]
+first_due: Option<Timestamp>,
     refusal: Option<String>,
     has_refused: Option<u8>,
     monitor_id: MonitorId,

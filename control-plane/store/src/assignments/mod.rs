@@ -15,18 +15,18 @@ use hyperverge_control_core::assignment::{CurrentAssignment, Slots};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
-pub use changes::{assign, end};
-pub use fleet::{Fleet, FleetAgent, count_of, fleet, of_failing, regions};
-pub use held::{HeldAssignment, held_by};
-pub use monitors::{AssignedMonitor, PlannedMonitor, asked_of, ids_after, planned};
-pub use refusals::{doubt_refusals, note_refusals, refusals};
-pub use sets::sealed_part_place;
+pub use changes::{assign, unassign};
+pub use fleet::{Fleet, FleetAgent, count_for_agent, load_fleet, list_for_failing_monitors, list_active_regions};
+pub use held::{AgentAssignment, load_by_agent};
+pub use monitors::{AssignedMonitor, PlannedMonitor, load_assigned_monitors, list_monitor_ids, load_monitors};
+pub use refusals::{mark_rejections_stale, record_rejections, list_rejections};
+pub use sets::part_encryption_context;
 pub use sets::{
-    SetHead, StoredSet, change_set, doubt_set, due_for_renewal, newest_set, put_set, set_head,
-    set_versions,
+    SetHeader, StoredSet, update_set, invalidate_set, due_for_renewal, load_set_if_newer, replace_set, load_set_header,
+    latest_set_versions,
 };
-pub use signatures::{note_signed, signed_for_other_keys};
-pub use unplanned::{Unplanned, add_unplanned, is_on_its_way, remove_unplanned, unplanned};
+pub use signatures::{record_signing_keys, find_stale_signatures};
+pub use unplanned::{UnplannedMonitor, add_unplanned, is_change_propagating, remove_unplanned, list_unplanned};
 
 /// The assignment of a monitor to one agent in a region.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,7 +65,7 @@ impl Assignment {
 }
 
 /// Reads the check schedule from an assignment row.
-pub(super) fn slots(row: &Row) -> Result<Slots, StoreError> {
+pub(super) fn slots_from_row(row: &Row) -> Result<Slots, StoreError> {
     Ok(from_row!(row => Slots { get: anchor_ms, interval_ms, first_due_ms; }))
 }
 
@@ -84,7 +84,7 @@ impl From<Assignment> for CurrentAssignment {
 }
 
 /// Returns the current assignments of the given monitors, ordered by monitor and region.
-pub async fn current_of(
+pub async fn list_current(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -92,12 +92,12 @@ pub async fn current_of(
     let sql = crate::among!(tx, "SELECT * FROM assignments
         WHERE organisation_id = $1 AND ended_at IS NULL AND monitor_id ", uuids "$2",
         " ORDER BY monitor_id, region_id");
-    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
+    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(assignment_from_row).collect()
 }
 
 /// Returns the most recently ended assignment for each monitor and region that is currently
 /// unassigned, so that the next assignment can continue from its last slot.
-pub async fn newest_ended(
+pub async fn list_latest_ended(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -111,10 +111,10 @@ pub async fn newest_ended(
                 AND b.region_id = a.region_id AND (b.ended_at IS NULL
                     OR (b.revision = a.revision AND b.first_slot > a.first_slot)))
             AND a.monitor_id ", uuids "$2", " ORDER BY a.monitor_id, a.region_id, a.last_slot");
-    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
+    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(assignment_from_row).collect()
 }
 
-fn read(row: &Row) -> Result<Assignment, StoreError> {
+fn assignment_from_row(row: &Row) -> Result<Assignment, StoreError> {
     Ok(from_row!(row => Assignment {
         get: monitor_id, region_id, agent_id, revision, first_slot, anchor_ms, interval_ms,
             assigned_at, ended_at, last_slot, predecessor_through, first_due_ms, able_at, refusal;

@@ -20,12 +20,12 @@ pub struct PlannedMonitor {
 
 impl PlannedMonitor {
     /// Returns the specification as JSON, including its decrypted secrets.
-    pub fn whole_spec(
+    pub fn decrypt_spec(
         &self,
         keys: &Keys,
         organisation_id: OrganisationId,
     ) -> Result<String, StoreError> {
-        specs::whole(keys, organisation_id, self.id, &self.open_spec, self.sealed_spec.as_deref())
+        specs::decrypt(keys, organisation_id, self.id, &self.open_spec, self.sealed_spec.as_deref())
     }
 }
 
@@ -35,15 +35,15 @@ pub struct AssignedMonitor {
     pub monitor_id: MonitorId,
     pub revision: i64,
     pub first_slot: i64,
-    pub anchor_ms: Timestamp,
-    pub interval_ms: TimeDelta,
-    pub first_due_ms: Option<Timestamp>,
+    pub anchor: Timestamp,
+    pub interval: TimeDelta,
+    pub first_due: Option<Timestamp>,
     /// The specification as JSON including secrets, or an error if decryption failed.
     pub spec: Result<String, StoreError>,
 }
 
 /// Loads the given monitors in ID order, skipping any that no longer exist.
-pub async fn planned(
+pub async fn load_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -64,7 +64,7 @@ pub async fn planned(
 
 /// Returns up to `limit` monitor IDs greater than `after`, including deleted monitors that are
 /// still assigned.
-pub async fn ids_after(
+pub async fn list_monitor_ids(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     after: MonitorId,
@@ -83,12 +83,12 @@ pub async fn ids_after(
 /// Returns the agent's assigned monitors within an ID range, ordered by ID.
 ///
 /// Each specification comes from the assigned revision, even if the monitor has since changed.
-pub async fn asked_of(
+pub async fn load_assigned_monitors(
     tx: &mut Tx,
     keys: &Keys,
     organisation_id: OrganisationId,
     agent_id: &str,
-    ids: Range<MonitorId>,
+    id_range: Range<MonitorId>,
 ) -> Result<Vec<AssignedMonitor>, StoreError> {
     const SQL: &str = "SELECT a.monitor_id, a.revision, a.first_slot, a.anchor_ms, a.interval_ms,
             a.first_due_ms, r.open_spec, r.sealed_spec
@@ -98,21 +98,21 @@ pub async fn asked_of(
             AND a.monitor_id >= $3 AND a.monitor_id < $4
         ORDER BY a.monitor_id";
 
-    let values = params![organisation_id, agent_id, ids.start, ids.end];
+    let values = params![organisation_id, agent_id, id_range.start, id_range.end];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter()
         .map(|row| {
             let monitor_id: MonitorId = row.get("monitor_id")?;
-            let open: String = row.get("open_spec")?;
-            let sealed: Option<Vec<u8>> = row.get("sealed_spec")?;
+            let redacted: String = row.get("open_spec")?;
+            let encrypted: Option<Vec<u8>> = row.get("sealed_spec")?;
             Ok(AssignedMonitor {
                 monitor_id,
                 revision: row.get("revision")?,
                 first_slot: row.get("first_slot")?,
-                anchor_ms: row.get("anchor_ms")?,
-                interval_ms: row.get("interval_ms")?,
-                first_due_ms: row.get("first_due_ms")?,
-                spec: specs::whole(keys, organisation_id, monitor_id, &open, sealed.as_deref()),
+                anchor: row.get("anchor_ms")?,
+                interval: row.get("interval_ms")?,
+                first_due: row.get("first_due_ms")?,
+                spec: specs::decrypt(keys, organisation_id, monitor_id, &redacted, encrypted.as_deref()),
             })
         })
         .collect()

@@ -1,6 +1,6 @@
 //! Tracks which agents have rejected a monitor, so that the planner can prefer other agents.
 
-use crate::{StoreError, Tx, listed_id, rows_text};
+use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::assignment::AssignmentRejection;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// Records whether the agent rejects each `(monitor ID, revision)`, and queues rejected monitors
 /// for replanning.
-pub async fn note_refusals(
+pub async fn record_rejections(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     (region_id, agent_id): (RegionId, &str),
@@ -19,7 +19,7 @@ pub async fn note_refusals(
         return Ok(());
     }
 
-    let note = crate::listed!(tx, "$4", [monitor_id uuid, revision bigint, refuses boolean],
+    let update_assignments = crate::listed!(tx, "$4", [monitor_id uuid, revision bigint, refuses boolean],
         "UPDATE assignments SET refusal = CASE WHEN l.refuses THEN 'current' END
         FROM listed l WHERE assignments.organisation_id = $1
             AND assignments.monitor_id = l.monitor_id
@@ -27,22 +27,22 @@ pub async fn note_refusals(
             AND assignments.agent_id = $3 AND (assignments.revision = l.revision
                 OR (NOT l.refuses AND assignments.revision < l.revision AND refusal IS NOT NULL))",
         hint "assignments.monitor_id IN (SELECT monitor_id FROM listed)");
-    let plan = crate::listed!(tx, "$2", [monitor_id uuid, refuses boolean],
+    let enqueue_replan = crate::listed!(tx, "$2", [monitor_id uuid, refuses boolean],
         "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
         SELECT organisation_id, id, revision FROM monitors
         WHERE organisation_id = $1 AND id IN (SELECT monitor_id FROM listed WHERE refuses)
         ON CONFLICT DO NOTHING");
 
-    let rows = rows_text(changed.iter().map(|((monitor_id, revision), refuses)| {
-        json!({ "monitor_id": listed_id(*monitor_id), "revision": revision, "refuses": refuses })
+    let rows = encode_json_rows(changed.iter().map(|((monitor_id, revision), is_rejected)| {
+        json!({ "monitor_id": encode_json_uuid(*monitor_id), "revision": revision, "refuses": is_rejected })
     }));
-    tx.execute(note, params![organisation_id, region_id, agent_id, rows.clone()]).await?;
-    tx.execute(plan, params![organisation_id, rows]).await.map(drop)
+    tx.execute(update_assignments, params![organisation_id, region_id, agent_id, rows.clone()]).await?;
+    tx.execute(enqueue_replan, params![organisation_id, rows]).await.map(drop)
 }
 
 /// Marks an agent's rejections as stale after it restarts, because its configuration may have
 /// changed.
-pub async fn doubt_refusals(
+pub async fn mark_rejections_stale(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
@@ -53,7 +53,7 @@ pub async fn doubt_refusals(
 }
 
 /// Returns the agent rejections recorded for the given monitors.
-pub async fn refusals(
+pub async fn list_rejections(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -63,8 +63,8 @@ pub async fn refusals(
         FROM assignments WHERE organisation_id = $1 AND refusal IS NOT NULL AND monitor_id ",
         uuids "$2", " GROUP BY monitor_id, agent_id");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    let read = |row: &crate::Row| {
+    let parse_row = |row: &crate::Row| {
         Ok(from_row!(row => AssignmentRejection { get: monitor_id, agent_id, current_revision; }))
     };
-    rows.iter().map(read).collect()
+    rows.iter().map(parse_row).collect()
 }

@@ -25,7 +25,7 @@ pub struct StoredSet {
 
 /// A signed assignment set without its parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SetHead {
+pub struct SetHeader {
     pub version: i64,
     /// See [`StoredSet::content_hash`].
     pub content_hash: Vec<u8>,
@@ -33,34 +33,34 @@ pub struct SetHead {
     pub envelope: Vec<u8>,
     pub issued_at: Timestamp,
     /// The lowest monitor ID in each part, or `None` if the set is not partitioned by ID range.
-    pub first_monitors: Option<Vec<MonitorId>>,
+    pub first_monitor_ids: Option<Vec<MonitorId>>,
 }
 
 /// Returns the agent's latest assignment set if it is newer than `agent_version`.
 ///
 /// Pass 0 if the agent has no set yet.
-pub async fn newest_set(
+pub async fn load_set_if_newer(
     tx: &mut Tx,
     keys: &Keys,
     organisation_id: OrganisationId,
     agent_id: &str,
-    held: i64,
+    agent_version: i64,
 ) -> Result<Option<StoredSet>, StoreError> {
-    const SET: &str = "SELECT * FROM assignment_sets
+    const SELECT_SET: &str = "SELECT * FROM assignment_sets
         WHERE organisation_id = $1 AND agent_id = $2 AND version > $3";
-    const PARTS: &str = "SELECT sealed_payload FROM assignment_set_parts
+    const SELECT_PARTS: &str = "SELECT sealed_payload FROM assignment_set_parts
         WHERE organisation_id = $1 AND agent_id = $2 ORDER BY part";
 
-    let Some(row) = tx.fetch_optional(SET, params![organisation_id, agent_id, held]).await? else {
+    let Some(row) = tx.fetch_optional(SELECT_SET, params![organisation_id, agent_id, agent_version]).await? else {
         return Ok(None);
     };
 
     let mut parts = Vec::new();
-    let rows = tx.fetch_all(PARTS, params![organisation_id, agent_id]).await?;
+    let rows = tx.fetch_all(SELECT_PARTS, params![organisation_id, agent_id]).await?;
     for (index, row) in (0i64..).zip(&rows) {
-        let sealed: Vec<u8> = row.get("sealed_payload")?;
-        let place = sealed_part_place(organisation_id, agent_id, index);
-        let part = keys.open_sealed(place.as_bytes(), &sealed).map_err(|error| {
+        let encrypted: Vec<u8> = row.get("sealed_payload")?;
+        let context = part_encryption_context(organisation_id, agent_id, index);
+        let part = keys.decrypt(context.as_bytes(), &encrypted).map_err(|error| {
             StoreError::Column { column: "sealed_payload", source: Box::new(error) }
         })?;
         parts.push(part);
@@ -78,7 +78,7 @@ pub async fn newest_set(
 /// Returns the latest assignment set version for each of the given agents.
 ///
 /// Gateways poll this every second for their connected agents.
-pub async fn set_versions(
+pub async fn latest_set_versions(
     tx: &mut Tx,
     agent_ids: Vec<String>,
 ) -> Result<Vec<(String, i64)>, StoreError> {
@@ -91,50 +91,50 @@ pub async fn set_versions(
 
 /// Replaces the agent's assignment set. Returns `false`, without writing, if a newer set is already
 /// stored.
-pub async fn put_set(
+pub async fn replace_set(
     tx: &mut Tx,
     keys: &Keys,
     organisation_id: OrganisationId,
     agent_id: &str,
     set: &StoredSet,
 ) -> Result<bool, StoreError> {
-    let head = SetHead {
+    let header = SetHeader {
         version: set.version,
         content_hash: set.content_hash.clone(),
         envelope: set.envelope.clone(),
         issued_at: set.issued_at,
-        first_monitors: None,
+        first_monitor_ids: None,
     };
     let parts: BTreeMap<usize, Vec<u8>> = set.parts.iter().cloned().enumerate().collect();
-    put(tx, keys, organisation_id, agent_id, &head, set.parts.len(), &parts).await
+    write_set(tx, keys, organisation_id, agent_id, &header, set.parts.len(), &parts).await
 }
 
 /// Replaces the header and the changed parts of the agent's assignment set, keeping the other
 /// parts.
 ///
 /// Returns `false` if a newer set is already stored.
-pub async fn change_set(
+pub async fn update_set(
     tx: &mut Tx,
     keys: &Keys,
     organisation_id: OrganisationId,
     agent_id: &str,
-    head: &SetHead,
-    changed: &BTreeMap<usize, Vec<u8>>,
+    header: &SetHeader,
+    changed_parts: &BTreeMap<usize, Vec<u8>>,
 ) -> Result<bool, StoreError> {
-    let parts = head.first_monitors.as_ref().map_or(0, Vec::len);
-    put(tx, keys, organisation_id, agent_id, head, parts, changed).await
+    let part_count = header.first_monitor_ids.as_ref().map_or(0, Vec::len);
+    write_set(tx, keys, organisation_id, agent_id, header, part_count, changed_parts).await
 }
 
-async fn put(
+async fn write_set(
     tx: &mut Tx,
     keys: &Keys,
     organisation_id: OrganisationId,
     agent_id: &str,
-    head: &SetHead,
-    parts: usize,
-    changed: &BTreeMap<usize, Vec<u8>>,
+    header: &SetHeader,
+    part_count: usize,
+    changed_parts: &BTreeMap<usize, Vec<u8>>,
 ) -> Result<bool, StoreError> {
-    const SET: &str = "INSERT INTO assignment_sets (organisation_id, agent_id, version,
+    const UPSERT_SET: &str = "INSERT INTO assignment_sets (organisation_id, agent_id, version,
             content_hash, content_version, envelope, issued_at, first_monitors)
         VALUES ($1, $2, $3, $4, $3, $5, $6, $7)
         ON CONFLICT (organisation_id, agent_id) DO UPDATE SET version = excluded.version,
@@ -143,9 +143,9 @@ async fn put(
             content_hash = excluded.content_hash, envelope = excluded.envelope,
             issued_at = excluded.issued_at, first_monitors = excluded.first_monitors
         WHERE assignment_sets.version < excluded.version";
-    const GONE: &str = "DELETE FROM assignment_set_parts
+    const DELETE_EXTRA_PARTS: &str = "DELETE FROM assignment_set_parts
         WHERE organisation_id = $1 AND agent_id = $2 AND part >= $3";
-    const PART: &str = "INSERT INTO assignment_set_parts
+    const UPSERT_PART: &str = "INSERT INTO assignment_set_parts
             (organisation_id, agent_id, part, sealed_payload)
         VALUES ($1, $2, $3, $4)
         ON CONFLICT (organisation_id, agent_id, part)
@@ -154,51 +154,51 @@ async fn put(
     let values = params![
         organisation_id,
         agent_id,
-        head.version,
-        head.content_hash.clone(),
-        head.envelope.clone(),
-        head.issued_at,
-        head.first_monitors.as_deref().map(ids_bytes)
+        header.version,
+        header.content_hash.clone(),
+        header.envelope.clone(),
+        header.issued_at,
+        header.first_monitor_ids.as_deref().map(encode_ids)
     ];
-    if tx.execute(SET, values).await? == 0 {
+    if tx.execute(UPSERT_SET, values).await? == 0 {
         return Ok(false);
     }
 
-    tx.execute(GONE, params![organisation_id, agent_id, number(parts)]).await?;
-    for (part, payload) in changed {
-        let part = number(*part);
-        let place = sealed_part_place(organisation_id, agent_id, part);
-        let sealed = keys.seal(place.as_bytes(), payload);
-        tx.execute(PART, params![organisation_id, agent_id, part, sealed]).await?;
+    tx.execute(DELETE_EXTRA_PARTS, params![organisation_id, agent_id, saturating_i64(part_count)]).await?;
+    for (part, payload) in changed_parts {
+        let part = saturating_i64(*part);
+        let context = part_encryption_context(organisation_id, agent_id, part);
+        let encrypted = keys.encrypt(context.as_bytes(), payload);
+        tx.execute(UPSERT_PART, params![organisation_id, agent_id, part, encrypted]).await?;
     }
     Ok(true)
 }
 
-fn number(part: usize) -> i64 {
-    i64::try_from(part).unwrap_or(i64::MAX)
+fn saturating_i64(value: usize) -> i64 {
+    i64::try_from(value).unwrap_or(i64::MAX)
 }
 
-fn ids_bytes(ids: &[MonitorId]) -> Vec<u8> {
+fn encode_ids(ids: &[MonitorId]) -> Vec<u8> {
     ids.iter().flat_map(|id| *id.as_bytes()).collect()
 }
 
 /// Returns the encryption context that binds a part's ciphertext to its agent and index.
-pub fn sealed_part_place(organisation_id: OrganisationId, agent_id: &str, part: i64) -> String {
+pub fn part_encryption_context(organisation_id: OrganisationId, agent_id: &str, part: i64) -> String {
     format!("set/{organisation_id}/{agent_id}/{part}")
 }
 
 /// Returns the header of the agent's latest assignment set.
-pub async fn set_head(
+pub async fn load_set_header(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
-) -> Result<Option<SetHead>, StoreError> {
+) -> Result<Option<SetHeader>, StoreError> {
     const SQL: &str = "SELECT version, content_hash, envelope, issued_at, first_monitors
         FROM assignment_sets WHERE organisation_id = $1 AND agent_id = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, agent_id]).await?;
     row.map(|row| {
-        let firsts: Option<Vec<u8>> = row.get("first_monitors")?;
-        let ids = |bytes: Vec<u8>| {
+        let encoded_ids: Option<Vec<u8>> = row.get("first_monitors")?;
+        let decode_ids = |bytes: Vec<u8>| {
             bytes
                 .as_chunks()
                 .0
@@ -208,9 +208,9 @@ pub async fn set_head(
                 .map(MonitorId::from_uuid)
                 .collect()
         };
-        Ok(from_row!(row => SetHead {
+        Ok(from_row!(row => SetHeader {
             get: version, content_hash, envelope, issued_at;
-            .. first_monitors: firsts.map(ids),
+            .. first_monitor_ids: encoded_ids.map(decode_ids),
         }))
     })
     .transpose()
@@ -221,17 +221,17 @@ pub async fn set_head(
 ///
 /// The agent is issued a new set immediately, and reports made under `agent_version` are not
 /// treated as complete. Returns `true` if this call invalidated the set.
-pub async fn doubt_set(
+pub async fn invalidate_set(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
-    held: i64,
+    agent_version: i64,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE assignment_sets
         SET issued_at = 0, content_hash = $4, content_version = $5
         WHERE organisation_id = $1 AND agent_id = $2 AND version < $3 AND content_version < $5";
-    let unknown: &[u8] = &[];
-    let values = params![organisation_id, agent_id, held, unknown, held.saturating_add(1)];
+    let empty_hash: &[u8] = &[];
+    let values = params![organisation_id, agent_id, agent_version, empty_hash, agent_version.saturating_add(1)];
     Ok(tx.execute(SQL, values).await? == 1)
 }
 

@@ -9,7 +9,7 @@ use hyperverge_control_core::ids::OrganisationId;
 ///
 /// `active` contains the assignment keys listed in the set, and `trusted` contains the keys from
 /// which the signing key was chosen.
-pub async fn note_signed(
+pub async fn record_signing_keys(
     tx: &mut Tx,
     (organisation_id, agent_id): (OrganisationId, &str),
     active: &Fingerprints,
@@ -23,7 +23,7 @@ pub async fn note_signed(
 
 /// Returns the agents whose sets were signed before the installation's active keys or the agent's
 /// trusted keys changed.
-pub async fn signed_for_other_keys(
+pub async fn find_stale_signatures(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     active: &Fingerprints,

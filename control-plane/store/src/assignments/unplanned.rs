@@ -4,14 +4,14 @@
 //! writes the plan.
 
 use crate::params;
-use crate::{StoreError, Tx, listed_id, rows_text};
+use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
 /// A monitor waiting in the planning queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Unplanned {
+pub struct UnplannedMonitor {
     pub monitor_id: MonitorId,
     /// The monitor's latest revision, even if the monitor has been deleted.
     pub revision: i64,
@@ -27,23 +27,23 @@ pub async fn add_unplanned(
         "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
         SELECT $1, l.id, l.revision FROM listed l WHERE TRUE
         ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET revision = excluded.revision");
-    let rows = monitors.iter().map(|(id, it)| json!({ "id": listed_id(*id), "revision": it }));
-    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+    let rows = monitors.iter().map(|(id, revision)| json!({ "id": encode_json_uuid(*id), "revision": revision }));
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 
 /// Returns up to `limit` monitors from the planning queue, ordered by ID.
-pub async fn unplanned(
+pub async fn list_unplanned(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     limit: i64,
-) -> Result<Vec<Unplanned>, StoreError> {
+) -> Result<Vec<UnplannedMonitor>, StoreError> {
     const SQL: &str = "SELECT monitor_id, revision FROM unplanned_monitors
         WHERE organisation_id = $1 ORDER BY monitor_id LIMIT $2";
     let rows = tx.fetch_all(SQL, params![organisation_id, limit]).await?;
-    let read = |row: &crate::Row| {
-        Ok(Unplanned { monitor_id: row.get("monitor_id")?, revision: row.get("revision")? })
+    let parse_row = |row: &crate::Row| {
+        Ok(UnplannedMonitor { monitor_id: row.get("monitor_id")?, revision: row.get("revision")? })
     };
-    rows.iter().map(read).collect()
+    rows.iter().map(parse_row).collect()
 }
 
 /// Removes monitors from the planning queue, unless they have changed again.
@@ -52,12 +52,12 @@ pub async fn unplanned(
 pub async fn remove_unplanned(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    planned: &[Unplanned],
+    planned: &[UnplannedMonitor],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2", [monitor_id uuid, revision bigint],
+    let dequeue = crate::listed!(tx, "$2", [monitor_id uuid, revision bigint],
         "DELETE FROM unplanned_monitors WHERE organisation_id = $1
             AND (monitor_id, revision) IN (SELECT monitor_id, revision FROM listed)");
-    let forget = crate::listed!(tx, "$2", [monitor_id uuid, revision bigint],
+    let erase_secrets = crate::listed!(tx, "$2", [monitor_id uuid, revision bigint],
         "UPDATE monitor_revisions SET sealed_spec = NULL
         WHERE organisation_id = $1 AND monitor_id IN (SELECT monitor_id FROM listed WHERE revision > 1)
             AND sealed_spec IS NOT NULL
@@ -73,15 +73,15 @@ pub async fn remove_unplanned(
 
     let rows = planned
         .iter()
-        .map(|one| json!({ "monitor_id": listed_id(one.monitor_id), "revision": one.revision }));
-    let values = params![organisation_id, rows_text(rows)];
-    tx.execute(forget, values.clone()).await?;
-    tx.execute(sql, values).await.map(drop)
+        .map(|monitor| json!({ "monitor_id": encode_json_uuid(monitor.monitor_id), "revision": monitor.revision }));
+    let values = params![organisation_id, encode_json_rows(rows)];
+    tx.execute(erase_secrets, values.clone()).await?;
+    tx.execute(dequeue, values).await.map(drop)
 }
 
 /// Returns `true` if the monitor changed after `since` and the change may not have reached all of
 /// its agents yet.
-pub async fn is_on_its_way(
+pub async fn is_change_propagating(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,

@@ -19,16 +19,16 @@ pub struct Author {
 
 impl Author {
     /// Creates the author for a user who acts on their own account without a session.
-    pub fn person(user: &User, network: Network) -> Self {
-        Self { id: user.id, ..Self::visitor(user.organisation, user.email.clone(), network) }
+    pub fn from_user(user: &User, network: Network) -> Self {
+        Self { id: user.id, ..Self::unauthenticated(user.organisation, user.email.clone(), network) }
     }
 
     /// Creates the author for a sign-in attempt, which may not match any account.
-    pub fn visitor(organisation: OrganisationId, name: String, network: Network) -> Self {
+    pub fn unauthenticated(organisation: OrganisationId, name: String, network: Network) -> Self {
         Self { organisation, id: UserId::nil(), name: Some(name), network: Some(network) }
     }
 
-    pub fn provider(organisation: OrganisationId) -> Self {
+    pub fn sso_provider(organisation: OrganisationId) -> Self {
         Self::system(organisation, "sign-in provider")
     }
 
@@ -36,7 +36,7 @@ impl Author {
         Self::system(organisation, "secret manager")
     }
 
-    pub fn host(organisation: OrganisationId) -> Self {
+    pub fn host_command(organisation: OrganisationId) -> Self {
         Self::system(organisation, "command on the host")
     }
 

@@ -1,7 +1,7 @@
 //! Writes the audit log entries for a bulk request using only two statements.
 
-use super::{Act, Author};
-use crate::{StoreError, Tx, listed_id, params, rows_text};
+use super::{AuditEvent, Author};
+use crate::{StoreError, Tx, encode_json_uuid, params, encode_json_rows};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::AuditEntryId;
 use hyperverge_control_core::people::Caller;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 pub async fn record_all(
     tx: &mut Tx,
     caller: &Caller,
-    acts: Vec<Act<'_>>,
+    events: Vec<AuditEvent<'_>>,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$3",
         [id uuid, action text, kind text, subject_id text, subject text, changes text],
@@ -21,16 +21,16 @@ pub async fn record_all(
             l.subject, l.changes
         FROM listed l JOIN audit_log a ON a.organisation_id = $1 AND a.id = $2");
 
-    let mut acts = acts.into_iter();
-    let Some(first) = acts.next() else { return Ok(()) };
-    let first = super::insert(tx, &Author::from(caller), first).await?;
+    let mut events = events.into_iter();
+    let Some(first) = events.next() else { return Ok(()) };
+    let first_id = super::insert(tx, &Author::from(caller), first).await?;
 
-    let rows = acts.map(|act| {
+    let rows = events.map(|event| {
         json!({
-            "id": listed_id(clock::new_id::<AuditEntryId>()), "action": act.action, "kind": act.kind,
-            "subject_id": act.id, "subject": act.name,
-            "changes": Value::Object(act.changes.into()).to_string(),
+            "id": encode_json_uuid(clock::new_id::<AuditEntryId>()), "action": event.action, "kind": event.kind,
+            "subject_id": event.id, "subject": event.name,
+            "changes": Value::Object(event.changes.into()).to_string(),
         })
     });
-    tx.execute(sql, params![caller.organisation, first, rows_text(rows)]).await.map(drop)
+    tx.execute(sql, params![caller.organisation, first_id, encode_json_rows(rows)]).await.map(drop)
 }

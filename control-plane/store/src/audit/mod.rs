@@ -6,7 +6,7 @@ mod people;
 
 pub use author::Author;
 pub use many::record_all;
-pub use people::{about_person, refused_sign_in, role_change, sign_in};
+pub use people::{record_user_action, record_rejected_sign_in, record_role_change, record_sign_in};
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -17,7 +17,7 @@ use hyperverge_control_core::time::Timestamp;
 
 /// An action to record in the audit log.
 #[derive(Debug)]
-pub struct Act<'a> {
+pub struct AuditEvent<'a> {
     /// The action performed, such as `created`.
     pub action: &'static str,
     /// The type of the affected resource, such as `monitor`.
@@ -53,17 +53,17 @@ pub struct Filter {
 }
 
 /// Records an action performed by an API caller.
-pub async fn record(tx: &mut Tx, caller: &Caller, act: Act<'_>) -> Result<(), StoreError> {
-    write(tx, &caller.into(), act).await
+pub async fn record(tx: &mut Tx, caller: &Caller, event: AuditEvent<'_>) -> Result<(), StoreError> {
+    record_as(tx, &caller.into(), event).await
 }
 
 /// Records an action on behalf of `author`, who need not be an API caller.
-pub async fn write(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<(), StoreError> {
-    insert(tx, author, act).await.map(drop)
+pub async fn record_as(tx: &mut Tx, author: &Author, event: AuditEvent<'_>) -> Result<(), StoreError> {
+    insert(tx, author, event).await.map(drop)
 }
 
 /// Inserts an audit log entry and returns its ID.
-async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<AuditEntryId, StoreError> {
+async fn insert(tx: &mut Tx, author: &Author, event: AuditEvent<'_>) -> Result<AuditEntryId, StoreError> {
     // Copy the actor's current name into the entry, because the user or token may later be removed.
     const SQL: &str =
         "INSERT INTO audit_log (organisation_id, id, at, actor_id, actor, origin, action,
@@ -75,12 +75,12 @@ async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<AuditEntry
             $5, $6, $7, $8, $9, $10)";
 
     let now = tx.now().await?;
-    let Act { action, kind, id, name, changes } = act;
+    let AuditEvent { action, kind, id, name, changes } = event;
     let changes = serde_json::Value::Object(changes.into()).to_string();
-    let entry = hyperverge_control_base::clock::new_id();
+    let entry_id = hyperverge_control_base::clock::new_id();
     let values = params![
         author.organisation,
-        entry,
+        entry_id,
         now,
         author.id,
         author.network.map(|network| network.to_string()).unwrap_or_default(),
@@ -91,22 +91,22 @@ async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<AuditEntry
         changes,
         author.name.clone()
     ];
-    tx.execute(SQL, values).await.map(|_| entry)
+    tx.execute(SQL, values).await.map(|_| entry_id)
 }
 
 /// Like [`record`], but for actions that need no field-level diff.
-pub async fn note(
+pub async fn record_action(
     tx: &mut Tx,
     caller: &Caller,
     action: &'static str,
     (kind, id, name): (&str, impl std::fmt::Display, &str),
 ) -> Result<(), StoreError> {
     let (id, changes) = (id.to_string(), Diff::default());
-    record(tx, caller, Act { action, kind, id, name, changes }).await
+    record(tx, caller, AuditEvent { action, kind, id, name, changes }).await
 }
 
 /// Returns up to `limit` entries with an ID lower than `before`, most recent first.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     organisation: OrganisationId,
     filter: &Filter,
@@ -120,10 +120,10 @@ pub async fn page(
         ORDER BY id DESC LIMIT $8";
     let Filter { actor, kind, subject, from, to } = filter.clone();
     let values = params![organisation, before, from, to, actor, kind, subject, limit];
-    tx.fetch_all(SQL, values).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, values).await?.iter().map(entry_from_row).collect()
 }
 
-fn read(row: &Row) -> Result<Entry, StoreError> {
+fn entry_from_row(row: &Row) -> Result<Entry, StoreError> {
     Ok(from_row!(row => Entry {
         get: id, at, actor, origin, action, kind, subject_id, subject;
         json: changes;

@@ -1,6 +1,6 @@
 //! Matches confirmation results to their orders, and closes rounds that are complete or expired.
 
-use super::Outcome;
+use super::RoundOutcome;
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{ConfirmationId, OrganisationId, RegionId};
@@ -10,14 +10,14 @@ use std::collections::BTreeMap;
 
 /// The confirmation results received from one region.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Answer {
+pub struct RegionTally {
     /// Number of failed checks not yet recorded. Failures may arrive in any order.
     pub failures: u32,
     pub succeeded: bool,
 }
 
 /// Returns the orders issued to an agent and region in the given rounds, keyed by round ID.
-pub async fn ordered(
+pub async fn load_agent_orders(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: RegionId,
@@ -33,13 +33,13 @@ pub async fn ordered(
     let rows = tx.fetch_all(sql, values).await?;
     rows.iter()
         .map(|row| {
-            let ordered = ConfirmationOrder {
+            let order = ConfirmationOrder {
                 monitor_id: row.get("monitor_id")?,
                 revision: row.get("revision")?,
                 max_failures: u32::try_from(row.get::<i64>("failures")?).unwrap_or(u32::MAX),
                 requested_at: row.get("asked_at")?,
             };
-            Ok((row.get("id")?, ordered))
+            Ok((row.get("id")?, order))
         })
         .collect()
 }
@@ -48,40 +48,40 @@ pub async fn ordered(
 /// complete.
 ///
 /// Returns the number of rounds closed.
-pub async fn answer(
+pub async fn record_results(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    answers: &BTreeMap<ConfirmationId, BTreeMap<RegionId, Answer>>,
+    tallies: &BTreeMap<ConfirmationId, BTreeMap<RegionId, RegionTally>>,
     now: Timestamp,
 ) -> Result<u64, StoreError> {
-    const ANSWER: &str = "UPDATE burst_orders
+    const UPDATE_ORDER: &str = "UPDATE burst_orders
         SET failures = failures + $4, sent_at = COALESCE(sent_at, $7),
             successes = CASE WHEN $5 THEN 1 ELSE successes END,
             answered_at = CASE WHEN answered_at IS NULL AND ($5 OR failures + $4 >= $6) THEN $7 ELSE answered_at END
         WHERE organisation_id = $1 AND burst_id = $2 AND region_id = $3";
 
-    let ids: Vec<ConfirmationId> = answers.keys().copied().collect();
-    let plain = crate::among!(tx, "SELECT id, failures FROM bursts
+    let ids: Vec<ConfirmationId> = tallies.keys().copied().collect();
+    let select = crate::among!(tx, "SELECT id, failures FROM bursts
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
-    let locking = crate::among!(tx, "SELECT id, failures FROM bursts
+    let select_for_update = crate::among!(tx, "SELECT id, failures FROM bursts
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id FOR UPDATE");
-    let sql = tx.for_update(plain, locking);
+    let sql = tx.for_update(select, select_for_update);
     for row in tx.fetch_all(sql, params![organisation_id, ids.clone()]).await? {
-        let (id, asked): (ConfirmationId, i64) = (row.get("id")?, row.get("failures")?);
-        for (region_id, answer) in answers.get(&id).into_iter().flatten() {
-            let Answer { failures, succeeded } = *answer;
-            let values = params![organisation_id, id, *region_id, failures, succeeded, asked, now];
-            tx.execute(ANSWER, values).await?;
+        let (id, required_failures): (ConfirmationId, i64) = (row.get("id")?, row.get("failures")?);
+        for (region_id, tally) in tallies.get(&id).into_iter().flatten() {
+            let RegionTally { failures, succeeded } = *tally;
+            let values = params![organisation_id, id, *region_id, failures, succeeded, required_failures, now];
+            tx.execute(UPDATE_ORDER, values).await?;
         }
     }
 
-    let settle = crate::among!(tx, "UPDATE bursts SET settled_at = $2, outcome = $3
+    let close_completed = crate::among!(tx, "UPDATE bursts SET settled_at = $2, outcome = $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND NOT EXISTS (
             SELECT 1 FROM burst_orders o WHERE o.organisation_id = bursts.organisation_id
                 AND o.burst_id = bursts.id AND o.answered_at IS NULL)
             AND id ", uuids "$4", "");
-    let values = params![organisation_id, now, Outcome::Answered.as_str(), ids];
-    tx.execute(settle, values).await
+    let values = params![organisation_id, now, RoundOutcome::Completed.as_str(), ids];
+    tx.execute(close_completed, values).await
 }
 
 /// Returns `true` if any open round has passed its deadline.
@@ -92,23 +92,23 @@ pub async fn any_expired(tx: &mut Tx, now: Timestamp) -> Result<bool, StoreError
 }
 
 /// Closes expired rounds across all organisations, and returns the number closed.
-pub async fn expire(tx: &mut Tx, now: Timestamp, limit: i64) -> Result<u64, StoreError> {
-    const PLAIN: &str = "SELECT organisation_id, id FROM bursts
+pub async fn close_expired(tx: &mut Tx, now: Timestamp, limit: i64) -> Result<u64, StoreError> {
+    const SELECT: &str = "SELECT organisation_id, id FROM bursts
         WHERE settled_at IS NULL AND expires_at <= $1 ORDER BY organisation_id, id LIMIT $2";
     // Skip locked rounds, because the transaction that is recording their results will close them.
-    const LOCKING: &str = "SELECT organisation_id, id FROM bursts
+    const SELECT_FOR_UPDATE: &str = "SELECT organisation_id, id FROM bursts
         WHERE settled_at IS NULL AND expires_at <= $1 ORDER BY organisation_id, id LIMIT $2
         FOR UPDATE SKIP LOCKED";
-    const SETTLE: &str = "UPDATE bursts SET settled_at = $3, outcome = $4
+    const CLOSE_ROUND: &str = "UPDATE bursts SET settled_at = $3, outcome = $4
         WHERE organisation_id = $1 AND id = $2 AND settled_at IS NULL";
 
-    let sql = tx.for_update(PLAIN, LOCKING);
-    let mut settled = 0;
+    let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
+    let mut closed = 0;
     for row in tx.fetch_all(sql, params![now, limit]).await? {
         let (organisation_id, id): (OrganisationId, ConfirmationId) =
             (row.get("organisation_id")?, row.get("id")?);
-        let values = params![organisation_id, id, now, Outcome::Expired.as_str()];
-        settled += tx.execute(SETTLE, values).await?;
+        let values = params![organisation_id, id, now, RoundOutcome::Expired.as_str()];
+        closed += tx.execute(CLOSE_ROUND, values).await?;
     }
-    Ok(settled)
+    Ok(closed)
 }

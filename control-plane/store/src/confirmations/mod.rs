@@ -18,7 +18,7 @@ mod history;
 mod orders;
 mod person;
 
-use super::{StoreError, Tx, listed_id, rows_text};
+use super::{StoreError, Tx, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::confirmation::{LastConfirmation, RECHECK_ORIGIN};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
@@ -26,32 +26,32 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-pub use answers::{Answer, answer, any_expired, expire, ordered};
-pub use history::{Confirmation, ConfirmationRound, KeptBack, Order, confirmation};
+pub use answers::{RegionTally, record_results, any_expired, close_expired, load_agent_orders};
+pub use history::{ConfirmationHistory, ConfirmationRound, SkippedRound, RegionOrder, load_history};
 pub use hyperverge_control_core::evaluation::{
     ConfirmationTarget, NewConfirmation, SkippedConfirmation,
 };
-pub use orders::{OpenOrder, OrderKind, UnsignedOrder, open_orders, put_envelope, sent, unsigned};
-pub use person::{answered, ask_for_person, asked_by_people};
+pub use orders::{OpenOrder, OrderKind, UnsignedOrder, list_open_orders, store_envelope, mark_sent, list_unsigned};
+pub use person::{load_round_progress, start_manual_round, count_manual_rounds};
 
 /// The reason a confirmation round was closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Outcome {
+pub enum RoundOutcome {
     /// Every region in the round responded.
-    Answered,
+    Completed,
     /// The round timed out before all regions responded.
     Expired,
     /// The monitor was changed or stopped.
-    Ended,
+    Cancelled,
 }
 
-impl Outcome {
+impl RoundOutcome {
     /// Returns the string stored in the database.
     pub fn as_str(self) -> &'static str {
         match self {
-            Self::Answered => "answered",
+            Self::Completed => "answered",
             Self::Expired => "expired",
-            Self::Ended => "ended",
+            Self::Cancelled => "ended",
         }
     }
 }
@@ -60,7 +60,7 @@ impl Outcome {
 ///
 /// Returns `(agent ID, target host, count)` tuples, where the agent is the one that observed the
 /// failure.
-pub async fn recent(
+pub async fn count_recent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     since: Timestamp,
@@ -68,15 +68,15 @@ pub async fn recent(
     const SQL: &str = "SELECT agent_id, host, COUNT(*) AS n FROM bursts
         WHERE organisation_id = $1 AND asked_at > $2 GROUP BY agent_id, host";
     let rows = tx.fetch_all(SQL, params![organisation_id, since]).await?;
-    let count = |n: i64| u32::try_from(n).unwrap_or(u32::MAX);
+    let saturating_u32 = |n: i64| u32::try_from(n).unwrap_or(u32::MAX);
     rows.iter()
-        .map(|row| Ok((row.get("agent_id")?, row.get("host")?, count(row.get("n")?))))
+        .map(|row| Ok((row.get("agent_id")?, row.get("host")?, saturating_u32(row.get("n")?))))
         .collect()
 }
 
 /// Returns each monitor's latest failure-triggered round as of `now`, with the monitor revision
 /// that it checked.
-pub async fn newest(
+pub async fn load_latest(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -91,10 +91,10 @@ pub async fn newest(
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, RECHECK_ORIGIN]).await?;
     rows.iter()
         .map(|row| {
-            let waits = row.get::<Option<Timestamp>>("settled_at")?.is_none();
-            let active = waits && row.get::<Timestamp>("expires_at")? > now;
-            let last = LastConfirmation { requested_at: row.get("asked_at")?, active };
-            Ok((row.get("monitor_id")?, (row.get("revision")?, last)))
+            let is_open = row.get::<Option<Timestamp>>("settled_at")?.is_none();
+            let active = is_open && row.get::<Timestamp>("expires_at")? > now;
+            let last_round = LastConfirmation { requested_at: row.get("asked_at")?, active };
+            Ok((row.get("monitor_id")?, (row.get("revision")?, last_round)))
         })
         .collect()
 }
@@ -127,37 +127,37 @@ pub async fn confirmation_targets(
 ///
 /// The caller must have locked the monitor and checked that it has no active round. Any round that
 /// has expired or belongs to another revision is closed first.
-pub async fn ask(
+pub async fn start_round(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    new: &NewConfirmation,
+    round: &NewConfirmation,
     regions: &[(RegionId, String)],
 ) -> Result<(), StoreError> {
-    const ROUND: &str = "INSERT INTO bursts (organisation_id, id, monitor_id, revision, region_id,
+    const INSERT_ROUND: &str = "INSERT INTO bursts (organisation_id, id, monitor_id, revision, region_id,
             agent_id, host, failures, asked_at, expires_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
-    const ORDER: &str = "INSERT INTO burst_orders (organisation_id, burst_id, region_id, agent_id,
+    const INSERT_ORDER: &str = "INSERT INTO burst_orders (organisation_id, burst_id, region_id, agent_id,
             expires_at, failures, successes)
         VALUES ($1, $2, $3, $4, $5, 0, 0)";
 
-    end(tx, organisation_id, vec![new.monitor_id], new.requested_at).await?;
+    close_open_rounds(tx, organisation_id, vec![round.monitor_id], round.requested_at).await?;
     let values = params![
         organisation_id,
-        new.id,
-        new.monitor_id,
-        new.revision,
-        new.region_id,
-        &new.agent_id,
-        &new.host,
-        new.max_failures,
-        new.requested_at,
-        new.expires_at
+        round.id,
+        round.monitor_id,
+        round.revision,
+        round.region_id,
+        &round.agent_id,
+        &round.host,
+        round.max_failures,
+        round.requested_at,
+        round.expires_at
     ];
-    tx.execute(ROUND, values).await?;
+    tx.execute(INSERT_ROUND, values).await?;
 
     for (region_id, agent_id) in regions {
-        let values = params![organisation_id, new.id, *region_id, agent_id, new.expires_at];
-        tx.execute(ORDER, values).await?;
+        let values = params![organisation_id, round.id, *region_id, agent_id, round.expires_at];
+        tx.execute(INSERT_ORDER, values).await?;
     }
     Ok(())
 }
@@ -170,9 +170,9 @@ pub async fn record_skipped(
     skipped: &[SkippedConfirmation],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let news: Vec<&SkippedConfirmation> =
-        skipped.iter().filter(|one| one.reason.needs_explanation()).collect();
-    if news.is_empty() {
+    let to_record: Vec<&SkippedConfirmation> =
+        skipped.iter().filter(|entry| entry.reason.needs_explanation()).collect();
+    if to_record.is_empty() {
         return Ok(());
     }
 
@@ -180,19 +180,19 @@ pub async fn record_skipped(
         "INSERT INTO bursts_kept_back (organisation_id, monitor_id, kept_at, region_id, reason)
         SELECT $1, l.monitor_id, $2, l.region_id, l.reason FROM listed l
         WHERE TRUE ON CONFLICT DO NOTHING");
-    let rows = news.into_iter().map(|one| {
+    let rows = to_record.into_iter().map(|entry| {
         json!({
-            "monitor_id": listed_id(one.monitor_id),
-            "region_id": listed_id(one.region_id),
-            "reason": one.reason.as_str(),
+            "monitor_id": encode_json_uuid(entry.monitor_id),
+            "region_id": encode_json_uuid(entry.region_id),
+            "reason": entry.reason.as_str(),
         })
     });
-    tx.execute(sql, params![organisation_id, now, rows_text(rows)]).await.map(drop)
+    tx.execute(sql, params![organisation_id, now, encode_json_rows(rows)]).await.map(drop)
 }
 
 /// Closes any open round of the given monitors, marking it as expired if it timed out and as
 /// cancelled otherwise.
-pub async fn end(
+pub async fn close_open_rounds(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -201,6 +201,6 @@ pub async fn end(
     let sql = crate::among!(tx, "UPDATE bursts SET settled_at = $3,
             outcome = CASE WHEN expires_at <= $3 THEN $4 ELSE $5 END
         WHERE organisation_id = $1 AND settled_at IS NULL AND monitor_id ", uuids "$2", "");
-    let (expired, ended) = (Outcome::Expired.as_str(), Outcome::Ended.as_str());
-    tx.execute(sql, params![organisation_id, monitor_ids, now, expired, ended]).await.map(drop)
+    let (expired, cancelled) = (RoundOutcome::Expired.as_str(), RoundOutcome::Cancelled.as_str());
+    tx.execute(sql, params![organisation_id, monitor_ids, now, expired, cancelled]).await.map(drop)
 }

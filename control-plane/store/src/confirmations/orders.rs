@@ -44,7 +44,7 @@ pub struct OpenOrder {
 }
 
 /// Returns the unexpired orders that need signing, across all organisations.
-pub async fn unsigned(
+pub async fn list_unsigned(
     tx: &mut Tx,
     now: Timestamp,
     limit: i64,
@@ -71,7 +71,7 @@ pub async fn unsigned(
 ///
 /// Returns `false` if another scheduler signed the order first. This is harmless, because the
 /// signatures are identical.
-pub async fn put_envelope(
+pub async fn store_envelope(
     tx: &mut Tx,
     order: &UnsignedOrder,
     envelope: &[u8],
@@ -84,7 +84,7 @@ pub async fn put_envelope(
 
 /// Returns the open orders for the given agents. Gateways poll this every second for their
 /// connected agents.
-pub async fn open_orders(
+pub async fn list_open_orders(
     tx: &mut Tx,
     agent_ids: Vec<String>,
     now: Timestamp,
@@ -111,22 +111,22 @@ pub async fn open_orders(
 
 /// Records that orders were sent to an agent. An order may be sent more than once, but is only
 /// executed once.
-pub async fn sent(
+pub async fn mark_sent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
     confirmation_ids: Vec<ConfirmationId>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let plain = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
+    let update = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ", uuids "$4", "");
     // Skip orders whose results are being recorded, because waiting for them could deadlock.
     // Recording a result also sets `sent_at`.
-    let locking = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
+    let update_skip_locked = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE (organisation_id, burst_id, region_id) IN (
             SELECT organisation_id, burst_id, region_id FROM burst_orders
             WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ",
         uuids "$4", " FOR UPDATE SKIP LOCKED)");
-    let sql = tx.for_update(plain, locking);
+    let sql = tx.for_update(update, update_skip_locked);
     tx.execute(sql, params![organisation_id, agent_id, now, confirmation_ids]).await.map(drop)
 }

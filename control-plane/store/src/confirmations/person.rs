@@ -3,7 +3,7 @@
 //! For compatibility with older agents, these are stored as confirmation rounds with no failing
 //! region or agent. They never delay failure-triggered rounds.
 
-use super::{ConfirmationTarget, NewConfirmation, ask, confirmation_targets};
+use super::{ConfirmationTarget, NewConfirmation, start_round, confirmation_targets};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{ConfirmationId, OrganisationId, RegionId};
@@ -11,7 +11,7 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeMap;
 
 /// Returns the number of checks that the organisation's users requested after `since`.
-pub async fn asked_by_people(
+pub async fn count_manual_rounds(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     since: Timestamp,
@@ -26,40 +26,40 @@ pub async fn asked_by_people(
 /// round if there is one.
 ///
 /// The caller must have locked the monitor.
-pub async fn ask_for_person(
+pub async fn start_manual_round(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    new: &NewConfirmation,
+    round: &NewConfirmation,
     capability: &str,
 ) -> Result<ConfirmationId, StoreError> {
-    const ACTIVE: &str = "SELECT id FROM bursts WHERE organisation_id = $1 AND monitor_id = $2
+    const SELECT_ACTIVE: &str = "SELECT id FROM bursts WHERE organisation_id = $1 AND monitor_id = $2
             AND revision = $3 AND settled_at IS NULL AND expires_at > $4";
-    let values = params![organisation_id, new.monitor_id, new.revision, new.requested_at];
-    if let Some(row) = tx.fetch_optional(ACTIVE, values).await? {
+    let values = params![organisation_id, round.monitor_id, round.revision, round.requested_at];
+    if let Some(row) = tx.fetch_optional(SELECT_ACTIVE, values).await? {
         return row.get("id");
     }
 
-    let able = |to: &ConfirmationTarget| {
-        to.revision == new.revision && to.capabilities.iter().any(|word| word == capability)
+    let is_eligible = |target: &ConfirmationTarget| {
+        target.revision == round.revision && target.capabilities.iter().any(|name| name == capability)
     };
-    let targets = confirmation_targets(tx, organisation_id, Vec::from([new.monitor_id])).await?;
+    let targets = confirmation_targets(tx, organisation_id, Vec::from([round.monitor_id])).await?;
     let regions: Vec<(RegionId, String)> =
-        targets.into_iter().filter(able).map(|to| (to.region_id, to.agent_id)).collect();
+        targets.into_iter().filter(is_eligible).map(|target| (target.region_id, target.agent_id)).collect();
     if !regions.is_empty() {
-        ask(tx, organisation_id, new, &regions).await?;
+        start_round(tx, organisation_id, round, &regions).await?;
     }
-    Ok(new.id)
+    Ok(round.id)
 }
 
 /// Returns whether each region in a round has responded, keyed by region name.
-pub async fn answered(
+pub async fn load_round_progress(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    burst_id: ConfirmationId,
+    round_id: ConfirmationId,
 ) -> Result<BTreeMap<String, bool>, StoreError> {
     const SQL: &str = "SELECT r.name, o.failures + o.successes AS checks FROM burst_orders o
         JOIN regions r ON r.organisation_id = o.organisation_id AND r.id = o.region_id
         WHERE o.organisation_id = $1 AND o.burst_id = $2";
-    let rows = tx.fetch_all(SQL, params![organisation_id, burst_id]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation_id, round_id]).await?;
     rows.iter().map(|row| Ok((row.get("name")?, row.get::<i64>("checks")? > 0))).collect()
 }

@@ -7,7 +7,7 @@
 //! The deliveries for one incident and recipient form a queue. Only the head of each queue is
 //! locked, so replicas never send from the same queue concurrently and never block each other.
 
-use super::{Delivery, attempts, collect, read};
+use super::{Delivery, read_attempts, collect, delivery_from_row};
 use crate::{Row, StoreError, Tx, Value};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId, ProcessId};
@@ -17,25 +17,25 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 /// Parameters for claiming a channel's due deliveries.
 #[derive(Debug, Clone)]
-pub struct Claim {
+pub struct ClaimRequest {
     pub organisation_id: OrganisationId,
     pub channel_id: ChannelId,
-    pub holder: ProcessId,
+    pub lease_holder: ProcessId,
     pub now: Timestamp,
-    pub lease_ms: TimeDelta,
+    pub lease: TimeDelta,
     pub limit: i64,
     /// Whether the channel is read by humans. Only such channels receive summaries.
-    pub is_read: bool,
+    pub is_human_facing: bool,
 }
 
 /// A delivery that has been leased for sending. Its attempt count includes the current attempt.
 #[derive(Debug, Clone)]
-pub struct Claimed {
+pub struct ClaimedDelivery {
     pub delivery: Delivery,
     /// Whether an earlier attempt may have reached the receiver.
-    pub was_unknown: bool,
+    pub prior_outcome_unknown: bool,
     /// Whether this is the recipient's only delivery for the incident.
-    pub is_only: bool,
+    pub is_sole_delivery: bool,
 }
 
 /// Returns the channels that have a due delivery, most overdue first.
@@ -52,7 +52,7 @@ pub async fn due_channels(
                 ORDER BY d.next_at LIMIT 1) AS since
             FROM channels c) waiting
         WHERE since IS NOT NULL ORDER BY since LIMIT $2";
-    keys(tx, SQL, params![now, limit]).await
+    fetch_channel_keys(tx, SQL, params![now, limit]).await
 }
 
 /// Returns deleted channels that still have pending deliveries. This happens when a delivery is
@@ -64,10 +64,10 @@ pub async fn deleted_channels(
     const SQL: &str = "SELECT DISTINCT organisation_id, channel_id FROM deliveries d
         WHERE state = 'pending' AND NOT EXISTS (SELECT 1 FROM channels c
             WHERE c.organisation_id = d.organisation_id AND c.id = d.channel_id) LIMIT $1";
-    keys(tx, SQL, params![limit]).await
+    fetch_channel_keys(tx, SQL, params![limit]).await
 }
 
-async fn keys(
+async fn fetch_channel_keys(
     tx: &mut Tx,
     sql: &'static str,
     values: Vec<Value>,
@@ -77,41 +77,41 @@ async fn keys(
 }
 
 /// Claims the next deliveries to send on a channel.
-pub async fn claim(tx: &mut Tx, claim: &Claim) -> Result<Vec<Claimed>, StoreError> {
+pub async fn claim(tx: &mut Tx, claim: &ClaimRequest) -> Result<Vec<ClaimedDelivery>, StoreError> {
     let mut claimed = Vec::new();
-    if claim.is_read {
-        for summary in collect::summaries(tx, claim).await? {
-            claimed.push(take(tx, claim, summary).await?);
+    if claim.is_human_facing {
+        for summary in collect::build_summaries(tx, claim).await? {
+            claimed.push(lease_delivery(tx, claim, summary).await?);
         }
     }
 
-    let summaries = claimed.len();
-    let (alone, others): (Vec<_>, Vec<_>) =
-        heads(tx, claim).await?.into_iter().partition(|(_, is_only)| *is_only);
-    claimed.extend(take_alone(tx, claim, alone).await?);
+    let summary_count = claimed.len();
+    let (sole_deliveries, other_heads): (Vec<_>, Vec<_>) =
+        lock_queue_heads(tx, claim).await?.into_iter().partition(|(_, is_sole_delivery)| *is_sole_delivery);
+    claimed.extend(lease_deliveries(tx, claim, sole_deliveries).await?);
 
-    for (head, _) in others {
+    for (head, _) in other_heads {
         let plan = if head.replayed_at.is_some() {
             LanePlan { send: Some(head.id), ..LanePlan::default() }
         } else {
-            plan_lane(&lane(tx, &head, claim.now).await?, claim.now)
+            plan_lane(&load_queue(tx, &head, claim.now).await?, claim.now)
         };
         for id in &plan.supersede {
             supersede(tx, claim, *id).await?;
         }
 
         let Some(id) = plan.send else { continue };
-        let taken = if id == head.id {
+        let next_delivery = if id == head.id {
             Some(head)
         } else {
             super::get(tx, claim.organisation_id, id).await?
         };
-        let Some(mut delivery) = taken else { continue };
+        let Some(mut delivery) = next_delivery else { continue };
         delivery.notice.opening_included |= plan.opening_included;
-        claimed.push(take(tx, claim, delivery).await?);
+        claimed.push(lease_delivery(tx, claim, delivery).await?);
     }
 
-    claimed[summaries..].sort_by_key(|Claimed { delivery, .. }| {
+    claimed[summary_count..].sort_by_key(|ClaimedDelivery { delivery, .. }| {
         (delivery.next_at, delivery.notice.event_number, delivery.id)
     });
     Ok(claimed)
@@ -167,24 +167,24 @@ macro_rules! ended {
 /// due.
 ///
 /// Each delivery is paired with `true` if it is the only delivery in its queue.
-async fn heads(tx: &mut Tx, claim: &Claim) -> Result<Vec<(Delivery, bool)>, StoreError> {
-    let mut found = Vec::new();
+async fn lock_queue_heads(tx: &mut Tx, claim: &ClaimRequest) -> Result<Vec<(Delivery, bool)>, StoreError> {
+    let mut heads = Vec::new();
     for sql in [
         tx.for_update(due!(""), due!(" FOR UPDATE OF d SKIP LOCKED")),
         tx.for_update(ended!(""), ended!(" FOR UPDATE OF d SKIP LOCKED")),
     ] {
-        let left = claim.limit.saturating_sub(i64::try_from(found.len()).unwrap_or(i64::MAX));
-        if left > 0 {
-            let values = params![claim.organisation_id, claim.channel_id, claim.now, left];
+        let remaining = claim.limit.saturating_sub(i64::try_from(heads.len()).unwrap_or(i64::MAX));
+        if remaining > 0 {
+            let values = params![claim.organisation_id, claim.channel_id, claim.now, remaining];
             for row in &tx.fetch_all(sql, values).await? {
-                found.push((read(row)?, row.get::<i64>("is_only")? == 1));
+                heads.push((delivery_from_row(row)?, row.get::<i64>("is_only")? == 1));
             }
         }
     }
-    Ok(found)
+    Ok(heads)
 }
 
-async fn lane(tx: &mut Tx, head: &Delivery, now: Timestamp) -> Result<Vec<LaneRow>, StoreError> {
+async fn load_queue(tx: &mut Tx, head: &Delivery, now: Timestamp) -> Result<Vec<LaneRow>, StoreError> {
     const SQL: &str = "SELECT id, event_number, kind, state, attempts, next_at, lease_until,
             outcome_unknown, replayed_at
         FROM deliveries
@@ -198,20 +198,20 @@ async fn lane(tx: &mut Tx, head: &Delivery, now: Timestamp) -> Result<Vec<LaneRo
         i64::try_from(MAX_LANE_ROWS).unwrap_or(i64::MAX)
     ];
     let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter().map(|row| lane_row(row, now)).collect()
+    rows.iter().map(|row| queue_entry_from_row(row, now)).collect()
 }
 
-fn lane_row(row: &Row, now: Timestamp) -> Result<LaneRow, StoreError> {
+fn queue_entry_from_row(row: &Row, now: Timestamp) -> Result<LaneRow, StoreError> {
     Ok(from_row!(row => LaneRow {
         get: id, event_number, next_at, outcome_unknown;
-        word: kind, state;
-        .. attempts: attempts(row)?,
+        parse: kind, state;
+        .. attempts: read_attempts(row)?,
         leased: row.get::<Option<Timestamp>>("lease_until")?.is_some_and(|until| until > now),
         replayed: row.get::<Option<Timestamp>>("replayed_at")?.is_some(),
     }))
 }
 
-async fn supersede(tx: &mut Tx, claim: &Claim, id: DeliveryId) -> Result<(), StoreError> {
+async fn supersede(tx: &mut Tx, claim: &ClaimRequest, id: DeliveryId) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3,
             lease_holder = NULL, lease_until = NULL
         WHERE organisation_id = $1 AND id = $2 AND state = 'pending'";
@@ -219,12 +219,12 @@ async fn supersede(tx: &mut Tx, claim: &Claim, id: DeliveryId) -> Result<(), Sto
     Ok(())
 }
 
-async fn take(tx: &mut Tx, claim: &Claim, mut delivery: Delivery) -> Result<Claimed, StoreError> {
+async fn lease_delivery(tx: &mut Tx, claim: &ClaimRequest, mut delivery: Delivery) -> Result<ClaimedDelivery, StoreError> {
     const SQL: &str = "UPDATE deliveries SET attempts = $3, fence = $4, outcome_unknown = TRUE,
             lease_holder = $5, lease_until = $6, notice = $7
         WHERE organisation_id = $1 AND id = $2";
 
-    let was_unknown = delivery.outcome_unknown;
+    let prior_outcome_unknown = delivery.outcome_unknown;
     delivery.attempts = delivery.attempts.saturating_add(1);
     delivery.fence += 1;
     delivery.outcome_unknown = true;
@@ -234,21 +234,21 @@ async fn take(tx: &mut Tx, claim: &Claim, mut delivery: Delivery) -> Result<Clai
         delivery.id,
         delivery.attempts,
         delivery.fence,
-        claim.holder,
-        claim.now.saturating_add(claim.lease_ms),
-        crate::json_text("notice", &delivery.notice)?
+        claim.lease_holder,
+        claim.now.saturating_add(claim.lease),
+        crate::to_json_column("notice", &delivery.notice)?
     ];
     tx.execute(SQL, values).await?;
-    Ok(Claimed { delivery, was_unknown, is_only: false })
+    Ok(ClaimedDelivery { delivery, prior_outcome_unknown, is_sole_delivery: false })
 }
 
 /// Batch version of [`lease_delivery`], for deliveries whose notices are unchanged.
-async fn take_alone(
+async fn lease_deliveries(
     tx: &mut Tx,
-    claim: &Claim,
-    alone: Vec<(Delivery, bool)>,
-) -> Result<Vec<Claimed>, StoreError> {
-    if alone.is_empty() {
+    claim: &ClaimRequest,
+    deliveries: Vec<(Delivery, bool)>,
+) -> Result<Vec<ClaimedDelivery>, StoreError> {
+    if deliveries.is_empty() {
         return Ok(Vec::new());
     }
 
@@ -260,16 +260,16 @@ async fn take_alone(
         uuids "$2",
         ""
     );
-    let ids: Vec<DeliveryId> = alone.iter().map(|(delivery, _)| delivery.id).collect();
-    let until = claim.now.saturating_add(claim.lease_ms);
-    tx.execute(sql, params![claim.organisation_id, ids, claim.holder, until]).await?;
+    let ids: Vec<DeliveryId> = deliveries.iter().map(|(delivery, _)| delivery.id).collect();
+    let lease_until = claim.now.saturating_add(claim.lease);
+    tx.execute(sql, params![claim.organisation_id, ids, claim.lease_holder, lease_until]).await?;
 
-    let taken = alone.into_iter().map(|(mut delivery, is_only)| {
-        let was_unknown = delivery.outcome_unknown;
+    let claimed = deliveries.into_iter().map(|(mut delivery, is_sole_delivery)| {
+        let prior_outcome_unknown = delivery.outcome_unknown;
         delivery.attempts = delivery.attempts.saturating_add(1);
         delivery.fence += 1;
         delivery.outcome_unknown = true;
-        Claimed { delivery, was_unknown, is_only }
+        ClaimedDelivery { delivery, prior_outcome_unknown, is_sole_delivery }
     });
-    Ok(taken.collect())
+    Ok(claimed.collect())
 }

@@ -1,7 +1,7 @@
 //! Merges rapid successive notifications to a user into a single summary.
 
-use super::claim::Claim;
-use super::{Delivery, NewDelivery, read};
+use super::claim::ClaimRequest;
+use super::{Delivery, NewDelivery, delivery_from_row};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::notification::pace::{self, RecentMessages, RATE_WINDOW};
@@ -9,13 +9,13 @@ use hyperverge_control_core::notification::{Notice, NoticeKind};
 use std::collections::BTreeMap;
 
 /// Maximum number of notifications per summary. Any remainder goes into the next summary.
-const COLLECTED: i64 = 500;
+const MAX_SUMMARY_SIZE: i64 = 500;
 
 /// Postpones a new delivery if its recipient has recently received many notifications.
 ///
 /// `non_critical_count` is the number of non-critical deliveries created in the same batch.
-pub async fn pace(tx: &mut Tx, new: &NewDelivery<'_>, together: usize) -> Result<(), StoreError> {
-    const LATELY: &str = "SELECT
+pub async fn throttle(tx: &mut Tx, delivery: &NewDelivery<'_>, non_critical_count: usize) -> Result<(), StoreError> {
+    const SELECT_RECENT: &str = "SELECT
             COUNT(CASE WHEN state <> 'superseded'
                 AND NOT (state = 'pending' AND attempts = 0 AND next_at > created_at)
                 THEN 1 END) AS messages,
@@ -26,19 +26,19 @@ pub async fn pace(tx: &mut Tx, new: &NewDelivery<'_>, together: usize) -> Result
     const POSTPONE: &str =
         "UPDATE deliveries SET next_at = $3 WHERE organisation_id = $1 AND id = $2";
 
-    let since = new.now - RATE_WINDOW;
-    let mut values = params![new.organisation_id, new.channel_id, new.recipient, since, new.id];
+    let since = delivery.now - RATE_WINDOW;
+    let mut values = params![delivery.organisation_id, delivery.channel_id, delivery.recipient, since, delivery.id];
     // A past reminder only counts when throttling a reminder for a different incident.
-    values.extend(params![new.notice.kind == NoticeKind::Reminder, new.notice.incident_id]);
-    let Some(row) = tx.fetch_optional(LATELY, values).await? else { return Ok(()) };
+    values.extend(params![delivery.notice.kind == NoticeKind::Reminder, delivery.notice.incident_id]);
+    let Some(row) = tx.fetch_optional(SELECT_RECENT, values).await? else { return Ok(()) };
 
-    let lately = RecentMessages {
+    let recent = RecentMessages {
         messages: usize::try_from(row.get::<i64>("messages")?).unwrap_or(usize::MAX),
         digest_due_at: row.get("collects_until")?,
     };
-    let due = pace::send_time(lately, together, new.now);
-    if due > new.now {
-        tx.execute(POSTPONE, params![new.organisation_id, new.id, due]).await?;
+    let due_at = pace::send_time(recent, non_critical_count, delivery.now);
+    if due_at > delivery.now {
+        tx.execute(POSTPONE, params![delivery.organisation_id, delivery.id, due_at]).await?;
     }
     Ok(())
 }
@@ -66,32 +66,32 @@ macro_rules! collected {
 ///
 /// The recipient's last delivery carries the summary, and the other deliveries are marked as
 /// superseded.
-pub(super) async fn summaries(tx: &mut Tx, claim: &Claim) -> Result<Vec<Delivery>, StoreError> {
+pub(super) async fn build_summaries(tx: &mut Tx, claim: &ClaimRequest) -> Result<Vec<Delivery>, StoreError> {
     let sql = tx.for_update(collected!(""), collected!(" FOR UPDATE OF d SKIP LOCKED"));
-    let values = params![claim.organisation_id, claim.channel_id, claim.now, COLLECTED];
-    let mut of_recipient: BTreeMap<String, Vec<Delivery>> = BTreeMap::new();
+    let values = params![claim.organisation_id, claim.channel_id, claim.now, MAX_SUMMARY_SIZE];
+    let mut by_recipient: BTreeMap<String, Vec<Delivery>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, values).await? {
-        let delivery = read(row)?;
-        of_recipient.entry(delivery.recipient.clone()).or_default().push(delivery);
+        let delivery = delivery_from_row(row)?;
+        by_recipient.entry(delivery.recipient.clone()).or_default().push(delivery);
     }
 
     let mut summaries = Vec::new();
-    for mut deliveries in of_recipient.into_values().filter(|those| those.len() > 1) {
-        let notices: Vec<Notice> = deliveries.iter().map(|one| one.notice.clone()).collect();
-        let Some(mut carrier) = deliveries.pop() else { continue };
-        carrier.notice = pace::build_digest(&notices).unwrap_or(carrier.notice);
-        for other in &deliveries {
-            settle(tx, claim, other, &carrier).await?;
+    for mut deliveries in by_recipient.into_values().filter(|group| group.len() > 1) {
+        let notices: Vec<Notice> = deliveries.iter().map(|delivery| delivery.notice.clone()).collect();
+        let Some(mut summary) = deliveries.pop() else { continue };
+        summary.notice = pace::build_digest(&notices).unwrap_or(summary.notice);
+        for delivery in &deliveries {
+            mark_summarised(tx, claim, delivery, &summary).await?;
         }
-        summaries.push(carrier);
+        summaries.push(summary);
     }
     Ok(summaries)
 }
 
 /// Marks a delivery as superseded by `summary`. Its outcome is unknown until the summary is sent.
-async fn settle(
+async fn mark_summarised(
     tx: &mut Tx,
-    claim: &Claim,
+    claim: &ClaimRequest,
     delivery: &Delivery,
     summary: &Delivery,
 ) -> Result<(), StoreError> {

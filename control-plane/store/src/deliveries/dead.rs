@@ -1,14 +1,14 @@
 //! Manages dead letters: undeliverable notifications that are kept until they are replayed or
 //! discarded.
 
-use super::{Delivery, read};
+use super::{Delivery, delivery_from_row};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 
 /// Returns a page of dead letters, oldest first, starting after the ID `after`.
-pub async fn dead_letters(
+pub async fn list_dead_letters(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     after: Option<DeliveryId>,
@@ -18,11 +18,11 @@ pub async fn dead_letters(
         WHERE organisation_id = $1 AND state = 'dead' AND id > $2 ORDER BY id LIMIT $3";
     let after = after.unwrap_or(DeliveryId::nil());
     let rows = tx.fetch_all(SQL, params![organisation_id, after, limit]).await?;
-    rows.iter().map(read).collect()
+    rows.iter().map(delivery_from_row).collect()
 }
 
 /// Looks up a dead letter by ID.
-pub async fn dead_letter(
+pub async fn get_dead_letter(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: DeliveryId,
@@ -30,7 +30,7 @@ pub async fn dead_letter(
     const SQL: &str =
         "SELECT * FROM deliveries WHERE organisation_id = $1 AND id = $2 AND state = 'dead'";
     let row = tx.fetch_optional(SQL, params![organisation_id, id]).await?;
-    row.as_ref().map(read).transpose()
+    row.as_ref().map(delivery_from_row).transpose()
 }
 
 /// Requeues a dead letter and resets its attempt count. Returns `false` if `id` is not a dead
@@ -56,7 +56,7 @@ pub async fn replay_all(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     channel_id: Option<ChannelId>,
-    dead_at: std::ops::Range<Timestamp>,
+    failed_at: std::ops::Range<Timestamp>,
     now: Timestamp,
 ) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'pending', attempts = 0, next_at = $5,
@@ -64,7 +64,7 @@ pub async fn replay_all(
         WHERE organisation_id = $1 AND state = 'dead' AND settled_at >= $3 AND settled_at < $4
             AND channel_id IN (SELECT id FROM channels
                 WHERE organisation_id = $1 AND state = 'active' AND ($2 IS NULL OR id = $2))";
-    let values = params![organisation_id, channel_id, dead_at.start, dead_at.end, now];
+    let values = params![organisation_id, channel_id, failed_at.start, failed_at.end, now];
     tx.execute(SQL, values).await
 }
 
@@ -72,7 +72,7 @@ pub async fn replay_all(
 ///
 /// These are notifications for alerts that are still open, and recovery notifications for alerts
 /// that the receiver has seen. Returns the number requeued.
-pub async fn revive(tx: &mut Tx) -> Result<u64, StoreError> {
+pub async fn auto_replay(tx: &mut Tx) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'pending', attempts = 0, next_at = created_at,
             settled_at = NULL, replayed_at = NULL, revivals = revivals - 1
         WHERE state = 'dead' AND revivals > 0 AND kind <> 'reminder'
@@ -104,22 +104,22 @@ pub async fn discard(
 
 /// Turns a deleted or disabled channel's pending deliveries into dead letters. Deliveries in flight
 /// are unaffected.
-pub async fn bury_channel(
+pub async fn fail_pending_for_channel(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     channel_id: ChannelId,
-    why: &str,
+    reason: &str,
     now: Timestamp,
 ) -> Result<u64, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'dead', settled_at = $4, last_error = $3,
             lease_holder = NULL, lease_until = NULL
         WHERE organisation_id = $1 AND channel_id = $2 AND state = 'pending'
             AND (lease_until IS NULL OR lease_until <= $4)";
-    tx.execute(SQL, params![organisation_id, channel_id, why, now]).await
+    tx.execute(SQL, params![organisation_id, channel_id, reason, now]).await
 }
 
 /// Discards all pending deliveries and dead letters of a channel that is being deleted.
-pub async fn discard_channel(
+pub async fn discard_for_channel(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     channel_id: ChannelId,

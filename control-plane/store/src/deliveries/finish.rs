@@ -2,9 +2,9 @@
 //!
 //! Updates check the fencing token to detect whether another process has taken over the delivery.
 
-use super::Claimed;
+use super::ClaimedDelivery;
 use crate::params;
-use crate::{StoreError, Tx, listed_id, rows_text};
+use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
 use hyperverge_control_core::ids::{DeliveryId, ProcessId};
 use hyperverge_control_core::notification::{DeliveryUpdate, NextStep};
 use hyperverge_control_core::time::Timestamp;
@@ -12,9 +12,9 @@ use serde_json::json;
 use std::collections::BTreeSet;
 
 /// Marks deliveries as delivered, and returns the IDs of those whose lease had not been lost.
-pub async fn finish_delivered(
+pub async fn mark_delivered(
     tx: &mut Tx,
-    claimed: &[&Claimed],
+    claimed: &[&ClaimedDelivery],
     now: Timestamp,
 ) -> Result<BTreeSet<DeliveryId>, StoreError> {
     if claimed.is_empty() {
@@ -26,24 +26,24 @@ pub async fn finish_delivered(
             last_error = NULL, lease_holder = NULL, lease_until = NULL
         FROM listed WHERE organisation_id = place AND id = delivery AND fence = held
             AND state = 'pending' RETURNING id");
-    let rows = claimed.iter().map(|Claimed { delivery, .. }| {
+    let rows = claimed.iter().map(|ClaimedDelivery { delivery, .. }| {
         json!({
-            "place": listed_id(delivery.organisation_id),
-            "delivery": listed_id(delivery.id),
+            "place": encode_json_uuid(delivery.organisation_id),
+            "delivery": encode_json_uuid(delivery.id),
             "held": delivery.fence,
         })
     });
 
-    let settled = tx.fetch_all(sql, params![rows_text(rows), now]).await?;
-    settled.iter().map(|row| row.get("id")).collect()
+    let updated = tx.fetch_all(sql, params![encode_json_rows(rows), now]).await?;
+    updated.iter().map(|row| row.get("id")).collect()
 }
 
 /// Records the outcome of a delivery attempt. Returns `false`, without writing, if the lease was
 /// lost to another process.
-pub async fn finish(
+pub async fn finish_attempt(
     tx: &mut Tx,
-    claimed: &Claimed,
-    after: &DeliveryUpdate,
+    claimed: &ClaimedDelivery,
+    outcome: &DeliveryUpdate,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = $4, next_at = $5, settled_at = $6,
@@ -51,9 +51,9 @@ pub async fn finish(
         WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
 
     let delivery = &claimed.delivery;
-    let (state, next_at, settled_at) = match after.next {
+    let (state, next_at, settled_at) = match outcome.next {
         NextStep::Delivered => ("delivered", delivery.next_at, Some(now)),
-        NextStep::RetryAt(at) => ("pending", at, None),
+        NextStep::RetryAt(retry_at) => ("pending", retry_at, None),
         NextStep::DeadLetter => ("dead", delivery.next_at, Some(now)),
     };
 
@@ -64,14 +64,14 @@ pub async fn finish(
         state,
         next_at,
         settled_at,
-        after.outcome_unknown,
-        after.error.clone()
+        outcome.outcome_unknown,
+        outcome.error.clone()
     ];
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
 /// Extends a delivery's lease. Returns `false` if the lease was lost to another process.
-pub async fn renew(tx: &mut Tx, claimed: &Claimed, until: Timestamp) -> Result<bool, StoreError> {
+pub async fn renew_lease(tx: &mut Tx, claimed: &ClaimedDelivery, until: Timestamp) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET lease_until = $4
         WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
     let delivery = &claimed.delivery;
@@ -83,23 +83,23 @@ pub async fn renew(tx: &mut Tx, claimed: &Claimed, until: Timestamp) -> Result<b
 /// only its leases are extended.
 pub async fn extend_leases(
     tx: &mut Tx,
-    span: std::ops::Range<Timestamp>,
+    range: std::ops::Range<Timestamp>,
     holder: Option<ProcessId>,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE deliveries SET lease_until = $2
         WHERE state = 'pending' AND lease_until > $1 AND lease_until < $2 AND ($3 OR lease_holder = $4)";
-    tx.execute(SQL, params![span.start, span.end, holder.is_none(), holder.unwrap_or_default()])
+    tx.execute(SQL, params![range.start, range.end, holder.is_none(), holder.unwrap_or_default()])
         .await
         .map(drop)
 }
 
 /// Undoes the claim on a delivery that is known not to have been sent.
-pub async fn release(tx: &mut Tx, claimed: &Claimed) -> Result<bool, StoreError> {
+pub async fn release(tx: &mut Tx, claimed: &ClaimedDelivery) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET attempts = attempts - 1, outcome_unknown = $4,
             lease_holder = NULL, lease_until = NULL
         WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
     let delivery = &claimed.delivery;
     let values =
-        params![delivery.organisation_id, delivery.id, delivery.fence, claimed.was_unknown];
+        params![delivery.organisation_id, delivery.id, delivery.fence, claimed.prior_outcome_unknown];
     Ok(tx.execute(SQL, values).await? == 1)
 }

@@ -8,14 +8,14 @@ mod collect;
 mod dead;
 mod finish;
 
-pub use claim::{Claim, Claimed, claim, deleted_channels, due_channels};
-pub use collect::pace;
+pub use claim::{ClaimRequest, ClaimedDelivery, claim, deleted_channels, due_channels};
+pub use collect::throttle;
 pub use dead::{
-    bury_channel, dead_letter, dead_letters, discard, discard_channel, replay, replay_all, revive,
+    fail_pending_for_channel, get_dead_letter, list_dead_letters, discard, discard_for_channel, replay, replay_all, auto_replay,
 };
-pub use finish::{extend_leases, finish, finish_delivered, release, renew};
+pub use finish::{extend_leases, finish_attempt, mark_delivered, release, renew_lease};
 
-use super::{Row, StoreError, Tx, listed_id, rows_text};
+use super::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{ChannelId, DeliveryId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::{DeliveryState, Notice, CurrentIncidentState};
@@ -24,11 +24,11 @@ use serde_json::json;
 
 /// Maximum number of deliveries inserted per statement, to stay within PostgreSQL's 256 MB JSON
 /// limit.
-const TOGETHER: usize = 500;
+const INSERT_BATCH_SIZE: usize = 500;
 
 /// Maximum number of times a dead letter is replayed automatically. A limit is needed because an
 /// otherwise healthy receiver may always reject one particular message.
-const REVIVALS: i64 = 3;
+const MAX_AUTO_REPLAYS: i64 = 3;
 
 /// A delivery to add to the outbox.
 #[derive(Debug, Clone)]
@@ -63,7 +63,7 @@ pub struct Delivery {
     pub settled_at: Option<Timestamp>,
     pub replayed_at: Option<Timestamp>,
     /// Whether the delivery was created by version 0.3.0 or earlier.
-    pub is_old: bool,
+    pub is_legacy: bool,
 }
 
 impl Delivery {
@@ -72,19 +72,19 @@ impl Delivery {
     pub fn was_accepted_by(&self, at: Timestamp) -> bool {
         let is_in_summary = self.state == DeliveryState::Superseded && self.outcome_unknown;
         (self.state == DeliveryState::Delivered || is_in_summary)
-            && self.settled_at.is_none_or(|when| when <= at)
+            && self.settled_at.is_none_or(|settled_at| settled_at <= at)
     }
 }
 
 /// Adds a delivery to the outbox, due immediately.
 ///
 /// Returns `false` if the event already has a delivery for this channel and recipient.
-pub async fn insert(tx: &mut Tx, new: &NewDelivery<'_>) -> Result<bool, StoreError> {
-    Ok(insert_all(tx, std::slice::from_ref(new)).await? == 1)
+pub async fn insert(tx: &mut Tx, delivery: &NewDelivery<'_>) -> Result<bool, StoreError> {
+    Ok(insert_all(tx, std::slice::from_ref(delivery)).await? == 1)
 }
 
 /// Batch version of [`insert`]. Returns the number of deliveries inserted.
-pub async fn insert_all(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<u64, StoreError> {
+pub async fn insert_all(tx: &mut Tx, deliveries: &[NewDelivery<'_>]) -> Result<u64, StoreError> {
     let sql = crate::listed!(tx, "$1", [place uuid, delivery uuid, incident uuid, event bigint,
             channel uuid, who text, what text, told text, made bigint],
         "INSERT INTO deliveries (organisation_id, id, incident_id, event_number, channel_id,
@@ -93,25 +93,25 @@ pub async fn insert_all(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<u64, Sto
             FALSE, made, $2 FROM listed WHERE TRUE
         ON CONFLICT DO NOTHING");
 
-    let row = |new: &NewDelivery<'_>| {
+    let to_json = |delivery: &NewDelivery<'_>| {
         Ok(json!({
-            "place": listed_id(new.organisation_id),
-            "delivery": listed_id(new.id),
-            "incident": listed_id(new.notice.incident_id),
-            "event": new.notice.event_number,
-            "channel": listed_id(new.channel_id),
-            "who": new.recipient,
-            "what": new.notice.kind.as_str(),
-            "told": super::json_text("notice", new.notice)?,
-            "made": new.now,
+            "place": encode_json_uuid(delivery.organisation_id),
+            "delivery": encode_json_uuid(delivery.id),
+            "incident": encode_json_uuid(delivery.notice.incident_id),
+            "event": delivery.notice.event_number,
+            "channel": encode_json_uuid(delivery.channel_id),
+            "who": delivery.recipient,
+            "what": delivery.notice.kind.as_str(),
+            "told": super::to_json_column("notice", delivery.notice)?,
+            "made": delivery.now,
         }))
     };
 
     let mut added = 0;
-    for some in new.chunks(TOGETHER) {
+    for batch in deliveries.chunks(INSERT_BATCH_SIZE) {
         let rows: Vec<serde_json::Value> =
-            some.iter().map(row).collect::<Result<_, StoreError>>()?;
-        added += tx.execute(sql, params![rows_text(rows.into_iter()), REVIVALS]).await?;
+            batch.iter().map(to_json).collect::<Result<_, StoreError>>()?;
+        added += tx.execute(sql, params![encode_json_rows(rows.into_iter()), MAX_AUTO_REPLAYS]).await?;
     }
     Ok(added)
 }
@@ -124,7 +124,7 @@ pub async fn get(
 ) -> Result<Option<Delivery>, StoreError> {
     const SQL: &str = "SELECT * FROM deliveries WHERE organisation_id = $1 AND id = $2";
     let row = tx.fetch_optional(SQL, params![organisation_id, id]).await?;
-    row.as_ref().map(read).transpose()
+    row.as_ref().map(delivery_from_row).transpose()
 }
 
 /// Criteria for listing deliveries.
@@ -137,7 +137,7 @@ pub struct DeliveryFilter {
 }
 
 /// Returns a page of deliveries with an ID lower than `before`, most recent first.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     filter: &DeliveryFilter,
@@ -157,27 +157,27 @@ pub async fn page(
         filter.since.unwrap_or(Timestamp::UNIX_EPOCH),
         limit
     ];
-    tx.fetch_all(SQL, values).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, values).await?.iter().map(delivery_from_row).collect()
 }
 
 /// Maximum number of deliveries returned by [`list_for_incident`].
-pub const OF_INCIDENT: i64 = 500;
+pub const MAX_INCIDENT_DELIVERIES: i64 = 500;
 
 /// Returns an incident's deliveries in event order.
-pub async fn of_incident(
+pub async fn list_for_incident(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_id: IncidentId,
 ) -> Result<Vec<Delivery>, StoreError> {
     const SQL: &str = "SELECT * FROM deliveries WHERE organisation_id = $1 AND incident_id = $2
         ORDER BY event_number, id LIMIT $3";
-    let values = params![organisation_id, incident_id, OF_INCIDENT];
+    let values = params![organisation_id, incident_id, MAX_INCIDENT_DELIVERIES];
     let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter().map(read).collect()
+    rows.iter().map(delivery_from_row).collect()
 }
 
 /// Returns the number of pending deliveries and dead letters across all organisations.
-pub async fn counts(tx: &mut Tx) -> Result<(i64, i64), StoreError> {
+pub async fn count_pending_and_dead(tx: &mut Tx) -> Result<(i64, i64), StoreError> {
     const SQL: &str = "SELECT
         (SELECT COUNT(*) FROM deliveries WHERE state = 'pending') AS pending,
         (SELECT COUNT(*) FROM deliveries WHERE state = 'dead') AS dead";
@@ -191,56 +191,56 @@ pub async fn counts(tx: &mut Tx) -> Result<(i64, i64), StoreError> {
 ///
 /// The status comes from any incident in the alert that is still open, or else from the most
 /// recently resolved incident.
-pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<CurrentIncidentState>, StoreError> {
-    const MEMBER: &str = "SELECT i.state, i.verdict, i.resolved_at
+pub async fn load_alert_status(tx: &mut Tx, delivery: &Delivery) -> Result<Option<CurrentIncidentState>, StoreError> {
+    const SELECT_MEMBER: &str = "SELECT i.state, i.verdict, i.resolved_at
         FROM alert_members m CROSS JOIN incidents i
         WHERE m.organisation_id = $1 AND m.lead_id = $2 AND NOT m.is_ended AND m.channel_id = $3
             AND i.organisation_id = $1 AND i.id = m.incident_id
         ORDER BY i.resolved_at DESC NULLS FIRST, i.id LIMIT 1";
     // A resolved alert has no members, and its lead incident may still be open in other channels.
     // Read the status from the recovery notification instead.
-    const END: &str = "SELECT 'resolved' AS state, i.verdict,
+    const SELECT_RESOLUTION: &str = "SELECT 'resolved' AS state, i.verdict,
             CASE WHEN i.group_id IS NULL THEN COALESCE(i.resolved_at, d.created_at) ELSE d.created_at END AS resolved_at
         FROM deliveries d CROSS JOIN incidents i
         WHERE d.organisation_id = $1 AND d.incident_id = $2 AND d.event_number >= 0 AND d.channel_id = $3
             AND d.kind = 'resolved' AND i.organisation_id = $1 AND i.id = $2
         ORDER BY d.event_number DESC LIMIT 1";
-    const LEAD: &str = "SELECT state, verdict, resolved_at FROM incidents
+    const SELECT_LEAD: &str = "SELECT state, verdict, resolved_at FROM incidents
         WHERE organisation_id = $1 AND id = $2";
 
-    let (organisation_id, lead) = (delivery.organisation_id, delivery.notice.incident_id);
-    let alert = || params![organisation_id, lead, delivery.channel_id];
+    let (organisation_id, lead_id) = (delivery.organisation_id, delivery.notice.incident_id);
+    let alert_params = || params![organisation_id, lead_id, delivery.channel_id];
     let mut row = None;
-    for (sql, values) in [(MEMBER, alert()), (END, alert()), (LEAD, params![organisation_id, lead])]
+    for (sql, values) in [(SELECT_MEMBER, alert_params()), (SELECT_RESOLUTION, alert_params()), (SELECT_LEAD, params![organisation_id, lead_id])]
     {
         if row.is_none() {
             row = tx.fetch_optional(sql, values).await?;
         }
     }
 
-    let read = |row: &Row| -> Result<CurrentIncidentState, StoreError> {
+    let parse_row = |row: &Row| -> Result<CurrentIncidentState, StoreError> {
         Ok(CurrentIncidentState {
             state: row.get("state")?,
             verdict: row.get("verdict")?,
             resolved_at: row.get("resolved_at")?,
         })
     };
-    row.as_ref().map(read).transpose()
+    row.as_ref().map(parse_row).transpose()
 }
 
 /// The notification that informed a recipient that an incident had opened.
 #[derive(Debug, Clone)]
-pub struct Opening {
+pub struct OpeningNotification {
     /// ID of the first delivery. Later emails are threaded as replies to it.
     pub id: DeliveryId,
     /// See [`Delivery::is_legacy`].
-    pub is_old: bool,
+    pub is_legacy: bool,
     /// The most recent opening notice.
     pub notice: Notice,
 }
 
 /// Returns the notification that opened this delivery's alert, if any.
-pub async fn opening_of(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Opening>, StoreError> {
+pub async fn find_opening_notification(tx: &mut Tx, delivery: &Delivery) -> Result<Option<OpeningNotification>, StoreError> {
     const SQL: &str = "SELECT id, notice, revivals FROM deliveries
         WHERE organisation_id = $1 AND incident_id = $2 AND channel_id = $3 AND recipient = $4
             AND (kind = 'opened' OR (kind = 'widened' AND NOT EXISTS (SELECT 1 FROM deliveries o
@@ -254,19 +254,19 @@ pub async fn opening_of(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Openi
         delivery.notice.incident_id,
         delivery.channel_id,
         &delivery.recipient,
-        OF_INCIDENT,
+        MAX_INCIDENT_DELIVERIES,
         delivery.id
     ];
     let rows = tx.fetch_all(SQL, values).await?;
 
-    let (Some(first), Some(newest)) = (rows.first(), rows.last()) else { return Ok(None) };
-    let is_old = first.get::<Option<i64>>("revivals")?.is_none();
-    Ok(Some(Opening { id: first.get("id")?, is_old, notice: newest.json("notice")? }))
+    let (Some(first), Some(latest)) = (rows.first(), rows.last()) else { return Ok(None) };
+    let is_legacy = first.get::<Option<i64>>("revivals")?.is_none();
+    Ok(Some(OpeningNotification { id: first.get("id")?, is_legacy, notice: latest.json("notice")? }))
 }
 
 /// Returns the provider reference saved by an earlier delivery for the same incident and recipient,
 /// for use in follow-up requests.
-pub async fn reference_of(
+pub async fn find_provider_reference(
     tx: &mut Tx,
     delivery: &Delivery,
 ) -> Result<Option<serde_json::Value>, StoreError> {
@@ -285,7 +285,7 @@ pub async fn reference_of(
 }
 
 /// Saves the reference that follow-up requests to the provider must include.
-pub async fn keep_reference(
+pub async fn save_provider_reference(
     tx: &mut Tx,
     delivery: &Delivery,
     reference: &serde_json::Value,
@@ -300,7 +300,7 @@ pub async fn keep_reference(
 ///
 /// Incidents whose recovery notification is still in flight are omitted, because a repeated alert
 /// arriving after the recovery would fire again.
-pub async fn references(
+pub async fn list_provider_references(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     channel_id: ChannelId,
@@ -315,7 +315,7 @@ pub async fn references(
                     AND later.incident_id = d.incident_id AND later.reference IS NOT NULL
                     AND later.event_number > d.event_number)
         ORDER BY d.id DESC LIMIT $4";
-    let limit = crate::limits::REMINDERS;
+    let limit = crate::limits::MAX_REMINDERS;
     let rows = tx.fetch_all(SQL, params![organisation_id, channel_id, since, limit]).await?;
     rows.iter().map(|row| row.json("reference")).collect()
 }
@@ -346,17 +346,17 @@ pub async fn last_accepted_at(
 }
 
 /// Parses a row of the `deliveries` table.
-fn read(row: &Row) -> Result<Delivery, StoreError> {
+fn delivery_from_row(row: &Row) -> Result<Delivery, StoreError> {
     Ok(from_row!(row => Delivery {
         get: organisation_id, id, channel_id, recipient, next_at, fence, outcome_unknown,
             last_error, created_at, settled_at, replayed_at;
         json: notice;
-        word: state;
-        .. attempts: attempts(row)?,
-        is_old: row.get::<Option<i64>>("revivals")?.is_none(),
+        parse: state;
+        .. attempts: read_attempts(row)?,
+        is_legacy: row.get::<Option<i64>>("revivals")?.is_none(),
     }))
 }
 
-fn attempts(row: &Row) -> Result<u32, StoreError> {
+fn read_attempts(row: &Row) -> Result<u32, StoreError> {
     Ok(u32::try_from(row.get::<i64>("attempts")?).unwrap_or(u32::MAX))
 }

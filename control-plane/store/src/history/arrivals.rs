@@ -16,11 +16,11 @@ use std::ops::RangeInclusive;
 
 /// Lowest value, in microseconds, that is treated as a Unix timestamp. Undated results use the time
 /// since their host booted, which is always lower.
-pub const DATED_FROM_US: TimestampMicros = TimestampMicros::from_micros(1_000_000_000_000_000);
+pub const MIN_UNIX_TIME: TimestampMicros = TimestampMicros::from_micros(1_000_000_000_000_000);
 
 /// Selects a monitor's results that were due at or after `from` and had arrived by `until`.
 #[derive(Debug, Clone, Copy)]
-pub struct Span {
+pub struct MonitorSpan {
     pub organisation_id: OrganisationId,
     pub monitor_id: MonitorId,
     pub from: Timestamp,
@@ -28,12 +28,12 @@ pub struct Span {
 }
 
 /// Returns the number of results in `span`.
-pub async fn count(tx: &mut Tx, span: Span) -> Result<i64, StoreError> {
-    results::count(tx, span.organisation_id, span.monitor_id, &micros(span)).await
+pub async fn count_results(tx: &mut Tx, span: MonitorSpan) -> Result<i64, StoreError> {
+    results::count(tx, span.organisation_id, span.monitor_id, &span_to_micros(span)).await
 }
 
 /// Returns the number of results that arrived during `span` without an absolute timestamp.
-pub async fn undated(tx: &mut Tx, span: Span) -> Result<i64, StoreError> {
+pub async fn count_undated(tx: &mut Tx, span: MonitorSpan) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT (SELECT COUNT(*) FROM series s
                 JOIN checks c ON c.series = s.id AND c.due_us < $3 AND c.burst_index < 0
             WHERE s.organisation_id = $1 AND s.monitor_id = $2
@@ -42,7 +42,7 @@ pub async fn undated(tx: &mut Tx, span: Span) -> Result<i64, StoreError> {
             WHERE r.organisation_id = $1 AND r.monitor_id = $2 AND r.due_us < $3 AND r.undated
                 AND r.received_at BETWEEN $4 AND $5) AS n";
     let values =
-        params![span.organisation_id, span.monitor_id, DATED_FROM_US, span.from, span.until];
+        params![span.organisation_id, span.monitor_id, MIN_UNIX_TIME, span.from, span.until];
     let row = tx.fetch_optional(SQL, values).await?;
     row.map_or(Ok(0), |row| row.get("n"))
 }
@@ -50,48 +50,48 @@ pub async fn undated(tx: &mut Tx, span: Span) -> Result<i64, StoreError> {
 /// Returns up to `limit` results from `span`, in arrival order.
 ///
 /// Check messages don't affect evaluation, so they are omitted unless `include_messages` is set.
-pub async fn arrivals(
+pub async fn load_arrivals(
     tx: &mut Tx,
-    span: Span,
-    most: usize,
-    messages: bool,
+    span: MonitorSpan,
+    limit: usize,
+    include_messages: bool,
 ) -> Result<Vec<ReceivedReport>, StoreError> {
-    let mut found = Vec::new();
-    for series in series::of_monitor(tx, span.organisation_id, span.monitor_id, None).await? {
-        let checks = results::span(tx, &series, micros(span), Direction::OldestFirst, most).await?;
+    let mut by_due_time = Vec::new();
+    for series in series::list_for_monitor(tx, span.organisation_id, span.monitor_id, None).await? {
+        let checks = results::load_range(tx, &series, span_to_micros(span), Direction::OldestFirst, limit).await?;
         let arrived = checks
             .into_iter()
             .filter(|check| !check.is_undated() && check.received_at <= span.until);
-        found.extend(arrived.map(|check| (check.row.due, arrival(&series, check, messages))));
+        by_due_time.extend(arrived.map(|check| (check.row.due, arrival_from_check(&series, check, include_messages))));
     }
 
-    found.sort_by_key(|(due_us, arrival)| (*due_us, arrival.region_id));
-    found.truncate(most);
-    let mut found: Vec<ReceivedReport> = found.into_iter().map(|(_, arrival)| arrival).collect();
-    found.sort_by_key(|arrival| arrival.received_at);
-    Ok(found)
+    by_due_time.sort_by_key(|(due_us, arrival)| (*due_us, arrival.region_id));
+    by_due_time.truncate(limit);
+    let mut arrivals: Vec<ReceivedReport> = by_due_time.into_iter().map(|(_, arrival)| arrival).collect();
+    arrivals.sort_by_key(|arrival| arrival.received_at);
+    Ok(arrivals)
 }
 
 /// Returns the missed slot ranges reported during `span`, in arrival order.
-pub async fn missed(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<ReceivedReport>, StoreError> {
+pub async fn load_missed_ranges(tx: &mut Tx, span: MonitorSpan, limit: i64) -> Result<Vec<ReceivedReport>, StoreError> {
     const SQL: &str = "SELECT region_id, revision, last_slot, reason, received_at FROM missed_slots
         WHERE organisation_id = $1 AND monitor_id = $2 AND received_at BETWEEN $3 AND $4
         ORDER BY received_at, region_id, last_slot LIMIT $5";
-    let values = params![span.organisation_id, span.monitor_id, span.from, span.until, most];
+    let values = params![span.organisation_id, span.monitor_id, span.from, span.until, limit];
     let rows = tx.fetch_all(SQL, values).await?;
-    let ranges = rows.iter().filter_map(|row| missed_range(row).transpose());
+    let ranges = rows.iter().filter_map(|row| missed_range_from_row(row).transpose());
     ranges.collect()
 }
 
-pub(super) fn micros(span: Span) -> RangeInclusive<TimestampMicros> {
+pub(super) fn span_to_micros(span: MonitorSpan) -> RangeInclusive<TimestampMicros> {
     span.from.to_micros()..=span.until.to_micros()
 }
 
-pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> ReceivedReport {
-    let StoredCheck { received_at, complete_through: through, row, .. } = check;
+pub(crate) fn arrival_from_check(series: &Series, check: StoredCheck, include_messages: bool) -> ReceivedReport {
+    let StoredCheck { received_at, complete_through: watermark, row, .. } = check;
     let index = u32::try_from(row.confirmation_index).unwrap_or(u32::MAX);
     let failure = match &row.details {
-        Some(details) if messages && row.reason.is_some() => FailureDetails::from_stored(details),
+        Some(details) if include_messages && row.reason.is_some() => FailureDetails::from_stored(details),
         _ => None,
     };
     ReceivedReport {
@@ -102,12 +102,12 @@ pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Re
             slot: row.slot,
             confirmation: (index > 0).then_some(ConfirmationCheckId { id: row.confirmation_id, index }),
             started_at: row.started.floor_millis(),
-            outcome: outcome(row.outcome),
+            outcome: decode_outcome(row.outcome),
             reason: row.reason,
-            message: if messages { row.message } else { None },
+            message: if include_messages { row.message } else { None },
             failure: failure.map(Box::new),
         }),
-        watermark: through,
+        watermark,
     }
 }
 
@@ -115,9 +115,9 @@ pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Re
 ///
 /// Unknown values written by a newer release map to `Unsupported`, which implies nothing about the
 /// target's health.
-pub fn outcome(stored: i64) -> Outcome {
-    let wire = i32::try_from(stored).ok().and_then(|number| wire::Outcome::try_from(number).ok());
-    match wire {
+pub fn decode_outcome(stored: i64) -> Outcome {
+    let wire_outcome = i32::try_from(stored).ok().and_then(|number| wire::Outcome::try_from(number).ok());
+    match wire_outcome {
         Some(wire::Outcome::Ok) => Outcome::Ok,
         Some(wire::Outcome::Degraded) => Outcome::Degraded,
         Some(wire::Outcome::Fail) => Outcome::Fail,
@@ -130,15 +130,15 @@ pub fn outcome(stored: i64) -> Outcome {
 
 /// Parses a `missed_slots` row. Returns `None` if the checks did run and only their results are
 /// missing.
-fn missed_range(row: &Row) -> Result<Option<ReceivedReport>, StoreError> {
-    let stored: i64 = row.get("reason")?;
-    let reason = i32::try_from(stored).ok().and_then(|number| MissedReason::try_from(number).ok());
-    let Some(word) = reason.and_then(missed_reason_code) else { return Ok(None) };
+fn missed_range_from_row(row: &Row) -> Result<Option<ReceivedReport>, StoreError> {
+    let reason_code: i64 = row.get("reason")?;
+    let reason = i32::try_from(reason_code).ok().and_then(|number| MissedReason::try_from(number).ok());
+    let Some(reason_name) = reason.and_then(missed_reason_code) else { return Ok(None) };
     Ok(Some(ReceivedReport {
         received_at: row.get("received_at")?,
         region_id: row.get("region_id")?,
         revision: row.get("revision")?,
-        report: SlotReport::Missed { last_slot: row.get("last_slot")?, reason: word.to_owned() },
+        report: SlotReport::Missed { last_slot: row.get("last_slot")?, reason: reason_name.to_owned() },
         watermark: BatchWatermark::Absent,
     }))
 }

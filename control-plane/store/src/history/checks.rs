@@ -1,7 +1,7 @@
 //! Loads individual checks to display as evidence for a decision.
 
-use super::Span;
-use super::arrivals::{DATED_FROM_US, micros};
+use super::MonitorSpan;
+use super::arrivals::{MIN_UNIX_TIME, span_to_micros};
 use crate::results::{self, Direction};
 use crate::{StoreError, Tx, series};
 use hyperverge_control_core::series::StoredCheck;
@@ -9,7 +9,7 @@ use hyperverge_control_core::time::{Timestamp, TimestampMicros};
 
 /// Number of extra checks to fetch, to make up for checks that are filtered out because they
 /// arrived after the requested span.
-const ARRIVED_LATER: usize = 200;
+const LATE_ARRIVAL_MARGIN: usize = 200;
 
 /// A check with its region and agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,10 +19,10 @@ pub struct Check {
     pub revision: i64,
     pub slot: i64,
     /// Position within a confirmation round, or 0 for a scheduled check.
-    pub burst_index: i64,
-    pub due_us: TimestampMicros,
-    pub started_us: TimestampMicros,
-    pub ended_us: TimestampMicros,
+    pub confirmation_index: i64,
+    pub due: TimestampMicros,
+    pub started: TimestampMicros,
+    pub ended: TimestampMicros,
     /// The numeric value of the wire `Outcome`.
     pub outcome: i64,
     pub reason: Option<String>,
@@ -31,40 +31,40 @@ pub struct Check {
 }
 
 /// Returns up to `limit` of a region's checks from `span`, most recent first.
-pub async fn checks(
+pub async fn load_checks(
     tx: &mut Tx,
-    span: Span,
+    span: MonitorSpan,
     region: &str,
-    most: usize,
+    limit: usize,
 ) -> Result<Vec<Check>, StoreError> {
-    let all = micros(span);
-    let range = (*all.start()).max(DATED_FROM_US)..=*all.end();
-    let mut found = Vec::new();
+    let span_us = span_to_micros(span);
+    let range = (*span_us.start()).max(MIN_UNIX_TIME)..=*span_us.end();
+    let mut matching = Vec::new();
     let (organisation_id, monitor_id) = (span.organisation_id, span.monitor_id);
-    for series in series::of_monitor(tx, organisation_id, monitor_id, Some(region)).await? {
+    for series in series::list_for_monitor(tx, organisation_id, monitor_id, Some(region)).await? {
         // A few of the latest checks may have arrived after the span ended, so fetch extra rows
         // before filtering them out.
-        let most = most + ARRIVED_LATER;
+        let fetch_limit = limit + LATE_ARRIVAL_MARGIN;
         let checks =
-            results::span(tx, &series, range.clone(), Direction::NewestFirst, most).await?;
-        found.extend(checks.into_iter().filter(|check| check.received_at <= span.until));
+            results::load_range(tx, &series, range.clone(), Direction::NewestFirst, fetch_limit).await?;
+        matching.extend(checks.into_iter().filter(|check| check.received_at <= span.until));
     }
 
-    found.truncate(most);
-    Ok(found.into_iter().map(|check| shown(region, check)).collect())
+    matching.truncate(limit);
+    Ok(matching.into_iter().map(|check| check_from_stored(region, check)).collect())
 }
 
-fn shown(region: &str, check: StoredCheck) -> Check {
+fn check_from_stored(region: &str, check: StoredCheck) -> Check {
     let StoredCheck { agent_id, received_at, row, .. } = check;
     Check {
         region: region.to_owned(),
         agent_id,
         revision: row.revision,
         slot: row.slot,
-        burst_index: row.confirmation_index,
-        due_us: row.due,
-        started_us: row.started,
-        ended_us: row.ended,
+        confirmation_index: row.confirmation_index,
+        due: row.due,
+        started: row.started,
+        ended: row.ended,
         outcome: row.outcome,
         reason: row.reason,
         message: row.message,

@@ -1,6 +1,6 @@
 //! Loads a monitor's actual incidents and the notifications sent for them.
 
-use super::{IncidentDelivery, Span, incident_deliveries, tells_the_beginning};
+use super::{IncidentDelivery, MonitorSpan, incident_deliveries, announces_opening};
 use crate::incidents::{self, Event};
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
@@ -13,12 +13,12 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::BTreeSet;
 
 /// Maximum number of decision events to load per incident. The most recent are kept.
-const EVENTS: i64 = 200;
+const MAX_EVENTS: i64 = 200;
 /// Maximum number of pending or completed notification requests to load per incident.
-const INTENTS: i64 = 500;
+const MAX_INTENTS: i64 = 500;
 
 /// Returns up to `limit` of the monitor's incidents that overlap `span`, oldest first.
-pub async fn outages(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<Outage>, StoreError> {
+pub async fn load_outages(tx: &mut Tx, span: MonitorSpan, limit: i64) -> Result<Vec<Outage>, StoreError> {
     const SQL: &str = "SELECT id FROM incidents
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
             AND track <> 'certificate'
@@ -27,13 +27,13 @@ pub async fn outages(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<Outage>, 
 
     let organisation_id = span.organisation_id;
     let subject = span.monitor_id.to_string();
-    let values = params![organisation_id, subject, span.from, span.until, most];
+    let values = params![organisation_id, subject, span.from, span.until, limit];
     let rows = tx.fetch_all(SQL, values).await?;
-    let mut found = Vec::with_capacity(rows.len());
+    let mut outages = Vec::with_capacity(rows.len());
     for row in &rows {
-        found.extend(outage(tx, organisation_id, row.get("id")?, span).await?);
+        outages.extend(load_outage(tx, organisation_id, row.get("id")?, span).await?);
     }
-    Ok(found)
+    Ok(outages)
 }
 
 /// A notification requested by a change to an incident, and its outcome.
@@ -56,14 +56,14 @@ pub struct StoredIntent {
 }
 
 /// Returns an incident's pending and completed notification requests, in event order.
-pub async fn intents(
+pub async fn load_intents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_id: IncidentId,
 ) -> Result<Vec<StoredIntent>, StoreError> {
     const SQL: &str = "SELECT * FROM page_intents WHERE organisation_id = $1 AND incident_id = $2
         ORDER BY event_number LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, INTENTS]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, MAX_INTENTS]).await?;
     rows.iter()
         .map(|row| {
             Ok(from_row!(row => StoredIntent {
@@ -90,14 +90,14 @@ pub async fn incident_at(
     tx.fetch_optional(SQL, values).await?.map(|row| row.get("id")).transpose()
 }
 
-async fn outage(
+async fn load_outage(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: IncidentId,
-    span: Span,
+    span: MonitorSpan,
 ) -> Result<Option<Outage>, StoreError> {
     let Some(incident) = incidents::get(tx, organisation_id, id).await? else { return Ok(None) };
-    let events = incidents::decisions(tx, organisation_id, id, span.until, EVENTS).await?;
+    let events = incidents::latest_decisions(tx, organisation_id, id, span.until, MAX_EVENTS).await?;
     let resolved_at = incident.resolved_at.filter(|at| *at <= span.until);
     let deliveries = incident_deliveries(tx, organisation_id, id, resolved_at, span.until).await?;
 
@@ -110,18 +110,18 @@ async fn outage(
         cause: incident.cause,
         regions: Vec::new(),
         summary: incident.summary,
-        notifications: pages(&events, &deliveries, span),
+        notifications: distinct_notifications(&events, &deliveries, span),
         acknowledged: incident.acknowledged_at.is_some(),
     };
 
     let mut failing = BTreeSet::new();
     for event in &events {
-        if (badness(event.verdict), event.scope) > (badness(outage.verdict), outage.scope) {
+        if (severity_rank(event.verdict), event.scope) > (severity_rank(outage.verdict), outage.scope) {
             (outage.verdict, outage.scope) = (event.verdict, event.scope);
         }
-        let Some(input) = input(event) else { continue };
-        let first = input.evaluation.first_down_at();
-        outage.first_failed_at = first.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
+        let Some(input) = planner_input(event) else { continue };
+        let first_failure_at = input.evaluation.first_down_at();
+        outage.first_failed_at = first_failure_at.unwrap_or(Timestamp::MAX).min(outage.first_failed_at);
         failing.extend(failing_regions(&input));
     }
     outage.regions = failing.into_iter().collect();
@@ -132,43 +132,43 @@ async fn outage(
 ///
 /// Group notifications are included. Reminders are excluded, as are low-priority notifications
 /// unless they concern a failure rate.
-fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<NotificationRecord> {
-    let mut pages: Vec<(Key, NotificationRecord)> = Vec::new();
-    let within = |sent: &&IncidentDelivery| (span.from..=span.until).contains(&sent.at);
-    let counts = |sent: &&IncidentDelivery| {
+fn distinct_notifications(events: &[Event], deliveries: &[IncidentDelivery], span: MonitorSpan) -> Vec<NotificationRecord> {
+    let mut pages: Vec<(NotificationKey, NotificationRecord)> = Vec::new();
+    let is_in_span = |sent: &&IncidentDelivery| (span.from..=span.until).contains(&sent.created_at);
+    let is_relevant = |sent: &&IncidentDelivery| {
         let notice = &sent.delivery.notice;
         notice.kind != NoticeKind::Reminder
-            && (!sent.quiet || notice.cause.as_deref() == Some(FAILURE_RATE))
+            && (!sent.is_low_priority || notice.cause.as_deref() == Some(FAILURE_RATE))
     };
 
-    for sent in deliveries.iter().filter(within).filter(counts) {
+    for sent in deliveries.iter().filter(is_in_span).filter(is_relevant) {
         let notice = &sent.delivery.notice;
         // A notification is a separate timeline event, so find the last decision that preceded it.
-        let is_before = |event: &Event| match sent.through {
+        let is_before = |event: &Event| match sent.group_lead_id {
             None => event.number <= notice.event_number,
-            Some(_) => event.at <= sent.at,
+            Some(_) => event.at <= sent.created_at,
         };
-        let place = events.iter().rposition(is_before).unwrap_or(0);
-        let Some(event) = events.get(place) else { continue };
+        let event_index = events.iter().rposition(is_before).unwrap_or(0);
+        let Some(event) = events.get(event_index) else { continue };
 
-        let key = match sent.through {
-            _ if !tells_the_beginning(notice) => Key::Ended,
-            None if notice.kind == NoticeKind::Widened => Key::Widened(event.number),
+        let key = match sent.group_lead_id {
+            _ if !announces_opening(notice) => NotificationKey::Resolved,
+            None if notice.kind == NoticeKind::Widened => NotificationKey::ScopeEscalated(event.number),
             // Notifications to additional channels, or about a group growing in scope, are
             // duplicates of the opening notification.
-            _ => Key::Began { is_quiet: sent.quiet },
+            _ => NotificationKey::Opened { is_low_priority: sent.is_low_priority },
         };
-        if pages.iter().any(|(other, _)| *other == key) {
+        if pages.iter().any(|(existing_key, _)| *existing_key == key) {
             continue;
         }
 
-        let vote = events[..=place].iter().rev().find_map(input);
+        let latest_input = events[..=event_index].iter().rev().find_map(planner_input);
         let page = NotificationRecord {
-            at: sent.at,
+            at: sent.created_at,
             kind: notice.kind,
             opening_included: notice.opening_included,
             scope: event.scope,
-            regions: vote.map(|input| failing_regions(&input).collect()).unwrap_or_default(),
+            regions: latest_input.map(|input| failing_regions(&input).collect()).unwrap_or_default(),
         };
         pages.push((key, page));
     }
@@ -177,19 +177,19 @@ fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<N
 
 /// Deduplication key for a notification that is sent to several recipients.
 #[derive(PartialEq, Eq)]
-enum Key {
+enum NotificationKey {
     /// Keyed by priority, because a failure rate incident can be announced first as a warning and
     /// again as an outage.
-    Began {
-        is_quiet: bool,
+    Opened {
+        is_low_priority: bool,
     },
     /// The incident's scope grew. Contains the event number of that decision.
-    Widened(i64),
-    Ended,
+    ScopeEscalated(i64),
+    Resolved,
 }
 
 /// Extracts the incident planner's input from an event's evidence, if present.
-fn input(event: &Event) -> Option<Input> {
+fn planner_input(event: &Event) -> Option<Input> {
     serde_json::from_value(event.evidence.get("input")?.clone()).ok()
 }
 
@@ -199,7 +199,7 @@ fn failing_regions(input: &Input) -> impl Iterator<Item = String> + '_ {
     failing.map(|region| region.region.clone())
 }
 
-fn badness(verdict: Verdict) -> u8 {
+fn severity_rank(verdict: Verdict) -> u8 {
     match verdict {
         Verdict::Down => 2,
         Verdict::Degraded => 1,

@@ -16,26 +16,26 @@ use std::collections::BTreeSet;
 
 /// Maximum number of grouping and notification events to load per incident. The most recent are
 /// kept.
-const EVENTS: i64 = 100;
+const MAX_EVENTS: i64 = 100;
 /// Maximum number of low-priority events to load per incident.
-const QUIET: i64 = 500;
+const MAX_LOW_PRIORITY_EVENTS: i64 = 500;
 
 /// A record of an incident joining a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Joined {
-    pub group: GroupId,
+pub struct GroupMembership {
+    pub group_id: GroupId,
     /// The lead incident, under which the group's notifications are stored.
-    pub lead: IncidentId,
-    pub at: Timestamp,
+    pub lead_id: IncidentId,
+    pub joined_at: Timestamp,
     /// Whether the incident is only listed in the group, with its own notification suppressed.
     pub suppressed: bool,
     /// Whether a separate notification decision was made for the incident after it joined.
-    pub moved_on: bool,
+    pub has_later_decision: bool,
 }
 
 /// The evidence stored with a `grouped` timeline event.
 #[derive(Deserialize)]
-struct Evidence {
+struct GroupingEvidence {
     group: Group,
     plan: Plan,
 }
@@ -47,70 +47,70 @@ struct Group {
 }
 
 /// Returns the groups that the incident had joined by `until`, oldest first.
-pub async fn joins(
+pub async fn load_memberships(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_id: IncidentId,
     until: Timestamp,
-) -> Result<Vec<Joined>, StoreError> {
+) -> Result<Vec<GroupMembership>, StoreError> {
     const SQL: &str = "SELECT at, kind, CASE WHEN kind = 'grouped' THEN evidence END AS evidence
         FROM incident_events WHERE organisation_id = $1 AND incident_id = $2 AND at <= $3
             AND kind IN ('grouped', 'paged', 'held')
         ORDER BY number DESC LIMIT $4";
 
-    let values = params![organisation_id, incident_id, until, EVENTS];
-    let (mut found, mut own) = (Vec::new(), None);
+    let values = params![organisation_id, incident_id, until, MAX_EVENTS];
+    let (mut memberships, mut last_decision_at) = (Vec::new(), None);
     for row in &tx.fetch_all(SQL, values).await? {
-        match Joined::by(row, own)? {
-            Some(joined) => found.push(joined),
-            None => own = own.max(Some(row.get("at")?)),
+        match GroupMembership::from_event_row(row, last_decision_at)? {
+            Some(membership) => memberships.push(membership),
+            None => last_decision_at = last_decision_at.max(Some(row.get("at")?)),
         }
     }
-    found.reverse();
-    Ok(found)
+    memberships.reverse();
+    Ok(memberships)
 }
 
-impl Joined {
+impl GroupMembership {
     /// Parses a timeline event, returning `None` unless it records the incident joining a group.
     ///
     /// `last_decision_at` is the time of the latest decision about the incident's own notification.
-    fn by(row: &Row, own: Option<Timestamp>) -> Result<Option<Self>, StoreError> {
+    fn from_event_row(row: &Row, last_decision_at: Option<Timestamp>) -> Result<Option<Self>, StoreError> {
         let Some(text) = row.get::<Option<String>>("evidence")? else { return Ok(None) };
         // Parsing fails if the evidence is for the lead incident or was written by a different
         // release.
-        let Ok(Evidence { group, plan }) = serde_json::from_str(&text) else { return Ok(None) };
+        let Ok(GroupingEvidence { group, plan }) = serde_json::from_str(&text) else { return Ok(None) };
         let Some(join) = plan.joins.first() else { return Ok(None) };
-        let at = row.get("at")?;
-        let moved_on = own.is_some_and(|own| own > at);
+        let joined_at = row.get("at")?;
+        let has_later_decision = last_decision_at.is_some_and(|decided_at| decided_at > joined_at);
         Ok(Some(Self {
-            group: group.id,
-            lead: group.lead,
-            at,
+            group_id: group.id,
+            lead_id: group.lead,
+            joined_at,
             suppressed: join.suppressed,
-            moved_on,
+            has_later_decision,
         }))
     }
 
     /// Returns the most recent membership whose group notification included the incident.
-    pub fn notified(joins: &[Self]) -> Option<&Self> {
-        joins.iter().rfind(|joined| !joined.suppressed)
+    pub fn latest_notified(memberships: &[Self]) -> Option<&Self> {
+        memberships.iter().rfind(|membership| !membership.suppressed)
     }
 
     /// Returns when a group `delivery` notified users about this member, or `None` if it did not
     /// cover the member.
     ///
     /// `resolved_at` is when the member incident resolved.
-    pub fn heard(&self, delivery: &Delivery, resolved_at: Option<Timestamp>) -> Option<Timestamp> {
-        if tells_the_beginning(&delivery.notice) {
+    pub fn notified_at(&self, delivery: &Delivery, resolved_at: Option<Timestamp>) -> Option<Timestamp> {
+        if announces_opening(&delivery.notice) {
             // Notifications created before the incident joined the group did not mention it.
-            return Some(delivery.created_at).filter(|at| *at >= self.at);
+            return Some(delivery.created_at).filter(|at| *at >= self.joined_at);
         }
         resolved_at.filter(|at| *at <= delivery.created_at).map(|_| delivery.created_at)
     }
 }
 
 /// Returns `true` if the notice informs the recipient that the incident opened.
-pub fn tells_the_beginning(notice: &Notice) -> bool {
+pub fn announces_opening(notice: &Notice) -> bool {
     notice.kind != NoticeKind::Resolved || notice.opening_included
 }
 
@@ -119,11 +119,11 @@ pub fn tells_the_beginning(notice: &Notice) -> bool {
 pub struct IncidentDelivery {
     pub delivery: Delivery,
 
-    pub at: Timestamp,
+    pub created_at: Timestamp,
     /// The group's lead incident, if this was a group notification.
-    pub through: Option<IncidentId>,
+    pub group_lead_id: Option<IncidentId>,
     /// Whether the notification was low priority, because fewer than a quorum of regions were down.
-    pub quiet: bool,
+    pub is_low_priority: bool,
 }
 
 /// Returns all deliveries that covered an incident, whether sent directly or for a group that it
@@ -135,47 +135,47 @@ pub async fn incident_deliveries(
     resolved_at: Option<Timestamp>,
     until: Timestamp,
 ) -> Result<Vec<IncidentDelivery>, StoreError> {
-    let quiet = quiet_events(tx, organisation_id, incident_id).await?;
-    let own = deliveries::of_incident(tx, organisation_id, incident_id).await?;
-    let own = own.into_iter().map(|delivery| IncidentDelivery {
-        at: delivery.created_at,
-        quiet: is_quiet(&delivery, &quiet),
+    let low_priority_events = load_low_priority_events(tx, organisation_id, incident_id).await?;
+    let direct = deliveries::list_for_incident(tx, organisation_id, incident_id).await?;
+    let direct = direct.into_iter().map(|delivery| IncidentDelivery {
+        created_at: delivery.created_at,
+        is_low_priority: is_low_priority_delivery(&delivery, &low_priority_events),
         delivery,
-        through: None,
+        group_lead_id: None,
     });
-    let mut found: Vec<IncidentDelivery> = own.collect();
+    let mut all_deliveries: Vec<IncidentDelivery> = direct.collect();
 
-    let joins = joins(tx, organisation_id, incident_id, until).await?;
-    let Some(joined) = Joined::notified(&joins) else { return Ok(found) };
-    let quiet = quiet_events(tx, organisation_id, joined.lead).await?;
-    for delivery in deliveries::of_incident(tx, organisation_id, joined.lead).await? {
-        if let Some(at) = joined.heard(&delivery, resolved_at) {
-            let quiet = is_quiet(&delivery, &quiet);
-            found.push(IncidentDelivery { delivery, at, through: Some(joined.lead), quiet });
+    let memberships = load_memberships(tx, organisation_id, incident_id, until).await?;
+    let Some(membership) = GroupMembership::latest_notified(&memberships) else { return Ok(all_deliveries) };
+    let lead_low_priority_events = load_low_priority_events(tx, organisation_id, membership.lead_id).await?;
+    for delivery in deliveries::list_for_incident(tx, organisation_id, membership.lead_id).await? {
+        if let Some(created_at) = membership.notified_at(&delivery, resolved_at) {
+            let is_low_priority = is_low_priority_delivery(&delivery, &lead_low_priority_events);
+            all_deliveries.push(IncidentDelivery { delivery, created_at, group_lead_id: Some(membership.lead_id), is_low_priority });
         }
     }
 
-    found.sort_by_key(|sent| (sent.at, sent.delivery.id));
-    Ok(found)
+    all_deliveries.sort_by_key(|sent| (sent.created_at, sent.delivery.id));
+    Ok(all_deliveries)
 }
 
 /// Returns `true` if the delivery is low priority.
 ///
 /// Older releases stored the priority only in the notification request, so `low_priority_events` is
 /// checked as well.
-fn is_quiet(delivery: &Delivery, quiet_events: &BTreeSet<i64>) -> bool {
-    delivery.notice.is_low_priority || quiet_events.contains(&delivery.notice.event_number)
+fn is_low_priority_delivery(delivery: &Delivery, low_priority_events: &BTreeSet<i64>) -> bool {
+    delivery.notice.is_low_priority || low_priority_events.contains(&delivery.notice.event_number)
 }
 
 /// Returns the numbers of the incident's events that requested a low-priority notification.
-async fn quiet_events(
+async fn load_low_priority_events(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_id: IncidentId,
 ) -> Result<BTreeSet<i64>, StoreError> {
     const SQL: &str = "SELECT event_number FROM page_intents
         WHERE organisation_id = $1 AND incident_id = $2 AND quiet ORDER BY event_number LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, QUIET]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, MAX_LOW_PRIORITY_EVENTS]).await?;
     rows.iter().map(|row| row.get("event_number")).collect()
 }
 

@@ -18,21 +18,21 @@ use hyperverge_control_core::history::{DistrustPeriod, AgentWatermark, RegionHis
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::Timestamp;
 
-pub use arrivals::DATED_FROM_US;
-pub(crate) use arrivals::arrival;
-pub use arrivals::outcome;
-pub use arrivals::{Span, arrivals, count, missed, undated};
-pub use checks::{Check, checks};
-pub use incidents::{StoredIntent, incident_at, intents, outages};
+pub use arrivals::MIN_UNIX_TIME;
+pub(crate) use arrivals::arrival_from_check;
+pub use arrivals::decode_outcome;
+pub use arrivals::{MonitorSpan, load_arrivals, count_results, load_missed_ranges, count_undated};
+pub use checks::{Check, load_checks};
+pub use incidents::{StoredIntent, incident_at, load_intents, load_outages};
 pub use membership::{
-    IncidentDelivery, Joined, incident_deliveries, joins, subject_name, tells_the_beginning,
+    IncidentDelivery, GroupMembership, incident_deliveries, load_memberships, subject_name, announces_opening,
 };
-pub use past::{Depth, moment, read, run_up};
-pub use revisions::{revisions, revisions_of};
-pub(crate) use surroundings::{by_monitor, listed_spans, surroundings};
+pub use past::{LoadOptions, load_as_of, load_span, lookback_period};
+pub use revisions::{load_revisions, load_revisions_by_monitor};
+pub(crate) use surroundings::{group_by_monitor, spans_to_json, load_context};
 
 /// Maximum number of distrust periods to load. The most recent are kept.
-const DISTRUST_PERIODS: i64 = 1_000;
+const MAX_DISTRUST_PERIODS: i64 = 1_000;
 
 /// Returns the periods overlapping `from..=until` in which the given agents were distrusted.
 pub async fn distrust_periods(
@@ -46,7 +46,7 @@ pub async fn distrust_periods(
         WHERE organisation_id = $1 AND lost_at <= $3
             AND (regained_at IS NULL OR regained_at >= $2) AND agent_id ", texts "$4",
         " ORDER BY lost_at DESC, agent_id LIMIT $5");
-    let values = params![organisation_id, from, until, agent_ids, DISTRUST_PERIODS];
+    let values = params![organisation_id, from, until, agent_ids, MAX_DISTRUST_PERIODS];
     let rows = tx.fetch_all(sql, values).await?;
     rows.iter()
         .rev()
@@ -62,7 +62,7 @@ pub async fn distrust_periods(
 
 /// Returns each agent's watermark, the time up to which it had reported all results, based on the
 /// batches received in `from..=until`.
-pub async fn marks(
+pub async fn load_watermarks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_ids: Vec<String>,
@@ -87,7 +87,7 @@ pub async fn marks(
 }
 
 /// Returns all of the organisation's regions, including retired regions, ordered by name.
-pub async fn places(
+pub async fn load_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
 ) -> Result<Vec<RegionHistory>, StoreError> {

@@ -9,24 +9,24 @@ use hyperverge_logging::warn;
 use std::collections::BTreeMap;
 
 /// Maximum number of revisions to load per monitor. The most recent are kept.
-const REVISIONS: i64 = 1_000;
+const MAX_REVISIONS: i64 = 1_000;
 
 /// Returns the monitor's revisions up to `until`, oldest first.
 ///
 /// Revisions that only a newer release can parse are skipped. Renamed regions appear under their
 /// current names.
-pub async fn revisions(
+pub async fn load_revisions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     until: Timestamp,
 ) -> Result<Vec<Revision>, StoreError> {
-    let mut found = revisions_of(tx, organisation_id, vec![monitor_id], until).await?;
-    Ok(found.remove(&monitor_id).unwrap_or_default())
+    let mut by_monitor = load_revisions_by_monitor(tx, organisation_id, vec![monitor_id], until).await?;
+    Ok(by_monitor.remove(&monitor_id).unwrap_or_default())
 }
 
 /// Like [`load_revisions`], but for several monitors.
-pub async fn revisions_of(
+pub async fn load_revisions_by_monitor(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -36,13 +36,13 @@ pub async fn revisions_of(
             ROW_NUMBER() OVER (PARTITION BY monitor_id ORDER BY revision DESC) AS place
         FROM monitor_revisions WHERE organisation_id = $1 AND +created_at <= $3 AND monitor_id ", uuids "$2",
         ") r WHERE place <= $4 ORDER BY revision");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, until, REVISIONS]).await?;
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, until, MAX_REVISIONS]).await?;
 
-    let mut found: BTreeMap<MonitorId, Vec<Revision>> = BTreeMap::new();
+    let mut by_monitor: BTreeMap<MonitorId, Vec<Revision>> = BTreeMap::new();
     for row in &rows {
         let (monitor_id, number): (MonitorId, i64) = (row.get("monitor_id")?, row.get("revision")?);
-        match specs::read(row) {
-            Ok(spec) => found.entry(monitor_id).or_default().push(Revision {
+        match specs::redacted_from_row(row) {
+            Ok(spec) => by_monitor.entry(monitor_id).or_default().push(Revision {
                 number,
                 spec,
                 created_at: row.get("created_at")?,
@@ -54,12 +54,12 @@ pub async fn revisions_of(
         }
     }
 
-    let former = regions::former_names(tx, organisation_id).await?;
-    for Revision { spec, created_at, .. } in found.values_mut().flatten() {
+    let former_names = regions::former_names(tx, organisation_id).await?;
+    for Revision { spec, created_at, .. } in by_monitor.values_mut().flatten() {
         for name in &mut spec.regions {
-            let renamed = former.iter().find(|it| it.name == *name && *created_at < it.until_at);
+            let renamed = former_names.iter().find(|former| former.name == *name && *created_at < former.until_at);
             renamed.inspect(|renamed| name.clone_from(&renamed.present));
         }
     }
-    Ok(found)
+    Ok(by_monitor)
 }

@@ -1,7 +1,7 @@
 //! Loads the context for monitor history: which agents were assigned, and whose results counted.
 
-use super::{Span, distrust_periods, places};
-use crate::{Row, StoreError, Tx, assignments, listed_id, rows_text, votes};
+use super::{MonitorSpan, distrust_periods, load_regions};
+use crate::{Row, StoreError, Tx, assignments, encode_json_uuid, encode_json_rows, votes};
 use crate::{from_row, params};
 use hyperverge_control_core::history::{History, PastAssignment};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -10,28 +10,28 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of assignments to load per monitor. The most recent are kept.
-const ASSIGNMENTS: i64 = 10_000;
+const MAX_ASSIGNMENTS: i64 = 10_000;
 
 /// Returns a partial `History` for each span, with everything except revisions and reports.
-pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<History>, StoreError> {
-    let Some(&Span { organisation_id, from, .. }) = spans.iter().min_by_key(|it| it.from) else {
+pub(crate) async fn load_context(tx: &mut Tx, spans: &[MonitorSpan]) -> Result<Vec<History>, StoreError> {
+    let Some(&MonitorSpan { organisation_id, from, .. }) = spans.iter().min_by_key(|span| span.from) else {
         return Ok(Vec::new());
     };
     let until = spans.iter().map(|span| span.until).fold(from, Timestamp::max);
 
-    let mut assignments = assignments(tx, organisation_id, spans).await?;
-    let agents = agents_of(assignments.values().flatten());
+    let mut assignments = load_assignments(tx, organisation_id, spans).await?;
+    let agents = distinct_agent_ids(assignments.values().flatten());
     let distrust = distrust_periods(tx, organisation_id, agents, from, until).await?;
-    let regions = places(tx, organisation_id).await?;
+    let regions = load_regions(tx, organisation_id).await?;
     let monitor_ids = spans.iter().map(|span| span.monitor_id).collect();
-    let mut abilities = votes::past_abilities(tx, organisation_id, monitor_ids).await?;
-    let revocations = votes::revocations(tx, organisation_id, from).await?;
+    let mut abilities = votes::load_eligibility_history(tx, organisation_id, monitor_ids).await?;
+    let revocations = votes::list_revocations(tx, organisation_id, from).await?;
 
-    let history = |span: &Span| {
+    let build_history = |span: &MonitorSpan| {
         let assignments = assignments.remove(&span.monitor_id).unwrap_or_default();
-        let (agents, lasts) = (agents_of(&assignments), |until: Timestamp| until >= span.from);
-        let distrust = distrust.iter().filter(|it| {
-            agents.contains(&it.agent_id) && it.from <= span.until && it.until.is_none_or(lasts)
+        let (agents, reaches_span) = (distinct_agent_ids(&assignments), |until: Timestamp| until >= span.from);
+        let distrust = distrust.iter().filter(|period| {
+            agents.contains(&period.agent_id) && period.from <= span.until && period.until.is_none_or(reaches_span)
         });
         History {
             regions: regions.clone(),
@@ -40,20 +40,20 @@ pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<Hist
             abilities: abilities.remove(&span.monitor_id).unwrap_or_default(),
             revocations: revocations
                 .iter()
-                .filter(|it| it.until.is_none_or(lasts))
+                .filter(|revocation| revocation.until.is_none_or(reaches_span))
                 .cloned()
                 .collect(),
             ..History::default()
         }
     };
-    Ok(spans.iter().map(history).collect())
+    Ok(spans.iter().map(build_history).collect())
 }
 
 /// Returns the assignments that overlap each span, oldest first, keyed by monitor ID.
-async fn assignments(
+async fn load_assignments(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    spans: &[Span],
+    spans: &[MonitorSpan],
 ) -> Result<BTreeMap<MonitorId, Vec<PastAssignment>>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
         "SELECT * FROM (SELECT a.*, ROW_NUMBER() OVER (
@@ -63,41 +63,41 @@ async fn assignments(
                 AND COALESCE(ended_at, l.from_at) >= l.from_at) t
         WHERE place <= $3 ORDER BY place DESC");
     let rows =
-        tx.fetch_all(sql, params![organisation_id, listed_spans(spans), ASSIGNMENTS]).await?;
-    by_monitor(&rows, |row| {
+        tx.fetch_all(sql, params![organisation_id, spans_to_json(spans), MAX_ASSIGNMENTS]).await?;
+    group_by_monitor(&rows, |row| {
         Ok(from_row!(row => PastAssignment {
             get: region_id, agent_id, revision, first_slot, assigned_at, ended_at, predecessor_through;
-            .. slots: assignments::slots(row)?,
+            .. slots: assignments::slots_from_row(row)?,
         }))
     })
 }
 
 /// Returns the distinct agent IDs in `assignments`.
-pub(super) fn agents_of<'a>(
+pub(super) fn distinct_agent_ids<'a>(
     assignments: impl IntoIterator<Item = &'a PastAssignment>,
 ) -> Vec<String> {
-    let agents: BTreeSet<&String> = assignments.into_iter().map(|one| &one.agent_id).collect();
+    let agents: BTreeSet<&String> = assignments.into_iter().map(|assignment| &assignment.agent_id).collect();
     agents.into_iter().cloned().collect()
 }
 
 /// Encodes spans as JSON rows for [`crate::listed!`].
-pub(crate) fn listed_spans(spans: &[Span]) -> String {
-    rows_text(spans.iter().map(|&Span { monitor_id, from, until, .. }| {
+pub(crate) fn spans_to_json(spans: &[MonitorSpan]) -> String {
+    encode_json_rows(spans.iter().map(|&MonitorSpan { monitor_id, from, until, .. }| {
         json!({
-            "monitor_id": listed_id(monitor_id), "subject_id": monitor_id,
+            "monitor_id": encode_json_uuid(monitor_id), "subject_id": monitor_id,
             "from_at": from, "until_at": until,
         })
     }))
 }
 
 /// Parses rows and groups them by their `monitor_id` column.
-pub(crate) fn by_monitor<T>(
+pub(crate) fn group_by_monitor<T>(
     rows: &[Row],
-    read: impl Fn(&Row) -> Result<T, StoreError>,
+    parse_row: impl Fn(&Row) -> Result<T, StoreError>,
 ) -> Result<BTreeMap<MonitorId, Vec<T>>, StoreError> {
-    let mut found: BTreeMap<MonitorId, Vec<T>> = BTreeMap::new();
+    let mut grouped: BTreeMap<MonitorId, Vec<T>> = BTreeMap::new();
     for row in rows {
-        found.entry(row.get("monitor_id")?).or_default().push(read(row)?);
+        grouped.entry(row.get("monitor_id")?).or_default().push(parse_row(row)?);
     }
-    Ok(found)
+    Ok(grouped)
 }

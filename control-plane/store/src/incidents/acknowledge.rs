@@ -3,7 +3,7 @@
 //! A group notification identifies only the lead incident, so acknowledging the lead acknowledges
 //! the whole group.
 
-use super::{Incident, insert_event_of, read};
+use super::{Incident, insert_user_event, incident_from_row};
 use crate::alerts::marks;
 use crate::params;
 use crate::{StoreError, Tx};
@@ -33,7 +33,7 @@ pub struct Acknowledger<'a> {
 }
 
 /// Returns the display name of a user or API token, for use in a timeline.
-pub async fn describe(
+pub async fn describe_actor(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: UserId,
@@ -56,9 +56,9 @@ pub async fn acknowledge(
     user_id: UserId,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
-    let description = describe(tx, organisation_id, user_id).await?;
-    let by = Acknowledger { id: user_id, description: &description, name: None };
-    acknowledge_as(tx, organisation_id, id, by, now).await
+    let description = describe_actor(tx, organisation_id, user_id).await?;
+    let acknowledger = Acknowledger { id: user_id, description: &description, name: None };
+    acknowledge_as(tx, organisation_id, id, acknowledger, now).await
 }
 
 /// Like [`acknowledge`], but for any kind of actor. Pending reminders are cancelled.
@@ -66,37 +66,37 @@ pub async fn acknowledge_as(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: IncidentId,
-    by: Acknowledger<'_>,
+    acknowledger: Acknowledger<'_>,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
-    const INCIDENTS: &str = concat!(
+    const ACKNOWLEDGE: &str = concat!(
         "UPDATE incidents SET state = 'acknowledged', acknowledged_at = $3, acknowledged_by = $4,
             acknowledged_as = $5, last_event = last_event + 1
         WHERE organisation_id = $1 AND resolved_at IS NULL AND state = 'open' AND (id = $2 OR (",
         members!(),
         ")) RETURNING id"
     );
-    const REMINDERS: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3
+    const CANCEL_REMINDERS: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3
         WHERE organisation_id = $1 AND incident_id = $2 AND kind = 'reminder' AND state = 'pending'
             AND lease_until IS NULL";
 
-    let values = params![organisation_id, id, now, by.id, by.name.map(str::to_owned)];
-    let rows = tx.fetch_all(INCIDENTS, values).await?;
+    let values = params![organisation_id, id, now, acknowledger.id, acknowledger.name.map(str::to_owned)];
+    let rows = tx.fetch_all(ACKNOWLEDGE, values).await?;
 
-    let summary = format!("{} takes care of it", by.description);
+    let summary = format!("{} takes care of it", acknowledger.description);
     for row in &rows {
-        insert_event_of(
+        insert_user_event(
             tx,
             organisation_id,
             row.get("id")?,
-            by.id,
+            acknowledger.id,
             ("acknowledged", &summary),
             now,
         )
         .await?;
     }
 
-    tx.execute(REMINDERS, params![organisation_id, id, now]).await?;
+    tx.execute(CANCEL_REMINDERS, params![organisation_id, id, now]).await?;
     Ok(!rows.is_empty())
 }
 
@@ -123,32 +123,32 @@ pub async fn unacknowledge(
     let ids: Vec<IncidentId> =
         tx.fetch_as(SQL, params![organisation_id, id], |row| row.get("id")).await?;
 
-    let by = describe(tx, organisation_id, user_id).await?;
-    let summary = format!("{by} undid the acknowledgement");
+    let actor = describe_actor(tx, organisation_id, user_id).await?;
+    let summary = format!("{actor} undid the acknowledgement");
     for id in &ids {
         let event = (EventKind::Unacknowledged.as_str(), summary.as_str());
-        insert_event_of(tx, organisation_id, *id, user_id, event, now).await?;
+        insert_user_event(tx, organisation_id, *id, user_id, event, now).await?;
     }
 
-    let mark = |id: &IncidentId| ReconcileRequest {
+    let to_mark = |id: &IncidentId| ReconcileRequest {
         incident_id: *id,
         due_at: Timestamp::UNIX_EPOCH,
         announced_since: None,
     };
-    marks::insert(tx, organisation_id, &Vec::from_iter(ids.iter().map(mark))).await?;
+    marks::insert(tx, organisation_id, &Vec::from_iter(ids.iter().map(to_mark))).await?;
     Ok(!ids.is_empty())
 }
 
 /// Returns an open incident from the group led by `lead_id`, preferring unacknowledged incidents.
-pub async fn open_member(
+pub async fn find_open_member(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    lead: IncidentId,
+    lead_id: IncidentId,
 ) -> Result<Option<Incident>, StoreError> {
     const SQL: &str = concat!(
         "SELECT * FROM incidents WHERE organisation_id = $1 AND ",
         members!(),
         " ORDER BY state DESC, id LIMIT 1"
     );
-    tx.fetch_optional(SQL, params![organisation_id, lead]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![organisation_id, lead_id]).await?.as_ref().map(incident_from_row).transpose()
 }

@@ -1,7 +1,7 @@
 //! Applies the results of notification decisions to incidents.
 
 use crate::params;
-use crate::{Row, StoreError, Tx, listed_id, rows_text};
+use crate::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_core::incident::{Announcement, Finding};
 use hyperverge_control_core::paging::SeverityChange;
@@ -9,12 +9,12 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-pub async fn announce(
+pub async fn record_announcements(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    announced: &BTreeMap<IncidentId, Announcement>,
+    announcements: &BTreeMap<IncidentId, Announcement>,
 ) -> Result<(), StoreError> {
-    if announced.is_empty() {
+    if announcements.is_empty() {
         return Ok(());
     }
 
@@ -23,15 +23,15 @@ pub async fn announce(
             paged = incidents.paged OR l.is_outage
         FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.id",
         hint "incidents.id IN (SELECT id FROM listed)");
-    let rows = announced.iter().map(|(id, Announcement { at, finding })| {
-        json!({ "id": listed_id(*id), "made_at": at, "finding": finding, "is_outage": *finding == Finding::Down })
+    let rows = announcements.iter().map(|(id, Announcement { at, finding })| {
+        json!({ "id": encode_json_uuid(*id), "made_at": at, "finding": finding, "is_outage": *finding == Finding::Down })
     });
-    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await.map(drop)
 }
 
 /// Marks incidents as notified at low priority, so that they remain warnings. Incidents that have
 /// already paged are skipped.
-pub async fn keep_warnings(
+pub async fn pin_as_warnings(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
@@ -44,21 +44,21 @@ pub async fn keep_warnings(
     tx.execute(sql, params![organisation_id, ids]).await.map(drop)
 }
 
-pub async fn regrade(
+pub async fn update_severities(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    regrades: &[SeverityChange],
+    changes: &[SeverityChange],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const SEVERITY: &str = "UPDATE incidents SET severity = $3
+    const SET_SEVERITY: &str = "UPDATE incidents SET severity = $3
         WHERE organisation_id = $1 AND id = $2 AND resolved_at IS NULL";
     const REOPEN: &str =
         "UPDATE incidents SET state = 'open', announced_at = $3, acknowledged_at = NULL,
             acknowledged_by = NULL, acknowledged_as = NULL
         WHERE organisation_id = $1 AND id = $2 AND state = 'acknowledged'";
 
-    for SeverityChange { incident_id, severity, needs_acknowledgement } in regrades {
-        tx.execute(SEVERITY, params![organisation_id, *incident_id, severity.as_str()]).await?;
+    for SeverityChange { incident_id, severity, needs_acknowledgement } in changes {
+        tx.execute(SET_SEVERITY, params![organisation_id, *incident_id, severity.as_str()]).await?;
         if *needs_acknowledgement {
             tx.execute(REOPEN, params![organisation_id, *incident_id, now]).await?;
         }
@@ -70,24 +70,24 @@ pub async fn regrade(
 ///
 /// The times are included because recalculating verdict history can change them without adding an
 /// event.
-pub type Version = (i64, Timestamp, Option<Timestamp>);
+pub type IncidentVersion = (i64, Timestamp, Option<Timestamp>);
 
 /// Returns the versions of the given incidents without locking them.
-pub async fn versions(
+pub async fn load_versions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
-) -> Result<BTreeMap<IncidentId, Version>, StoreError> {
+) -> Result<BTreeMap<IncidentId, IncidentVersion>, StoreError> {
     let sql = crate::among!(tx, "SELECT id, last_event, started_at, recovered_at FROM incidents
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
-    let read = |row: &Row| {
+    let parse_row = |row: &Row| {
         Ok((
             row.get("id")?,
             (row.get("last_event")?, row.get("started_at")?, row.get("recovered_at")?),
         ))
     };
-    rows.iter().map(read).collect()
+    rows.iter().map(parse_row).collect()
 }
 
 /// Locks the given incidents until the transaction ends, and returns their latest event numbers.
@@ -96,10 +96,10 @@ pub async fn lock(
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
 ) -> Result<BTreeMap<IncidentId, i64>, StoreError> {
-    let plain = crate::among!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ", uuids "$2", "");
-    let locking = crate::among!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ",
+    let select = crate::among!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    let select_for_update = crate::among!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ",
         uuids "$2", " ORDER BY id FOR UPDATE");
-    let sql = tx.for_update(plain, locking);
+    let sql = tx.for_update(select, select_for_update);
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
     rows.iter().map(|row| Ok((row.get("id")?, row.get("last_event")?))).collect()
 }

@@ -3,10 +3,10 @@
 //! Writes are batched, because a shared dependency failing can change thousands of incidents in a
 //! single ingest transaction.
 
-use super::{Incident, open_of};
+use super::{Incident, lock_open};
 use crate::intents::{self, Intent};
 use crate::params;
-use crate::{StoreError, Tx, json_text, listed_id, rows_text};
+use crate::{StoreError, Tx, to_json_column, encode_json_uuid, encode_json_rows};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::RegionView;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
@@ -17,7 +17,7 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::{Value, json};
 
 /// Maximum number of changes written per statement.
-const CHANGES: usize = 500;
+const WRITE_BATCH_SIZE: usize = 500;
 
 /// The monitor, agent or other resource that an incident concerns.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,34 +53,34 @@ pub struct EventKey {
 ///
 /// Returns the change, if any, and the ID of the incident that remains open. Updated numbers in the
 /// summary don't count as a change, but are stored for the next notification.
-pub async fn follow(
+pub async fn apply_condition(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     subject: &Subject,
-    condition: impl FnOnce(Option<&OpenIncident>) -> Condition,
+    evaluate: impl FnOnce(Option<&OpenIncident>) -> Condition,
     evidence: Value,
     now: Timestamp,
 ) -> Result<(Option<Change>, Option<IncidentId>), StoreError> {
-    let (incident, open) = open_of(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
-    let condition = condition(open.as_ref());
+    let (incident, open) = lock_open(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
+    let condition = evaluate(open.as_ref());
     let summary = condition.failure_summary().map(str::to_owned);
 
     let Some(change) = incident::reconcile(open.as_ref(), condition, now) else {
-        if let Some((it, summary)) =
-            incident.as_ref().zip(summary).filter(|(it, new)| it.summary != *new)
+        if let Some((existing, summary)) =
+            incident.as_ref().zip(summary).filter(|(existing, new_summary)| existing.summary != *new_summary)
         {
             const SQL: &str =
                 "UPDATE incidents SET summary = $3 WHERE organisation_id = $1 AND id = $2";
-            tx.execute(SQL, params![organisation_id, it.id, summary]).await?;
+            tx.execute(SQL, params![organisation_id, existing.id, summary]).await?;
         }
-        return Ok((None, incident.map(|it| it.id)));
+        return Ok((None, incident.map(|existing| existing.id)));
     };
 
     let (subject, track) = (subject.clone(), Track::Verdict);
-    let new = NewChange { subject, track, incident, change, evidence, recovered_at: None };
-    let id = record_one(tx, organisation_id, &new, now).await?;
-    let open = (new.change.kind() != EventKind::Resolved).then_some(id);
-    Ok((Some(new.change), open))
+    let new_change = NewChange { subject, track, incident, change, evidence, recovered_at: None };
+    let id = record_one(tx, organisation_id, &new_change, now).await?;
+    let open_id = (new_change.change.kind() != EventKind::Resolved).then_some(id);
+    Ok((Some(new_change.change), open_id))
 }
 
 /// Like [`record_all`], but for a single change. Returns the incident ID.
@@ -90,9 +90,9 @@ pub async fn record_one(
     change: &NewChange,
     now: Timestamp,
 ) -> Result<IncidentId, StoreError> {
-    let numbered = Numbered::new(change);
-    write(tx, organisation_id, std::slice::from_ref(&numbered), now).await?;
-    Ok(numbered.id)
+    let numbered = NumberedChange::new(change);
+    write_batch(tx, organisation_id, std::slice::from_ref(&numbered), now).await?;
+    Ok(numbered.incident_id)
 }
 
 /// Stores changes to the incidents of distinct subjects, each with its timeline event, evidence and
@@ -106,75 +106,75 @@ pub async fn record_all(
     changes: &[NewChange],
     now: Timestamp,
 ) -> Result<Vec<EventKey>, StoreError> {
-    let numbered: Vec<Numbered<'_>> = changes.iter().map(Numbered::new).collect();
-    for some in numbered.chunks(CHANGES) {
-        write(tx, organisation_id, some, now).await?;
+    let numbered: Vec<NumberedChange<'_>> = changes.iter().map(NumberedChange::new).collect();
+    for batch in numbered.chunks(WRITE_BATCH_SIZE) {
+        write_batch(tx, organisation_id, batch, now).await?;
     }
-    Ok(numbered.iter().map(|one| EventKey { incident_id: one.id, number: one.number }).collect())
+    Ok(numbered.iter().map(|entry| EventKey { incident_id: entry.incident_id, number: entry.event_number }).collect())
 }
 
-async fn write(
+async fn write_batch(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    changes: &[Numbered<'_>],
+    changes: &[NumberedChange<'_>],
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    insert(tx, organisation_id, changes, now).await?;
-    update(tx, organisation_id, changes, now).await?;
+    insert_incidents(tx, organisation_id, changes, now).await?;
+    update_incidents(tx, organisation_id, changes, now).await?;
     insert_events(tx, organisation_id, changes, now).await?;
     let intents: Vec<Intent> =
-        changes.iter().filter_map(|one| one.intent(organisation_id, now)).collect();
+        changes.iter().filter_map(|entry| entry.intent(organisation_id, now)).collect();
     intents::insert_all(tx, organisation_id, &intents).await.map(drop)
 }
 
 /// A change with its assigned incident ID and event number.
-struct Numbered<'a> {
-    id: IncidentId,
-    number: i64,
-    of: &'a NewChange,
+struct NumberedChange<'a> {
+    incident_id: IncidentId,
+    event_number: i64,
+    inner: &'a NewChange,
 }
 
-impl<'a> Numbered<'a> {
-    fn new(of: &'a NewChange) -> Self {
-        match &of.incident {
-            Some(known) => Self { id: known.id, number: known.last_event + 1, of },
-            None => Self { id: clock::new_id(), number: 1, of },
+impl<'a> NumberedChange<'a> {
+    fn new(inner: &'a NewChange) -> Self {
+        match &inner.incident {
+            Some(existing) => Self { incident_id: existing.id, event_number: existing.last_event + 1, inner },
+            None => Self { incident_id: clock::new_id(), event_number: 1, inner },
         }
     }
 
     fn intent(&self, organisation_id: OrganisationId, now: Timestamp) -> Option<Intent> {
-        self.of.change.intent.map(|asked| Intent {
+        self.inner.change.intent.map(|requested| Intent {
             organisation_id,
-            incident_id: self.id,
-            event_number: self.number,
-            kind: asked.kind,
-            quiet: asked.is_low_priority,
-            due_at: asked.due_at,
+            incident_id: self.incident_id,
+            event_number: self.event_number,
+            kind: requested.kind,
+            quiet: requested.is_low_priority,
+            due_at: requested.due_at,
             created_at: now,
         })
     }
 
     /// Returns the incident columns that this change sets, as a JSON object.
     fn columns(&self) -> Result<Value, StoreError> {
-        let change = &self.of.change;
+        let change = &self.inner.change;
         Ok(json!({
-            "id": listed_id(self.id),
+            "id": encode_json_uuid(self.incident_id),
             "verdict": change.verdict.as_str(),
             "scope": change.scope.as_str(),
             "severity": change.severity.as_str(),
             "cause": &change.cause,
             "summary": &change.summary,
-            "regions": regions_text(&change.regions)?,
-            "details": json_text("details", change.details())?,
-            "recovered_at": self.of.recovered_at,
+            "regions": regions_to_json(&change.regions)?,
+            "details": to_json_column("details", change.details())?,
+            "recovered_at": self.inner.recovered_at,
         }))
     }
 }
 
-async fn insert(
+async fn insert_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    changes: &[Numbered<'_>],
+    changes: &[NumberedChange<'_>],
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$3",
@@ -191,28 +191,28 @@ async fn insert(
         FROM listed l");
 
     let mut rows = Vec::new();
-    for one in changes.iter().filter(|one| one.of.incident.is_none()) {
-        let mut row = one.columns()?;
-        let subject = &one.of.subject;
+    for entry in changes.iter().filter(|entry| entry.inner.incident.is_none()) {
+        let mut row = entry.columns()?;
+        let subject = &entry.inner.subject;
         row["subject_kind"] = subject.kind.as_str().into();
-        row["track"] = one.of.track.as_str().into();
+        row["track"] = entry.inner.track.as_str().into();
         row["subject_id"] = subject.id.as_str().into();
         row["subject_name"] = subject.name.as_str().into();
-        row["started_at"] = one.of.change.started_at.as_millis().into();
+        row["started_at"] = entry.inner.change.started_at.as_millis().into();
         rows.push(row);
     }
     if rows.is_empty() {
         return Ok(());
     }
 
-    let values = params![organisation_id, now, rows_text(rows.into_iter())];
+    let values = params![organisation_id, now, encode_json_rows(rows.into_iter())];
     tx.execute(sql, values).await.map(drop)
 }
 
-async fn update(
+async fn update_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    changes: &[Numbered<'_>],
+    changes: &[NumberedChange<'_>],
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
@@ -227,26 +227,26 @@ async fn update(
         hint "incidents.id IN (SELECT id FROM listed)");
 
     let mut rows = Vec::new();
-    for one in changes.iter().filter(|one| one.of.incident.is_some()) {
-        let mut row = one.columns()?;
-        let over = one.of.change.kind() == EventKind::Resolved;
-        row["resolved_at"] = over.then_some(now.as_millis()).into();
-        row["started_at"] = one.of.change.started_at.as_millis().into();
-        let flaps = one.of.incident.as_ref().is_some_and(|known| known.flaps);
-        row["flaps"] = one.of.change.is_flapping_after(flaps).into();
+    for entry in changes.iter().filter(|entry| entry.inner.incident.is_some()) {
+        let mut row = entry.columns()?;
+        let is_resolved = entry.inner.change.kind() == EventKind::Resolved;
+        row["resolved_at"] = is_resolved.then_some(now.as_millis()).into();
+        row["started_at"] = entry.inner.change.started_at.as_millis().into();
+        let was_flapping = entry.inner.incident.as_ref().is_some_and(|existing| existing.flaps);
+        row["flaps"] = entry.inner.change.is_flapping_after(was_flapping).into();
         rows.push(row);
     }
     if rows.is_empty() {
         return Ok(());
     }
 
-    tx.execute(sql, params![organisation_id, rows_text(rows.into_iter())]).await.map(drop)
+    tx.execute(sql, params![organisation_id, encode_json_rows(rows.into_iter())]).await.map(drop)
 }
 
 async fn insert_events(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    changes: &[Numbered<'_>],
+    changes: &[NumberedChange<'_>],
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$3",
@@ -257,12 +257,12 @@ async fn insert_events(
         SELECT $1, l.incident_id, l.number, $2, l.kind, l.verdict, l.scope, l.summary, l.evidence
         FROM listed l");
 
-    let rows = changes.iter().map(|one| {
-        let change = &one.of.change;
-        let evidence = json!({ "input": one.of.evidence, "reasons": change.reasons });
+    let rows = changes.iter().map(|entry| {
+        let change = &entry.inner.change;
+        let evidence = json!({ "input": entry.inner.evidence, "reasons": change.reasons });
         json!({
-            "incident_id": listed_id(one.id),
-            "number": one.number,
+            "incident_id": encode_json_uuid(entry.incident_id),
+            "number": entry.event_number,
             "kind": change.kind().as_str(),
             "verdict": change.verdict.as_str(),
             "scope": change.scope.as_str(),
@@ -270,10 +270,10 @@ async fn insert_events(
             "evidence": evidence.to_string(),
         })
     });
-    tx.execute(sql, params![organisation_id, now, rows_text(rows)]).await.map(drop)
+    tx.execute(sql, params![organisation_id, now, encode_json_rows(rows)]).await.map(drop)
 }
 
-fn regions_text(regions: &[RegionView]) -> Result<String, StoreError> {
+fn regions_to_json(regions: &[RegionView]) -> Result<String, StoreError> {
     let regions: Vec<NoticeRegion> = regions.iter().map(NoticeRegion::from).collect();
-    json_text("regions", &regions)
+    to_json_column("regions", &regions)
 }

@@ -1,6 +1,6 @@
 //! Finds the open incidents that are relevant to notification decisions.
 
-use super::{Incident, read};
+use super::{Incident, incident_from_row};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
@@ -8,24 +8,24 @@ use hyperverge_control_core::time::Timestamp;
 
 /// Returns the open incidents of monitors that are down or became degraded after `degraded_after`,
 /// most recent first.
-pub async fn open_and_failing(
+pub async fn list_failing(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    recent: Timestamp,
+    degraded_after: Timestamp,
     limit: i64,
 ) -> Result<Vec<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1
             AND subject_kind = 'monitor' AND resolved_at IS NULL
             AND (verdict = 'down' OR (verdict = 'degraded' AND track = 'verdict' AND started_at > $3))
         ORDER BY id DESC LIMIT $2";
-    tx.fetch_as(SQL, params![organisation_id, limit, recent], read).await
+    tx.fetch_as(SQL, params![organisation_id, limit, degraded_after], incident_from_row).await
 }
 
 /// Returns the subset of [`list_failing`] that other incidents may be grouped with.
-pub async fn influential(
+pub async fn list_grouping_candidates(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    recent: Timestamp,
+    degraded_after: Timestamp,
     limit: i64,
 ) -> Result<Vec<IncidentId>, StoreError> {
     const SQL: &str = "SELECT id FROM incidents WHERE organisation_id = $1
@@ -35,11 +35,11 @@ pub async fn influential(
                     SELECT id FROM incident_groups
                     WHERE organisation_id = $1 AND state = 'open' AND NOT quiet))))
         ORDER BY id DESC LIMIT $2";
-    tx.fetch_as(SQL, params![organisation_id, limit, recent], |row| row.get("id")).await
+    tx.fetch_as(SQL, params![organisation_id, limit, degraded_after], |row| row.get("id")).await
 }
 
 /// Returns the given monitors' open incidents that have a `down` verdict.
-pub async fn outages_of(
+pub async fn list_open_outages(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
@@ -47,11 +47,11 @@ pub async fn outages_of(
     let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1 AND verdict = 'down'
         AND subject_kind = 'monitor' AND resolved_at IS NULL AND subject_id ", texts "$2", "");
     let subjects: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
-    tx.fetch_as(sql, params![organisation_id, subjects], read).await
+    tx.fetch_as(sql, params![organisation_id, subjects], incident_from_row).await
 }
 
 /// Returns the open incidents of the given monitors.
-pub async fn open_of_monitors(
+pub async fn list_open_for_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
@@ -59,5 +59,5 @@ pub async fn open_of_monitors(
     let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND subject_kind = 'monitor' AND resolved_at IS NULL AND subject_id ", texts "$2", "");
     let subjects: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
-    tx.fetch_as(sql, params![organisation_id, subjects], read).await
+    tx.fetch_as(sql, params![organisation_id, subjects], incident_from_row).await
 }

@@ -22,14 +22,14 @@ use hyperverge_control_core::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use acknowledge::{
-    Acknowledger, acknowledge, acknowledge_as, describe, open_member, unacknowledge,
+    Acknowledger, acknowledge, acknowledge_as, describe_actor, find_open_member, unacknowledge,
 };
-pub use announce::{Version, announce, keep_warnings, lock, regrade, versions};
-pub use change::{EventKey, NewChange, Subject, follow, record_all, record_one};
-pub use failing::{influential, open_and_failing, open_of_monitors, outages_of};
+pub use announce::{IncidentVersion, record_announcements, pin_as_warnings, lock, update_severities, load_versions};
+pub use change::{EventKey, NewChange, Subject, apply_condition, record_all, record_one};
+pub use failing::{list_grouping_candidates, list_failing, list_open_for_monitors, list_open_outages};
 pub use hyperverge_control_core::incident::Incident;
-pub use open::{open_of, open_of_all, open_on};
-pub use reach::newly_reached;
+pub use open::{lock_open, lock_open_many, load_open_by_track};
+pub use reach::newly_reached_scopes;
 
 /// An event in an incident's timeline.
 #[derive(Debug, Clone, PartialEq)]
@@ -88,15 +88,15 @@ macro_rules! page {
 
 /// Returns a page of incidents with an ID lower than `before`, most recent first. IDs are ordered
 /// by creation time.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     filter: &Filter,
     before: Option<IncidentId>,
     limit: i64,
 ) -> Result<Vec<Incident>, StoreError> {
-    let over = filter.state.map(|state| state == IncidentState::Resolved);
-    let sql = match filter.resolved.or(over) {
+    let state_is_resolved = filter.state.map(|state| state == IncidentState::Resolved);
+    let sql = match filter.resolved.or(state_is_resolved) {
         Some(false) => page!("resolved_at IS NULL"),
         _ if filter.group.is_some() => page!("group_id = $11"),
         _ if filter.subject.is_some() => page!("subject_kind = $4 AND subject_id = $5"),
@@ -125,31 +125,31 @@ pub async fn page(
         filter.since.unwrap_or(Timestamp::MIN),
         filter.until.unwrap_or(Timestamp::MAX),
     ]);
-    tx.fetch_as(sql, values, read).await
+    tx.fetch_as(sql, values, incident_from_row).await
 }
 
 /// Returns the first `limit` incidents in each group, ordered by start time.
-pub async fn of_groups(
+pub async fn list_earliest_in_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    groups: Vec<GroupId>,
-    most: i64,
+    group_ids: Vec<GroupId>,
+    limit: i64,
 ) -> Result<Vec<Incident>, StoreError> {
     let sql = crate::among!(tx, "SELECT i.* FROM (SELECT id, ROW_NUMBER() OVER (
                 PARTITION BY group_id ORDER BY started_at, id) AS place
             FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", ") AS m CROSS JOIN incidents i
         WHERE m.place <= $3 AND i.organisation_id = $1 AND i.id = m.id ORDER BY i.group_id, m.place");
-    tx.fetch_as(sql, params![organisation_id, groups, most], read).await
+    tx.fetch_as(sql, params![organisation_id, group_ids, limit], incident_from_row).await
 }
 
 /// Returns all incidents in the given groups, including suppressed members.
-pub async fn in_groups(
+pub async fn list_in_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    groups: Vec<GroupId>,
+    group_ids: Vec<GroupId>,
 ) -> Result<Vec<Incident>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", "");
-    tx.fetch_as(sql, params![organisation_id, groups], read).await
+    tx.fetch_as(sql, params![organisation_id, group_ids], incident_from_row).await
 }
 
 /// Looks up an incident by ID.
@@ -159,7 +159,7 @@ pub async fn get(
     id: IncidentId,
 ) -> Result<Option<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1 AND id = $2";
-    tx.fetch_optional(SQL, params![organisation_id, id]).await?.as_ref().map(read).transpose()
+    tx.fetch_optional(SQL, params![organisation_id, id]).await?.as_ref().map(incident_from_row).transpose()
 }
 
 /// Returns a page of timeline events, oldest first, starting after event number `after`. Pass 0 for
@@ -173,11 +173,11 @@ pub async fn timeline(
 ) -> Result<Vec<Event>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_events
         WHERE organisation_id = $1 AND incident_id = $2 AND number > $3 ORDER BY number LIMIT $4";
-    tx.fetch_as(SQL, params![organisation_id, id, after, limit], read_event).await
+    tx.fetch_as(SQL, params![organisation_id, id, after, limit], event_from_row).await
 }
 
 /// Returns the last `limit` timeline events up to `until`, oldest first.
-pub async fn newest(
+pub async fn latest_events(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: IncidentId,
@@ -187,12 +187,12 @@ pub async fn newest(
     const SQL: &str = "SELECT * FROM incident_events
         WHERE organisation_id = $1 AND incident_id = $2 AND at <= $3 ORDER BY number DESC LIMIT $4";
     let rows = tx.fetch_all(SQL, params![organisation_id, id, until, limit]).await?;
-    rows.iter().rev().map(read_event).collect()
+    rows.iter().rev().map(event_from_row).collect()
 }
 
 /// Like [`latest_events`], but only returns changes to the incident itself, not notification
 /// events.
-pub async fn decisions(
+pub async fn latest_decisions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: IncidentId,
@@ -204,13 +204,13 @@ pub async fn decisions(
             AND kind IN ('opened', 'widened', 'narrowed', 'changed', 'resolved')
         ORDER BY number DESC LIMIT $4";
     let rows = tx.fetch_all(SQL, params![organisation_id, id, until, limit]).await?;
-    rows.iter().rev().map(read_event).collect()
+    rows.iter().rev().map(event_from_row).collect()
 }
 
-fn read_event(row: &Row) -> Result<Event, StoreError> {
+fn event_from_row(row: &Row) -> Result<Event, StoreError> {
     Ok(from_row!(row => Event {
         get: number, at, kind, summary;
-        word: verdict, scope;
+        parse: verdict, scope;
         json: evidence;
     }))
 }
@@ -218,7 +218,7 @@ fn read_event(row: &Row) -> Result<Event, StoreError> {
 /// Appends a user action or comment to an incident's timeline.
 ///
 /// The caller must already have incremented the incident's `last_event`.
-pub(super) async fn insert_event_of(
+pub(super) async fn insert_user_event(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: IncidentId,
@@ -235,18 +235,18 @@ pub(super) async fn insert_event_of(
 }
 
 /// Returns the incidents with the given IDs.
-pub async fn these(
+pub async fn get_many(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     ids: Vec<IncidentId>,
 ) -> Result<Vec<Incident>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND id ", uuids "$2", "");
-    tx.fetch_as(sql, params![organisation_id, ids], read).await
+    tx.fetch_as(sql, params![organisation_id, ids], incident_from_row).await
 }
 
 /// Returns when each of the given monitors was last down.
-pub async fn downs(
+pub async fn load_last_outages(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -259,29 +259,29 @@ pub async fn downs(
     let ids: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
 
-    let mut found = BTreeMap::new();
+    let mut last_outages = BTreeMap::new();
     for row in &rows {
         let Ok(id) = row.get::<String>("subject_id")?.parse() else { continue };
-        let open = row.get::<i64>("open")? > 0;
-        let over_at: Option<Timestamp> = row.get("over_at")?;
-        let pages_now = row.get::<i64>("down")? > 0;
-        found.insert(id, LastOutage { is_ongoing: pages_now, resolved_at: over_at.filter(|_| !open) });
+        let has_open_incident = row.get::<i64>("open")? > 0;
+        let resolved_at: Option<Timestamp> = row.get("over_at")?;
+        let is_down = row.get::<i64>("down")? > 0;
+        last_outages.insert(id, LastOutage { is_ongoing: is_down, resolved_at: resolved_at.filter(|_| !has_open_incident) });
     }
-    Ok(found)
+    Ok(last_outages)
 }
 
 /// Returns the IDs of the monitors affected by the given incidents.
-pub async fn monitors_of(
+pub async fn affected_monitor_ids(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    ids: Vec<IncidentId>,
+    incident_ids: Vec<IncidentId>,
 ) -> Result<BTreeSet<MonitorId>, StoreError> {
     let sql = crate::among!(tx, "SELECT subject_id FROM incidents WHERE organisation_id = $1
             AND subject_kind || '' = 'monitor' AND id ", uuids "$2", "");
-    let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
+    let rows = tx.fetch_all(sql, params![organisation_id, incident_ids]).await?;
     let parse = |row: &Row| Ok(row.get::<String>("subject_id")?.parse().ok());
-    let ids: Vec<Option<MonitorId>> = rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
-    Ok(ids.into_iter().flatten().collect())
+    let monitor_ids: Vec<Option<MonitorId>> = rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
+    Ok(monitor_ids.into_iter().flatten().collect())
 }
 
 /// Returns the open incidents whose subject is not a monitor.
@@ -291,18 +291,18 @@ pub async fn open_platform_incidents(
 ) -> Result<Vec<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents
         WHERE organisation_id = $1 AND subject_kind <> 'monitor' AND resolved_at IS NULL";
-    tx.fetch_as(SQL, params![organisation_id], read).await
+    tx.fetch_as(SQL, params![organisation_id], incident_from_row).await
 }
 
-pub(super) fn read(row: &Row) -> Result<Incident, StoreError> {
+pub(super) fn incident_from_row(row: &Row) -> Result<Incident, StoreError> {
     let announced =
-        row.get::<Option<Timestamp>>("announced_at")?.zip(row.optional_word("announced_as")?);
+        row.get::<Option<Timestamp>>("announced_at")?.zip(row.parse_optional("announced_as")?);
     let incident = from_row!(row => Incident {
         get: id, subject_id, subject_name, cause, summary, group_id, started_at, opened_at,
             resolved_at, recovered_at, acknowledged_at, acknowledged_by, acknowledged_as, last_event, paged, flaps;
-        word: subject_kind, track, state, verdict, scope, severity;
+        parse: subject_kind, track, state, verdict, scope, severity;
         json: regions;
-        .. stays_warning: row.get("told_quietly")?, details: details(row)?,
+        .. stays_warning: row.get("told_quietly")?, details: details_from_row(row)?,
         announcement: announced.map(|(at, finding)| Announcement { at, finding }),
     });
     Ok(incident.with_legacy_details())
@@ -310,7 +310,7 @@ pub(super) fn read(row: &Row) -> Result<Incident, StoreError> {
 
 /// Parses the `details` column, falling back to the default so that unknown values from a newer
 /// release don't make the incident unreadable.
-pub(crate) fn details(row: &Row) -> Result<Details, StoreError> {
+pub(crate) fn details_from_row(row: &Row) -> Result<Details, StoreError> {
     let text: Option<String> = row.get("details")?;
     Ok(text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default())
 }

@@ -1,6 +1,6 @@
 //! Loads open incidents together with the state needed to plan changes to them.
 
-use super::{Incident, read};
+use super::{Incident, incident_from_row};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::correlation::{RegionView, Scope};
@@ -11,69 +11,69 @@ use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 
 /// Like [`lock_open_many`], but for a single subject.
-pub async fn open_of(
+pub async fn lock_open(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     kind: SubjectKind,
     subject_id: &str,
 ) -> Result<Option<(Incident, OpenIncident)>, StoreError> {
     let ids = vec![subject_id.to_owned()];
-    Ok(open_of_all(tx, organisation_id, kind, ids).await?.remove(subject_id))
+    Ok(lock_open_many(tx, organisation_id, kind, ids).await?.remove(subject_id))
 }
 
 /// Returns the open incident that tracks each subject's verdict, keyed by subject ID. The incidents
 /// are locked until the transaction ends.
-pub async fn open_of_all(
+pub async fn lock_open_many(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     kind: SubjectKind,
     subject_ids: Vec<String>,
 ) -> Result<BTreeMap<String, (Incident, OpenIncident)>, StoreError> {
-    open_on(tx, organisation_id, kind, subject_ids, false).await
+    load_open_by_track(tx, organisation_id, kind, subject_ids, false).await
 }
 
 /// Like [`lock_open_many`], but returns certificate incidents instead if `certificates_only` is
 /// set.
 ///
 /// Certificate incidents are not locked, because the lock on their monitor is sufficient.
-pub async fn open_on(
+pub async fn load_open_by_track(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     kind: SubjectKind,
     subject_ids: Vec<String>,
-    of_certificates: bool,
+    certificates_only: bool,
 ) -> Result<BTreeMap<String, (Incident, OpenIncident)>, StoreError> {
-    let plain = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
+    let select = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND subject_kind = $2 AND resolved_at IS NULL AND subject_id ", texts "$3",
         " ORDER BY subject_id, id");
-    let locking = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
+    let select_for_update = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND subject_kind = $2 AND resolved_at IS NULL AND subject_id ", texts "$3",
         " ORDER BY subject_id, id FOR UPDATE");
-    let sql = if of_certificates { plain } else { tx.for_update(plain, locking) };
+    let sql = if certificates_only { select } else { tx.for_update(select, select_for_update) };
     let rows = tx.fetch_all(sql, params![organisation_id, kind.as_str(), subject_ids]).await?;
 
-    let mut found: BTreeMap<IncidentId, (Incident, OpenIncident)> = BTreeMap::new();
-    let all: Vec<Incident> = rows.iter().map(read).collect::<Result<_, _>>()?;
-    for of_subject in all.chunk_by(|a, b| a.subject_id == b.subject_id) {
-        let asked =
-            of_subject.iter().filter(|one| (one.track == Track::Certificate) == of_certificates);
-        let Some(incident) = asked.max_by_key(|one| one.track) else { continue };
-        let mut open = begun(incident)?;
+    let mut by_id: BTreeMap<IncidentId, (Incident, OpenIncident)> = BTreeMap::new();
+    let incidents: Vec<Incident> = rows.iter().map(incident_from_row).collect::<Result<_, _>>()?;
+    for subject_incidents in incidents.chunk_by(|a, b| a.subject_id == b.subject_id) {
+        let candidates =
+            subject_incidents.iter().filter(|incident| (incident.track == Track::Certificate) == certificates_only);
+        let Some(incident) = candidates.max_by_key(|incident| incident.track) else { continue };
+        let mut open = initial_open_state(incident)?;
         // Don't escalate an older incident: an outage must be its monitor's most recent incident,
         // so that it is listed first.
-        open.stays_warning |= of_subject.iter().any(|other| other.id > incident.id);
-        found.insert(incident.id, (incident.clone(), open));
+        open.stays_warning |= subject_incidents.iter().any(|other| other.id > incident.id);
+        by_id.insert(incident.id, (incident.clone(), open));
     }
 
-    if !found.is_empty() {
-        past(tx, organisation_id, &mut found).await?;
-        waiting(tx, organisation_id, &mut found).await?;
+    if !by_id.is_empty() {
+        add_timeline_state(tx, organisation_id, &mut by_id).await?;
+        add_pending_announcements(tx, organisation_id, &mut by_id).await?;
     }
-    Ok(found.into_values().map(|(one, open)| (one.subject_id.clone(), (one, open))).collect())
+    Ok(by_id.into_values().map(|(incident, open)| (incident.subject_id.clone(), (incident, open))).collect())
 }
 
 /// Builds the part of the open state that can be derived from the incident row alone.
-fn begun(incident: &Incident) -> Result<OpenIncident, StoreError> {
+fn initial_open_state(incident: &Incident) -> Result<OpenIncident, StoreError> {
     Ok(OpenIncident {
         cause: incident.cause.clone(),
         regions: incident.regions.iter().map(to_view).collect::<Result<_, _>>()?,
@@ -87,45 +87,45 @@ fn begun(incident: &Incident) -> Result<OpenIncident, StoreError> {
 }
 
 /// Fills in each incident's last change time and widest outage scope from its timeline.
-async fn past(
+async fn add_timeline_state(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    found: &mut BTreeMap<IncidentId, (Incident, OpenIncident)>,
+    incidents: &mut BTreeMap<IncidentId, (Incident, OpenIncident)>,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id, scope, verdict, MAX(at) AS at
         FROM incident_events WHERE organisation_id = $1 AND incident_id ", uuids "$2",
         " GROUP BY incident_id, scope, verdict");
 
-    let ids: Vec<IncidentId> = found.keys().copied().collect();
+    let ids: Vec<IncidentId> = incidents.keys().copied().collect();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let id: IncidentId = row.get("incident_id")?;
-        let Some((_, open)) = found.get_mut(&id) else { continue };
+        let Some((_, open)) = incidents.get_mut(&id) else { continue };
         open.changed_at = open.changed_at.max(row.get("at")?);
         if row.get::<String>("verdict")? == "down" {
-            open.max_down_scope = open.max_down_scope.max(Some(row.word::<Scope>("scope")?));
+            open.max_down_scope = open.max_down_scope.max(Some(row.parse::<Scope>("scope")?));
         }
     }
     Ok(())
 }
 
 /// Updates the phase of each outage whose notification is still pending.
-async fn waiting(
+async fn add_pending_announcements(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    found: &mut BTreeMap<IncidentId, (Incident, OpenIncident)>,
+    incidents: &mut BTreeMap<IncidentId, (Incident, OpenIncident)>,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "SELECT incident_id, hold_reason FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL AND kind = 'opened' AND NOT quiet
             AND incident_id ", uuids "$2", "");
     let ids: Vec<IncidentId> =
-        found.values().filter(|(it, _)| !it.paged).map(|(it, _)| it.id).collect();
+        incidents.values().filter(|(incident, _)| !incident.paged).map(|(incident, _)| incident.id).collect();
     if ids.is_empty() {
         return Ok(());
     }
 
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let id: IncidentId = row.get("incident_id")?;
-        let Some((_, open)) = found.get_mut(&id) else { continue };
+        let Some((_, open)) = incidents.get_mut(&id) else { continue };
         let is_suppressed = row.get::<Option<String>>("hold_reason")?.is_some();
         open.phase = OutagePhase::new(false, Some(is_suppressed));
     }

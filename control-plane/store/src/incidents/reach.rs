@@ -11,32 +11,32 @@ use std::collections::BTreeMap;
 /// Returns the scopes that open incidents reach for the first time as a result of `changes`.
 ///
 /// Call this before storing the changes, because previous scopes are read from the timeline.
-pub async fn newly_reached(
+pub async fn newly_reached_scopes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     changes: &[NewChange],
 ) -> Result<Vec<Scope>, StoreError> {
-    let widening: BTreeMap<IncidentId, Scope> = changes
+    let new_scopes: BTreeMap<IncidentId, Scope> = changes
         .iter()
-        .filter_map(|one| one.incident.as_ref().map(|incident| (incident, one.change.scope)))
+        .filter_map(|update| update.incident.as_ref().map(|incident| (incident, update.change.scope)))
         .filter(|(incident, scope)| *scope > incident.scope)
         .map(|(incident, scope)| (incident.id, scope))
         .collect();
-    if widening.is_empty() {
+    if new_scopes.is_empty() {
         return Ok(Vec::new());
     }
 
     let sql = crate::among!(tx, "SELECT DISTINCT incident_id, scope FROM incident_events
         WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
-    let ids: Vec<IncidentId> = widening.keys().copied().collect();
-    let mut widest: BTreeMap<IncidentId, Scope> = BTreeMap::new();
+    let ids: Vec<IncidentId> = new_scopes.keys().copied().collect();
+    let mut widest_scopes: BTreeMap<IncidentId, Scope> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let scope: Scope = row.word("scope")?;
-        let widest = widest.entry(row.get("incident_id")?).or_insert(scope);
+        let scope: Scope = row.parse("scope")?;
+        let widest = widest_scopes.entry(row.get("incident_id")?).or_insert(scope);
         *widest = scope.max(*widest);
     }
 
     let is_new =
-        |(id, scope): &(IncidentId, Scope)| widest.get(id).is_none_or(|before| scope > before);
-    Ok(widening.into_iter().filter(is_new).map(|(_, scope)| scope).collect())
+        |(id, scope): &(IncidentId, Scope)| widest_scopes.get(id).is_none_or(|previous| scope > previous);
+    Ok(new_scopes.into_iter().filter(is_new).map(|(_, scope)| scope).collect())
 }

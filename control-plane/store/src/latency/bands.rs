@@ -2,7 +2,7 @@
 
 use crate::params;
 use crate::series::Series;
-use crate::{Row, StoreError, Tx, listed_bytes, rows_text};
+use crate::{Row, StoreError, Tx, encode_json_bytes, encode_json_rows};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::latency::{Band, Baseline, Detector, DetectorConfig, ObservedCertificate};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Sentinel update time used while baseline learning is disabled. The series becomes due once
 /// learning is enabled.
-pub const WHEN_LEARNING: Timestamp = Timestamp::from_millis(-1);
+pub const DUE_WHEN_LEARNING_ENABLED: Timestamp = Timestamp::from_millis(-1);
 
 /// A series whose baseline is due for an update.
 #[derive(Debug)]
@@ -38,14 +38,14 @@ struct Schedule {
 
 /// Requests a baseline update for the given series, without locking any row that the latency task
 /// writes.
-pub async fn mark(tx: &mut Tx, series: BTreeSet<i64>) -> Result<(), StoreError> {
-    if series.is_empty() {
+pub async fn request_update(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<(), StoreError> {
+    if series_ids.is_empty() {
         return Ok(());
     }
     let sql = crate::listed!(tx, "$1", [series bigint],
         "INSERT INTO unusual_series (series) SELECT series FROM listed WHERE TRUE
         ON CONFLICT DO NOTHING");
-    tx.execute(sql, params![numbers(series)]).await.map(drop)
+    tx.execute(sql, params![series_ids_to_json(series_ids)]).await.map(drop)
 }
 
 /// Returns up to `limit` series with a requested update, plus up to `limit` series with a scheduled
@@ -54,22 +54,22 @@ pub async fn take_due(
     tx: &mut Tx,
     is_learning: bool,
     now: Timestamp,
-    most: i64,
+    limit: i64,
 ) -> Result<BTreeSet<i64>, StoreError> {
-    const MARKED: &str = "DELETE FROM unusual_series
+    const TAKE_REQUESTED: &str = "DELETE FROM unusual_series
         WHERE series IN (SELECT series FROM unusual_series LIMIT $1) RETURNING series";
-    const DUE: &str = "SELECT series FROM bands WHERE visit_at BETWEEN $1 AND $2
+    const SELECT_DUE: &str = "SELECT series FROM bands WHERE visit_at BETWEEN $1 AND $2
         ORDER BY visit_at LIMIT $3";
 
-    let (first, last) =
-        if is_learning { (WHEN_LEARNING, now) } else { (Timestamp::UNIX_EPOCH, Timestamp::MAX) };
-    let mut rows = tx.fetch_all(MARKED, params![most]).await?;
-    rows.extend(tx.fetch_all(DUE, params![first, last, most]).await?);
+    let (min_due_at, max_due_at) =
+        if is_learning { (DUE_WHEN_LEARNING_ENABLED, now) } else { (Timestamp::UNIX_EPOCH, Timestamp::MAX) };
+    let mut rows = tx.fetch_all(TAKE_REQUESTED, params![limit]).await?;
+    rows.extend(tx.fetch_all(SELECT_DUE, params![min_due_at, max_due_at, limit]).await?);
     rows.iter().map(|row| row.get("series")).collect()
 }
 
 /// Loads the baseline and monitor settings for each of the given series.
-pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, StoreError> {
+pub async fn load(tx: &mut Tx, series_ids: BTreeSet<i64>) -> Result<Vec<DueSeries>, StoreError> {
     let sql = crate::listed!(tx, "$1", [series bigint],
         "SELECT b.*, s.organisation_id, s.monitor_id, s.region_id, d.body, m.open_spec,
             m.target_revision AS present_target, r.name AS region
@@ -80,14 +80,14 @@ pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, 
                 AND m.enabled
         WHERE b.series = l.series");
 
-    let read = |row: &Row| {
+    let parse_row = |row: &Row| {
         // Treat a monitor as paused if only a newer release can parse its specification.
         let schedule = row.json::<Schedule>("open_spec").ok();
         let region = row.get::<Option<String>>("region")?.unwrap_or_default();
         let schedule =
-            schedule.filter(|it| it.regions.iter().any(|name| name == "*" || *name == region));
+            schedule.filter(|spec| spec.regions.iter().any(|name| name == "*" || *name == region));
         let (kind, interval) =
-            schedule.as_ref().map(|it| (it.kind, it.interval.as_millis())).unwrap_or_default();
+            schedule.as_ref().map(|spec| (spec.kind, spec.interval.as_millis())).unwrap_or_default();
 
         Ok(DueSeries {
             series: crate::from_row!(row => Series {
@@ -96,53 +96,53 @@ pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, 
             }),
             baseline: crate::from_row!(row => Baseline {
                 get: read_until_us, target_revision;
-                .. detector: detector(row)?, certificate: certificate(row)?,
+                .. detector: detector_from_row(row)?, certificate: certificate_from_row(row)?,
             }),
             rule: DetectorConfig::new(kind, TimeDelta::from_millis(interval.cast_signed())),
             target_revision: schedule.and(row.get::<Option<i64>>("present_target")?),
         })
     };
 
-    tx.fetch_all(sql, params![numbers(series)]).await?.iter().map(read).collect()
+    tx.fetch_all(sql, params![series_ids_to_json(series_ids)]).await?.iter().map(parse_row).collect()
 }
 
 /// Stores `(series ID, baseline, next update time)` entries, skipping series that no longer exist.
-pub async fn save(tx: &mut Tx, visits: &[(i64, &Baseline, Timestamp)]) -> Result<(), StoreError> {
-    let bands = crate::listed!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
+pub async fn save(tx: &mut Tx, updates: &[(i64, &Baseline, Timestamp)]) -> Result<(), StoreError> {
+    let update_bands = crate::listed!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
             target_revision bigint, limit_us bigint, expires_s bigint, since bigint],
         "UPDATE bands SET visit_at = l.visit_at, read_until_us = l.read_until_us,
             target_revision = l.target_revision, limit_us = l.limit_us,
             certificate_expires_s = l.expires_s, certificate_since = l.since
         FROM listed l WHERE bands.series = l.series",
         hint "bands.series IN (SELECT series FROM listed)");
-    let detectors = crate::listed!(tx, "$1", [series bigint, body bytea],
+    let upsert_detectors = crate::listed!(tx, "$1", [series bigint, body bytea],
         "INSERT INTO detectors (series, body) SELECT l.series, l.body FROM listed l CROSS JOIN bands b
         WHERE b.series = l.series ON CONFLICT (series) DO UPDATE SET body = excluded.body");
 
-    let rows = rows_text(visits.iter().map(|(series, baseline, visit_at)| {
-        let (expires_s, since) = baseline.certificate.map(|it| (it.expires_s, it.since)).unzip();
+    let rows = encode_json_rows(updates.iter().map(|(series, baseline, next_update_at)| {
+        let (expires_s, since) = baseline.certificate.map(|cert| (cert.expires_s, cert.since)).unzip();
         json!({
-            "series": series, "visit_at": visit_at, "read_until_us": baseline.read_until_us,
+            "series": series, "visit_at": next_update_at, "read_until_us": baseline.read_until_us,
             "target_revision": baseline.target_revision, "expires_s": expires_s, "since": since,
             "limit_us": baseline.detector.band().map(|band| band.limit),
         })
     }));
-    tx.execute(bands, params![rows]).await?;
+    tx.execute(update_bands, params![rows]).await?;
 
-    let rows = rows_text(visits.iter().map(|(series, baseline, _)| {
-        json!({ "series": series, "body": listed_bytes(baseline.detector.encode_to_vec()) })
+    let rows = encode_json_rows(updates.iter().map(|(series, baseline, _)| {
+        json!({ "series": series, "body": encode_json_bytes(baseline.detector.encode_to_vec()) })
     }));
-    tx.execute(detectors, params![rows]).await.map(drop)
+    tx.execute(upsert_detectors, params![rows]).await.map(drop)
 }
 
 /// Deletes the baseline of a deleted series.
-pub async fn forget(tx: &mut Tx, series: i64) -> Result<(), StoreError> {
-    tx.execute("DELETE FROM bands WHERE series = $1", params![series]).await?;
-    tx.execute("DELETE FROM detectors WHERE series = $1", params![series]).await.map(drop)
+pub async fn delete(tx: &mut Tx, series_id: i64) -> Result<(), StoreError> {
+    tx.execute("DELETE FROM bands WHERE series = $1", params![series_id]).await?;
+    tx.execute("DELETE FROM detectors WHERE series = $1", params![series_id]).await.map(drop)
 }
 
 /// Returns the normal response time range for each monitor's current target, keyed by series ID.
-pub async fn of_monitors(
+pub async fn load_for_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -153,27 +153,27 @@ pub async fn of_monitors(
             JOIN detectors d ON d.series = s.id
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", "");
 
-    let mut found = BTreeMap::new();
+    let mut by_series = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
         let id: i64 = row.get("id")?;
-        found.extend(detector(row)?.band().map(|band| (id, band.clone())));
+        by_series.extend(detector_from_row(row)?.band().map(|band| (id, band.clone())));
     }
-    Ok(found)
+    Ok(by_series)
 }
 
 /// Decodes the stored detector. If that fails, returns an empty detector so that the baseline is
 /// relearned.
-fn detector(row: &Row) -> Result<Detector, StoreError> {
+fn detector_from_row(row: &Row) -> Result<Detector, StoreError> {
     let body: Option<Vec<u8>> = row.get("body")?;
     Ok(body.and_then(|body| Detector::decode(body.as_slice()).ok()).unwrap_or_default())
 }
 
-pub(super) fn certificate(row: &Row) -> Result<Option<ObservedCertificate>, StoreError> {
+pub(super) fn certificate_from_row(row: &Row) -> Result<Option<ObservedCertificate>, StoreError> {
     let expires_s: Option<i64> = row.get("certificate_expires_s")?;
-    let both = expires_s.zip(row.get::<Option<Timestamp>>("certificate_since")?);
-    Ok(both.map(|(expires_s, since)| ObservedCertificate { expires_s, since }))
+    let columns = expires_s.zip(row.get::<Option<Timestamp>>("certificate_since")?);
+    Ok(columns.map(|(expires_s, since)| ObservedCertificate { expires_s, since }))
 }
 
-fn numbers(series: BTreeSet<i64>) -> String {
-    rows_text(series.into_iter().map(|series| json!({ "series": series })))
+fn series_ids_to_json(series: BTreeSet<i64>) -> String {
+    encode_json_rows(series.into_iter().map(|series| json!({ "series": series })))
 }

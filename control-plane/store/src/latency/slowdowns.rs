@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Inserts a new slowdown or updates an ongoing slowdown.
-pub async fn put(
+pub async fn upsert(
     tx: &mut Tx,
     series: &Series,
     slowdown: &Slowdown,
@@ -23,50 +23,50 @@ pub async fn put(
         SET ended_at = $5, ending = $6, resolved_at = $8, phase = $9, usual_us = $10,
             observed_us = $11, factor = $12";
 
-    let Slowdown { started_at, end, phase, baseline: usual, observed, factor } = *slowdown;
+    let Slowdown { started_at, end, phase, baseline, observed, factor } = *slowdown;
     let (ended_at, ending) = end.map(|(at, ending)| (at, ending.as_str())).unzip();
     let mut values = params![series.organisation_id, series.monitor_id, series.region_id];
     values.extend(params![started_at, ended_at, ending, now, end.map(|_| now)]);
-    values.extend(params![phase.map(|phase| phase.as_str()), usual, observed, factor]);
+    values.extend(params![phase.map(|phase| phase.as_str()), baseline, observed, factor]);
     tx.execute(SQL, values).await.map(drop)
 }
 
 /// Returns the latest `limit` slowdowns that overlap `range`, for each monitor and region.
-pub async fn overlapping(
+pub async fn list_overlapping(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
     range: &Range<Timestamp>,
-    most: i64,
+    limit: i64,
 ) -> Result<BTreeMap<(MonitorId, RegionId), Vec<Slowdown>>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM (SELECT *, ROW_NUMBER() OVER (
                 PARTITION BY monitor_id, region_id ORDER BY started_at DESC) AS place
             FROM slowdowns WHERE organisation_id = $1 AND (ended_at IS NULL OR ended_at > $3)
                 AND started_at < $4 AND monitor_id ", uuids "$2", ") AS found
         WHERE place <= $5 ORDER BY place");
-    let values = params![organisation_id, monitor_ids, range.start, range.end, most];
-    let mut found: BTreeMap<_, Vec<Slowdown>> = BTreeMap::new();
+    let values = params![organisation_id, monitor_ids, range.start, range.end, limit];
+    let mut slowdowns: BTreeMap<_, Vec<Slowdown>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, values).await? {
-        found.entry((row.get("monitor_id")?, row.get("region_id")?)).or_default().push(read(row)?);
+        slowdowns.entry((row.get("monitor_id")?, row.get("region_id")?)).or_default().push(slowdown_from_row(row)?);
     }
-    Ok(found)
+    Ok(slowdowns)
 }
 
 /// Returns up to `limit` monitors with an ongoing slowdown.
 pub async fn slow_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    most: i64,
+    limit: i64,
 ) -> Result<Vec<MonitorId>, StoreError> {
     const SQL: &str = "SELECT DISTINCT monitor_id FROM slowdowns
         WHERE organisation_id = $1 AND resolved_at IS NULL ORDER BY monitor_id LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![organisation_id, most]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation_id, limit]).await?;
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
 /// Returns the end time and reason of the latest slowdown resolved at or after `since`, optionally
 /// limited to one region.
-pub async fn newest_ending(
+pub async fn latest_resolution(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: Option<RegionId>,
@@ -76,22 +76,22 @@ pub async fn newest_ending(
         WHERE organisation_id = $1 AND region_id = COALESCE($2, region_id) AND resolved_at >= $3
         ORDER BY resolved_at DESC, ended_at DESC LIMIT 1";
     let row = tx.fetch_optional(SQL, params![organisation_id, region_id, since]).await?;
-    row.map(|row| Ok((row.get("ended_at")?, row.word("ending")?))).transpose()
+    row.map(|row| Ok((row.get("ended_at")?, row.parse("ending")?))).transpose()
 }
 
 /// Returns the organisations with an ongoing slowdown or an open latency incident.
-pub async fn organisations(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
+pub async fn affected_organisations(tx: &mut Tx) -> Result<Vec<OrganisationId>, StoreError> {
     const SQL: &str = "SELECT organisation_id FROM slowdowns WHERE resolved_at IS NULL
         UNION SELECT organisation_id FROM incidents
             WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND subject_kind = 'latency'";
     tx.fetch_all(SQL, params![]).await?.iter().map(|row| row.get("organisation_id")).collect()
 }
 
-fn read(row: &Row) -> Result<Slowdown, StoreError> {
+fn slowdown_from_row(row: &Row) -> Result<Slowdown, StoreError> {
     Ok(Slowdown {
         started_at: row.get("started_at")?,
-        end: row.get::<Option<Timestamp>>("ended_at")?.zip(row.optional_word("ending")?),
-        phase: row.optional_word("phase")?,
+        end: row.get::<Option<Timestamp>>("ended_at")?.zip(row.parse_optional("ending")?),
+        phase: row.parse_optional("phase")?,
         baseline: row.get("usual_us")?,
         observed: row.get("observed_us")?,
         factor: row.get("factor")?,

@@ -2,7 +2,7 @@
 
 pub mod uses;
 
-use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
+use super::{Record, Row, StoreError, Table, Tx, Value, to_json_column};
 use crate::{from_row, limits, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, SecretId};
@@ -47,14 +47,14 @@ pub const SECRETS: Table<StoredSecret> = Table {
 
 impl StoredSecret {
     /// Returns the secret with its value decrypted.
-    pub fn open(
+    pub fn decrypt(
         &self,
         keys: &Keys,
         organisation: OrganisationId,
     ) -> Result<NamedSecret, StoreError> {
-        let place = sealed_value_place(organisation, self.id);
-        let value = keys.open_sealed(place.as_bytes(), &self.sealed_value).map_err(unreadable)?;
-        let value = String::from_utf8(value).map_err(unreadable)?;
+        let context = value_encryption_context(organisation, self.id);
+        let value = keys.decrypt(context.as_bytes(), &self.sealed_value).map_err(value_column_error)?;
+        let value = String::from_utf8(value).map_err(value_column_error)?;
         Ok(NamedSecret { name: self.name.clone(), hosts: self.hosts.clone(), value })
     }
 
@@ -66,18 +66,18 @@ impl StoredSecret {
         value: &str,
         now: Timestamp,
     ) -> bool {
-        if self.open(keys, organisation).is_ok_and(|known| known.value == value) {
+        if self.decrypt(keys, organisation).is_ok_and(|current| current.value == value) {
             return false;
         }
-        let place = sealed_value_place(organisation, self.id);
-        self.sealed_value = keys.seal(place.as_bytes(), value.as_bytes());
+        let context = value_encryption_context(organisation, self.id);
+        self.sealed_value = keys.encrypt(context.as_bytes(), value.as_bytes());
         self.value_changed_at = now;
         true
     }
 }
 
 /// Returns the encryption context that binds an encrypted value to its secret's ID.
-pub fn sealed_value_place(organisation: OrganisationId, secret: SecretId) -> String {
+pub fn value_encryption_context(organisation: OrganisationId, secret: SecretId) -> String {
     format!("secret/{organisation}/{secret}")
 }
 
@@ -86,26 +86,26 @@ pub fn sealed_value_place(organisation: OrganisationId, secret: SecretId) -> Str
 /// The lock is needed because a concurrent update cannot see uncommitted references to the secret.
 /// Only call this when adding a new reference: an update locks the resources that already use the
 /// secret, which could deadlock.
-pub async fn hold(
+pub async fn lock_shared(
     tx: &mut Tx,
     organisation: OrganisationId,
     lower_name: &str,
 ) -> Result<Option<StoredSecret>, StoreError> {
-    const PLAIN: &str = "SELECT * FROM secrets WHERE organisation_id = $1 AND lower_name = $2";
-    const LOCKING: &str =
+    const SELECT: &str = "SELECT * FROM secrets WHERE organisation_id = $1 AND lower_name = $2";
+    const SELECT_FOR_SHARE: &str =
         "SELECT * FROM secrets WHERE organisation_id = $1 AND lower_name = $2 FOR SHARE";
-    let sql = tx.for_update(PLAIN, LOCKING);
-    tx.fetch_optional(sql, params![organisation, lower_name]).await?.as_ref().map(read).transpose()
+    let sql = tx.for_update(SELECT, SELECT_FOR_SHARE);
+    tx.fetch_optional(sql, params![organisation, lower_name]).await?.as_ref().map(secret_from_row).transpose()
 }
 
 /// Returns the secrets that are fetched from a secret manager, ordered by name.
-pub async fn managed(
+pub async fn list_managed(
     tx: &mut Tx,
     organisation: OrganisationId,
 ) -> Result<Vec<StoredSecret>, StoreError> {
     const SQL: &str = "SELECT * FROM secrets WHERE organisation_id = $1 AND source IS NOT NULL
         ORDER BY lower_name LIMIT $2";
-    tx.fetch_all(SQL, params![organisation, limits::SECRETS]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![organisation, limits::MAX_SECRETS]).await?.iter().map(secret_from_row).collect()
 }
 
 pub async fn delete(
@@ -117,7 +117,7 @@ pub async fn delete(
     tx.execute(SQL, params![organisation, id]).await.map(drop)
 }
 
-fn read(row: &Row) -> Result<StoredSecret, StoreError> {
+fn secret_from_row(row: &Row) -> Result<StoredSecret, StoreError> {
     Ok(from_row!(row => StoredSecret {
         get: id, name, source, sealed_value, value_changed_at, refreshed_at, failing_since,
             failure, revision, created_at, updated_at;
@@ -125,7 +125,7 @@ fn read(row: &Row) -> Result<StoredSecret, StoreError> {
     }))
 }
 
-fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> StoreError {
+fn value_column_error(error: impl std::error::Error + Send + Sync + 'static) -> StoreError {
     StoreError::Column { column: "sealed_value", source: Box::new(error) }
 }
 
@@ -140,14 +140,14 @@ impl Record for StoredSecret {
         self.revision
     }
 
-    fn revise(&mut self, now: Timestamp) {
+    fn bump_revision(&mut self, now: Timestamp) {
         self.revision += 1;
         self.updated_at = now;
     }
 
-    fn values(&self) -> Result<Vec<Value>, StoreError> {
+    fn column_values(&self) -> Result<Vec<Value>, StoreError> {
         let (lower_name, hosts) =
-            (self.name.to_ascii_lowercase(), json_text("hosts", &self.hosts)?);
+            (self.name.to_ascii_lowercase(), to_json_column("hosts", &self.hosts)?);
         let mut values = params![self.id, &self.name, lower_name, hosts, self.source.clone()];
         values.extend(params![self.sealed_value.clone(), self.value_changed_at, self.refreshed_at]);
         values.extend(params![self.failing_since, self.failure.clone(), self.revision]);

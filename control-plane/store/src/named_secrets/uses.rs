@@ -19,7 +19,7 @@ pub struct Owner {
 }
 
 /// Returns the secrets that a monitor or channel uses.
-pub async fn of(
+pub async fn list_secrets(
     tx: &mut Tx,
     organisation: OrganisationId,
     owner: impl Id,
@@ -35,37 +35,37 @@ pub async fn of(
 }
 
 /// Like [`list_secrets`], but decrypts the values.
-pub async fn values(
+pub async fn decrypt_secrets(
     tx: &mut Tx,
     keys: &Keys,
     organisation: OrganisationId,
     owner: impl Id,
 ) -> Result<NamedSecrets, StoreError> {
-    let open =
-        |row: &StoredSecret| Ok((row.name.to_ascii_lowercase(), row.open(keys, organisation)?));
-    of(tx, organisation, owner).await?.iter().map(open).collect()
+    let decrypt =
+        |secret: &StoredSecret| Ok((secret.name.to_ascii_lowercase(), secret.decrypt(keys, organisation)?));
+    list_secrets(tx, organisation, owner).await?.iter().map(decrypt).collect()
 }
 
 /// Replaces the secrets that a monitor or channel uses.
-pub async fn set(
+pub async fn replace(
     tx: &mut Tx,
     organisation: OrganisationId,
     owner: impl Id,
     secrets: &[SecretId],
 ) -> Result<(), StoreError> {
-    const FORGET: &str = "DELETE FROM secret_uses WHERE organisation_id = $1 AND owner_id = $2";
-    const ADD: &str =
+    const DELETE: &str = "DELETE FROM secret_uses WHERE organisation_id = $1 AND owner_id = $2";
+    const INSERT: &str =
         "INSERT INTO secret_uses (organisation_id, secret_id, owner_id) VALUES ($1, $2, $3)";
-    tx.execute(FORGET, params![organisation, owner.as_uuid()]).await?;
+    tx.execute(DELETE, params![organisation, owner.as_uuid()]).await?;
     for secret in secrets {
-        tx.execute(ADD, params![organisation, *secret, owner.as_uuid()]).await?;
+        tx.execute(INSERT, params![organisation, *secret, owner.as_uuid()]).await?;
     }
     Ok(())
 }
 
 /// Returns up to `limit` resources that use a secret: channels first, then monitors, each ordered
 /// by name.
-pub async fn owners(
+pub async fn list_owners(
     tx: &mut Tx,
     organisation: OrganisationId,
     secret: SecretId,

@@ -4,7 +4,7 @@
 //! The advisory lock uses the same ID as sqlx's session lock, so it also excludes processes that
 //! migrate using sqlx directly.
 
-use crate::older::{SEALED, Wait};
+use crate::older::{ENCRYPTION_MIGRATION_VERSION, UpgradeWaiter};
 use crate::{StoreError, migrator};
 use sqlx::migrate::MigrateError;
 use sqlx::postgres::PgConnectOptions;
@@ -14,8 +14,8 @@ use sqlx::{ConnectOptions, Connection, PgConnection};
 ///
 /// sqlx uses the same statement names on every start, and a pooler's session may still hold them
 /// from an older release or a failed start.
-const FORGET_NAMES: &str = "DEALLOCATE ALL";
-const TABLES: &str = "SELECT to_regclass('_sqlx_migrations') IS NOT NULL";
+const DEALLOCATE_ALL: &str = "DEALLOCATE ALL";
+const MIGRATIONS_TABLE_EXISTS: &str = "SELECT to_regclass('_sqlx_migrations') IS NOT NULL";
 
 /// Applies any pending migrations.
 pub(crate) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
@@ -27,22 +27,22 @@ pub(crate) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
     let server = server.clone().statement_cache_capacity(0);
     let mut connection = server.connect().await?;
     let mut tx = connection.begin().await?;
-    sqlx::raw_sql(FORGET_NAMES).execute(&mut *tx).await?;
-    sqlx::raw_sql(super::FIND_TABLES).execute(&mut *tx).await?;
+    sqlx::raw_sql(DEALLOCATE_ALL).execute(&mut *tx).await?;
+    sqlx::raw_sql(super::RESET_SEARCH_PATH).execute(&mut *tx).await?;
 
     let database: String =
         sqlx::query_scalar("SELECT current_database()").fetch_one(&mut *tx).await?;
-    sqlx::query("SELECT pg_advisory_xact_lock($1)").bind(lock(&database)).execute(&mut *tx).await?;
-    wait_for_older(&mut tx).await?;
+    sqlx::query("SELECT pg_advisory_xact_lock($1)").bind(advisory_lock_id(&database)).execute(&mut *tx).await?;
+    wait_for_older_processes(&mut tx).await?;
 
-    let newest = migrations.iter().map(|one| one.version).max().unwrap_or(0);
-    migrations.set_ignore_missing(are_later_compatible(&mut tx, newest).await?);
+    let latest_version = migrations.iter().map(|migration| migration.version).max().unwrap_or(0);
+    migrations.set_ignore_missing(are_newer_migrations_compatible(&mut tx, latest_version).await?);
     migrations.run(&mut *tx).await.map_err(|error| match error {
         MigrateError::Execute(error) => error.into(),
         other => StoreError::Migrate(other),
     })?;
 
-    sqlx::raw_sql(FORGET_NAMES).execute(&mut *tx).await?;
+    sqlx::raw_sql(DEALLOCATE_ALL).execute(&mut *tx).await?;
     tx.commit().await?;
     // The migrations are committed, so an error here does not matter.
     connection.close().await.ok();
@@ -53,20 +53,20 @@ pub(crate) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
 /// compatible in its name.
 ///
 /// This allows an older replica to restart during a rolling upgrade.
-async fn are_later_compatible(connection: &mut PgConnection, newest: i64) -> sqlx::Result<bool> {
+async fn are_newer_migrations_compatible(connection: &mut PgConnection, latest_version: i64) -> sqlx::Result<bool> {
     const SQL: &str = "SELECT COALESCE(bool_and(description LIKE '% compatible'), FALSE)
         FROM _sqlx_migrations WHERE version > $1";
-    let there: bool = sqlx::query_scalar(TABLES).fetch_one(&mut *connection).await?;
-    Ok(there && sqlx::query_scalar(SQL).bind(newest).fetch_one(connection).await?)
+    let table_exists: bool = sqlx::query_scalar(MIGRATIONS_TABLE_EXISTS).fetch_one(&mut *connection).await?;
+    Ok(table_exists && sqlx::query_scalar(SQL).bind(latest_version).fetch_one(connection).await?)
 }
 
 /// Waits until no older control plane is using the database. Any that start in the meantime block
 /// on the migration lock.
-async fn wait_for_older(connection: &mut PgConnection) -> Result<(), StoreError> {
-    const VERSION: &str = "SELECT COALESCE(MAX(version), 0) FROM _sqlx_migrations";
+async fn wait_for_older_processes(connection: &mut PgConnection) -> Result<(), StoreError> {
+    const SELECT_VERSION: &str = "SELECT COALESCE(MAX(version), 0) FROM _sqlx_migrations";
     // Ignore idle sessions, which a pooler keeps open after a control plane stops. SQL consoles and
     // exporters are excluded by their `application_name`.
-    const SESSIONS: &str = "SELECT COALESCE(host(client_addr), 'this host') || ' with pid ' || pid
+    const SELECT_SESSIONS: &str = "SELECT COALESCE(host(client_addr), 'this host') || ' with pid ' || pid
         FROM pg_stat_activity
         WHERE datname = current_database() AND usename = current_user
             AND backend_type = 'client backend' AND pid <> pg_backend_pid()
@@ -75,30 +75,30 @@ async fn wait_for_older(connection: &mut PgConnection) -> Result<(), StoreError>
             AND (state <> 'idle' OR state_change > clock_timestamp() - INTERVAL '10 seconds')
         ORDER BY pid LIMIT 5";
 
-    let there: bool = sqlx::query_scalar(TABLES).fetch_one(&mut *connection).await?;
-    if !there {
+    let table_exists: bool = sqlx::query_scalar(MIGRATIONS_TABLE_EXISTS).fetch_one(&mut *connection).await?;
+    if !table_exists {
         return Ok(());
     }
-    let version: i64 = sqlx::query_scalar(VERSION).fetch_one(&mut *connection).await?;
-    if !(1..SEALED).contains(&version) {
+    let version: i64 = sqlx::query_scalar(SELECT_VERSION).fetch_one(&mut *connection).await?;
+    if !(1..ENCRYPTION_MIGRATION_VERSION).contains(&version) {
         return Ok(());
     }
 
-    let mut wait = Wait::begin();
+    let mut waiter = UpgradeWaiter::new();
     loop {
         // `pg_stat_activity` is cached for the whole transaction, so clear the snapshot to see
         // current sessions.
         sqlx::query("SELECT pg_stat_clear_snapshot()").execute(&mut *connection).await?;
         let sessions: Vec<String> =
-            sqlx::query_scalar(SESSIONS).fetch_all(&mut *connection).await?;
+            sqlx::query_scalar(SELECT_SESSIONS).fetch_all(&mut *connection).await?;
         if sessions.is_empty() {
             return Ok(());
         }
-        wait.on(sessions.join(", ")).await?;
+        waiter.wait_for(sessions.join(", ")).await?;
     }
 }
 
 /// Returns the advisory lock ID that sqlx uses for `database`.
-fn lock(database: &str) -> i64 {
+fn advisory_lock_id(database: &str) -> i64 {
     0x3d32_ad9e * i64::from(crc32fast::hash(database.as_bytes()))
 }

@@ -12,14 +12,14 @@ mod results;
 pub(crate) mod search;
 pub(crate) mod servers;
 
-use super::held::Held;
+use super::held::TxConnection;
 use super::tx::{Tx, TxKind};
 use super::value::RowKind;
 use super::{Row, StoreError, Value};
-use crate::limits::POSTGRES_STATEMENT;
+use crate::limits::POSTGRES_STATEMENT_TIMEOUT;
 use futures_util::TryStreamExt;
 use hyperverge_control_base::settings::postgres_urls;
-use servers::{Current, Servers, UrlSource};
+use servers::{ActivePool, Servers, UrlSource};
 use sqlx::postgres::PgArguments;
 use sqlx::{Arguments, Executor, Postgres};
 use std::sync::Arc;
@@ -38,7 +38,7 @@ macro_rules! find_tables {
 
 /// SQL that resets an empty `search_path`. Run it first in any transaction on a connection that the
 /// store does not manage.
-pub const FIND_TABLES: &str = find_tables!();
+pub const RESET_SEARCH_PATH: &str = find_tables!();
 
 /// Builds a `BEGIN` statement with timeouts that guard against slow or disconnected clients.
 ///
@@ -70,73 +70,73 @@ pub(super) struct Database {
 /// An open PostgreSQL transaction.
 #[derive(Debug)]
 pub(super) struct Transaction {
-    held: Held<Postgres>,
+    conn: TxConnection<Postgres>,
     servers: Arc<Servers>,
     /// Identifies the pool that the connection came from.
-    pool: u64,
+    pool_generation: u64,
 }
 
 impl Database {
     pub(super) async fn open(urls: &str) -> Result<Self, StoreError> {
-        const UNFINISHED: &str = "SELECT 1 WHERE to_regclass('unfinished_copy') IS NOT NULL";
-        let options = postgres_urls::servers(urls).map_err(StoreError::Open)?;
-        let (servers, writable) = Servers::find(options).await?;
+        const SELECT_UNFINISHED_COPY: &str = "SELECT 1 WHERE to_regclass('unfinished_copy') IS NOT NULL";
+        let options = postgres_urls::parse_servers(urls).map_err(StoreError::Open)?;
+        let (servers, writable) = Servers::connect(options).await?;
         migrations::run(&writable).await?;
 
         let database = Self { servers: Arc::new(servers) };
-        let mut tx = database.read().await?;
-        let is_whole = tx.fetch_all(UNFINISHED, Vec::new()).await?.is_empty();
+        let mut tx = database.begin_read_only().await?;
+        let is_complete = tx.fetch_all(SELECT_UNFINISHED_COPY, Vec::new()).await?.is_empty();
         tx.commit().await?;
-        if is_whole { Ok(database) } else { Err(StoreError::UnfinishedCopy) }
+        if is_complete { Ok(database) } else { Err(StoreError::UnfinishedCopy) }
     }
 
     pub(super) async fn begin(&self) -> Result<Tx, StoreError> {
         self.begin_with(begin!("")).await
     }
 
-    pub(super) async fn read(&self) -> Result<Tx, StoreError> {
+    pub(super) async fn begin_read_only(&self) -> Result<Tx, StoreError> {
         self.begin_with(begin!(" ISOLATION LEVEL REPEATABLE READ READ ONLY")).await
     }
 
     async fn begin_with(&self, statement: &'static str) -> Result<Tx, StoreError> {
         let begin = |pool: sqlx::PgPool| {
-            limited(async move { Held::begin(pool.acquire().await?, statement).await })
+            with_timeout(async move { TxConnection::begin(pool.acquire().await?, statement).await })
         };
 
-        let Current { mut pool, mut number, .. } = self.servers.current().await?;
-        let mut begun = begin(pool).await;
-        if begun.as_ref().is_err_and(search::is_refused_login) {
-            self.servers.suspect(number);
-            Current { pool, number, .. } = self.servers.current().await?;
-            begun = begin(pool).await;
+        let ActivePool { mut pool, mut generation, .. } = self.servers.active_pool().await?;
+        let mut result = begin(pool).await;
+        if result.as_ref().is_err_and(search::is_login_rejected) {
+            self.servers.mark_suspect(generation);
+            ActivePool { pool, generation, .. } = self.servers.active_pool().await?;
+            result = begin(pool).await;
         }
 
-        match begun {
-            Ok(held) => {
+        match result {
+            Ok(conn) => {
                 let servers = self.servers.clone();
-                Ok(Tx::new(TxKind::Postgres(Transaction { held, servers, pool: number })))
+                Ok(Tx::new(TxKind::Postgres(Transaction { conn, servers, pool_generation: generation })))
             }
             // Either every connection is in use, or the server cannot be reached.
             Err(error @ sqlx::Error::PoolTimedOut) => {
-                self.servers.confirm().await?;
+                self.servers.check_reachable().await?;
                 Err(StoreError::Busy(error))
             }
             Err(error) => {
                 if !is_usable_after(&error) {
-                    self.servers.suspect(number);
+                    self.servers.mark_suspect(generation);
                 }
                 Err(error.into())
             }
         }
     }
 
-    pub(super) async fn connect_anew(&self) -> Result<Self, StoreError> {
-        let (servers, _) = Servers::find(self.servers.options()).await?;
+    pub(super) async fn reconnect(&self) -> Result<Self, StoreError> {
+        let (servers, _) = Servers::connect(self.servers.options()).await?;
         Ok(Self { servers: Arc::new(servers) })
     }
 
-    pub(super) fn follow_login(&self, source: UrlSource) {
-        self.servers.source.get_or_init(|| source);
+    pub(super) fn set_url_source(&self, source: UrlSource) {
+        self.servers.url_source.get_or_init(|| source);
     }
 
     pub(super) async fn close(&self) {
@@ -146,10 +146,10 @@ impl Database {
 
 /// Applies the client-side statement timeout. Without it, the OS would wait about 15 minutes for an
 /// unresponsive server.
-async fn limited<T>(work: impl Future<Output = Result<T, sqlx::Error>>) -> Result<T, sqlx::Error> {
-    tokio::time::timeout(POSTGRES_STATEMENT, work)
+async fn with_timeout<T>(future: impl Future<Output = Result<T, sqlx::Error>>) -> Result<T, sqlx::Error> {
+    tokio::time::timeout(POSTGRES_STATEMENT_TIMEOUT, future)
         .await
-        .unwrap_or_else(|_| Err(servers::no_answer(POSTGRES_STATEMENT)))
+        .unwrap_or_else(|_| Err(servers::timeout_error(POSTGRES_STATEMENT_TIMEOUT)))
 }
 
 /// Returns `true` if the connection is still usable after `error`, meaning that the server
@@ -157,7 +157,7 @@ async fn limited<T>(work: impl Future<Output = Result<T, sqlx::Error>>) -> Resul
 fn is_usable_after(error: &sqlx::Error) -> bool {
     let code = error.as_database_error().and_then(|error| error.code());
     code.is_some_and(|code| {
-        !["08", "25006", "25P03", "57P", "58"].iter().any(|gone| code.starts_with(gone))
+        !["08", "25006", "25P03", "57P", "58"].iter().any(|prefix| code.starts_with(prefix))
     })
 }
 
@@ -168,37 +168,37 @@ impl Transaction {
         params: Vec<Value>,
     ) -> Result<u64, StoreError> {
         let query = sqlx::query_with(sql, bind(params)?).persistent(false);
-        let outcome = limited(self.held.connection().execute(query)).await;
-        Ok(self.settle(outcome)?.rows_affected())
+        let outcome = with_timeout(self.conn.connection().execute(query)).await;
+        Ok(self.record_result(outcome)?.rows_affected())
     }
 
     pub(super) async fn fetch(
         &mut self,
         sql: &'static str,
         params: Vec<Value>,
-        add: &mut (dyn FnMut(Row) + Send),
+        on_row: &mut (dyn FnMut(Row) + Send),
     ) -> Result<(), StoreError> {
         let query = sqlx::query_with(sql, bind(params)?).persistent(false);
         let rows =
-            self.held.connection().fetch(query).map_ok(|row| add(Row(RowKind::Postgres(row))));
-        let outcome = limited(rows.try_collect::<()>()).await;
-        self.settle(outcome)
+            self.conn.connection().fetch(query).map_ok(|row| on_row(Row(RowKind::Postgres(row))));
+        let outcome = with_timeout(rows.try_collect::<()>()).await;
+        self.record_result(outcome)
     }
 
     pub(super) async fn commit(self) -> Result<(), StoreError> {
-        let (servers, pool) = (self.servers, self.pool);
-        limited(self.held.commit()).await.map_err(|error| {
+        let (servers, pool_generation) = (self.servers, self.pool_generation);
+        with_timeout(self.conn.commit()).await.map_err(|error| {
             if !is_usable_after(&error) {
-                servers.suspect(pool);
+                servers.mark_suspect(pool_generation);
             }
             error.into()
         })
     }
 
-    fn settle<T>(&mut self, outcome: Result<T, sqlx::Error>) -> Result<T, StoreError> {
-        let outcome = self.held.settle(outcome, is_usable_after);
-        if self.held.is_broken() {
-            self.servers.suspect(self.pool);
+    fn record_result<T>(&mut self, outcome: Result<T, sqlx::Error>) -> Result<T, StoreError> {
+        let outcome = self.conn.record_result(outcome, is_usable_after);
+        if self.conn.is_broken() {
+            self.servers.mark_suspect(self.pool_generation);
         }
         Ok(outcome?)
     }

@@ -1,6 +1,6 @@
 //! Bulk inserts results into PostgreSQL by binding one array per column.
 
-use super::{Transaction, limited};
+use super::{Transaction, with_timeout};
 use crate::StoreError;
 use crate::results::NewCheck;
 use hyperverge_control_core::ids::ConfirmationId;
@@ -29,45 +29,45 @@ impl Transaction {
         checks: &[NewCheck<'_>],
     ) -> Result<HashMap<i64, u64>, StoreError> {
         let arguments =
-            bind(checks).map_err(|error| StoreError::Database(sqlx::Error::Encode(error)))?;
+            bind_columns(checks).map_err(|error| StoreError::Database(sqlx::Error::Encode(error)))?;
         let query = sqlx::query_as_with(SQL, arguments).persistent(false);
-        let outcome = limited(query.fetch_all(self.held.connection())).await;
-        let counts: Vec<(i64, i64)> = self.settle(outcome)?;
+        let outcome = with_timeout(query.fetch_all(self.conn.connection())).await;
+        let counts: Vec<(i64, i64)> = self.record_result(outcome)?;
         Ok(counts.into_iter().map(|(agent, count)| (agent, count.unsigned_abs())).collect())
     }
 }
 
-fn bind(checks: &[NewCheck<'_>]) -> Result<PgArguments, sqlx::error::BoxDynError> {
-    fn column<T>(checks: &[NewCheck<'_>], of: impl Fn(&NewCheck<'_>) -> T) -> Vec<T> {
-        checks.iter().map(of).collect()
+fn bind_columns(checks: &[NewCheck<'_>]) -> Result<PgArguments, sqlx::error::BoxDynError> {
+    fn column<T>(checks: &[NewCheck<'_>], get_field: impl Fn(&NewCheck<'_>) -> T) -> Vec<T> {
+        checks.iter().map(get_field).collect()
     }
 
-    let mut a = PgArguments::default();
-    a.add(column(checks, |check| check.series))?;
-    a.add(column(checks, |check| check.row.due.as_micros()))?;
-    a.add(column(checks, |check| check.row.revision))?;
-    a.add(column(checks, |check| check.burst_index))?;
-    a.add(column(checks, |check| check.row.slot))?;
-    a.add(column(checks, |check| check.agent))?;
-    a.add(column(checks, |check| check.row.outcome))?;
-    a.add(column(checks, |check| (check.row.started - check.row.due).as_micros()))?;
-    a.add(column(checks, |check| (check.row.ended - check.row.started).as_micros()))?;
-    a.add(column(checks, |check| check.row.resolve.map(Micros::as_micros)))?;
-    a.add(column(checks, |check| check.row.connect.map(Micros::as_micros)))?;
-    a.add(column(checks, |check| check.row.tls.map(Micros::as_micros)))?;
-    a.add(column(checks, |check| check.row.processing.map(Micros::as_micros)))?;
-    a.add(column(checks, |check| check.row.transfer.map(Micros::as_micros)))?;
-    a.add(column(checks, |check| check.row.address.clone()))?;
-    a.add(column(checks, |check| check.row.status))?;
-    a.add(column(checks, |check| check.row.body_bytes))?;
-    a.add(column(checks, |check| check.row.details.clone()))?;
-    a.add(column(checks, |check| check.arrival_ms.as_millis()))?;
-    a.add(column(checks, |check| check.behind_ms.map(TimeDelta::as_millis)))?;
-    a.add(column(checks, |check| check.burst_id.map(ConfirmationId::as_uuid)))?;
-    a.add(column(checks, |check| check.row.reason.clone()))?;
-    a.add(column(checks, |check| check.row.message.clone()))?;
-    a.add(column(checks, |check| check.row.sample.clone()))?;
-    a.add(column(checks, |check| (check.row.redirects > 0).then_some(check.row.redirects)))?;
-    a.add(column(checks, |check| check.row.certificate_expires_s))?;
-    Ok(a)
+    let mut args = PgArguments::default();
+    args.add(column(checks, |check| check.series))?;
+    args.add(column(checks, |check| check.row.due.as_micros()))?;
+    args.add(column(checks, |check| check.row.revision))?;
+    args.add(column(checks, |check| check.burst_index))?;
+    args.add(column(checks, |check| check.row.slot))?;
+    args.add(column(checks, |check| check.agent))?;
+    args.add(column(checks, |check| check.row.outcome))?;
+    args.add(column(checks, |check| (check.row.started - check.row.due).as_micros()))?;
+    args.add(column(checks, |check| (check.row.ended - check.row.started).as_micros()))?;
+    args.add(column(checks, |check| check.row.resolve.map(Micros::as_micros)))?;
+    args.add(column(checks, |check| check.row.connect.map(Micros::as_micros)))?;
+    args.add(column(checks, |check| check.row.tls.map(Micros::as_micros)))?;
+    args.add(column(checks, |check| check.row.processing.map(Micros::as_micros)))?;
+    args.add(column(checks, |check| check.row.transfer.map(Micros::as_micros)))?;
+    args.add(column(checks, |check| check.row.address.clone()))?;
+    args.add(column(checks, |check| check.row.status))?;
+    args.add(column(checks, |check| check.row.body_bytes))?;
+    args.add(column(checks, |check| check.row.details.clone()))?;
+    args.add(column(checks, |check| check.arrival.as_millis()))?;
+    args.add(column(checks, |check| check.behind.map(TimeDelta::as_millis)))?;
+    args.add(column(checks, |check| check.burst_id.map(ConfirmationId::as_uuid)))?;
+    args.add(column(checks, |check| check.row.reason.clone()))?;
+    args.add(column(checks, |check| check.row.message.clone()))?;
+    args.add(column(checks, |check| check.row.sample.clone()))?;
+    args.add(column(checks, |check| (check.row.redirects > 0).then_some(check.row.redirects)))?;
+    args.add(column(checks, |check| check.row.certificate_expires_s))?;
+    Ok(args)
 }

@@ -7,11 +7,11 @@
 //! While no server is usable, callers fail fast with the error from each server. If a login is
 //! rejected, the configuration is reloaded in case the password was rotated.
 
-use super::search::{NoServer, name, writable};
+use super::search::{DiscoveryError, display_address, find_writable};
 use crate::StoreError;
 use crate::limits::{
-    POSTGRES_ACQUIRE, POSTGRES_CONNECT, POSTGRES_CONNECTIONS, POSTGRES_LOGIN_READ, POSTGRES_LOOK,
-    POSTGRES_STATEMENT,
+    POSTGRES_ACQUIRE_TIMEOUT, POSTGRES_CONNECT_TIMEOUT, MAX_POSTGRES_CONNECTIONS, POSTGRES_CREDENTIALS_RELOAD_INTERVAL, POSTGRES_DISCOVERY_TTL,
+    POSTGRES_STATEMENT_TIMEOUT,
 };
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::postgres_urls;
@@ -36,16 +36,16 @@ impl std::fmt::Debug for UrlSource {
 #[derive(Debug)]
 pub(super) struct Servers {
     options: RwLock<Vec<PgConnectOptions>>,
-    pub(super) source: OnceLock<UrlSource>,
+    pub(super) url_source: OnceLock<UrlSource>,
     /// When `url_source` was last called.
-    read_at: Mutex<Option<Instant>>,
-    current: RwLock<Current>,
+    last_reload_at: Mutex<Option<Instant>>,
+    current: RwLock<ActivePool>,
     /// Generation of the latest pool that was marked as suspect.
-    suspected: AtomicU64,
+    suspect_generation: AtomicU64,
     /// Time and error of the last failed server discovery. This lock is held while discovery runs.
-    failed: Mutex<Option<(Instant, String)>>,
+    last_failure: Mutex<Option<(Instant, String)>>,
     /// When the server was last confirmed to be reachable while the pool was exhausted.
-    confirmed: Mutex<Option<Instant>>,
+    last_confirmed_at: Mutex<Option<Instant>>,
 }
 
 /// The active connection pool.
@@ -53,32 +53,32 @@ pub(super) struct Servers {
 /// Each pool has a generation number, so that a late error from an old pool cannot invalidate its
 /// replacement.
 #[derive(Debug, Clone)]
-pub(super) struct Current {
+pub(super) struct ActivePool {
     pub(super) pool: PgPool,
-    pub(super) number: u64,
+    pub(super) generation: u64,
     server: PgConnectOptions,
 }
 
 impl Servers {
     /// Connects to the first server that accepts writes, and also returns its options.
-    pub(super) async fn find(
+    pub(super) async fn connect(
         options: Vec<PgConnectOptions>,
     ) -> Result<(Self, PgConnectOptions), StoreError> {
-        let failed = |NoServer { why, refusals }| match refusals == options.len() {
-            true => StoreError::Refused(why),
-            false => StoreError::NoServer(why),
+        let to_store_error = |DiscoveryError { message, rejected_logins }| match rejected_logins == options.len() {
+            true => StoreError::LoginRejected(message),
+            false => StoreError::NoWritableServer(message),
         };
-        let server = writable(&options).await.map_err(failed)?;
+        let server = find_writable(&options).await.map_err(to_store_error)?;
 
-        let current = Current { pool: pool(&server), number: 1, server: server.clone() };
+        let current = ActivePool { pool: create_pool(&server), generation: 1, server: server.clone() };
         let servers = Self {
             options: RwLock::new(options),
-            source: OnceLock::new(),
-            read_at: Mutex::default(),
+            url_source: OnceLock::new(),
+            last_reload_at: Mutex::default(),
             current: RwLock::new(current),
-            suspected: AtomicU64::new(0),
-            failed: Mutex::default(),
-            confirmed: Mutex::default(),
+            suspect_generation: AtomicU64::new(0),
+            last_failure: Mutex::default(),
+            last_confirmed_at: Mutex::default(),
         };
         Ok((servers, server))
     }
@@ -89,137 +89,137 @@ impl Servers {
 
     /// Reloads credentials from the configuration, returning `Some` on success. Switching to a
     /// different database requires a restart.
-    async fn read_login(&self) -> Option<()> {
-        let (UrlSource(source), mut read_at) =
-            (self.source.get()?.clone(), self.read_at.lock().await);
-        if read_at.is_some_and(|at| at.elapsed() < POSTGRES_LOGIN_READ) {
+    async fn reload_credentials(&self) -> Option<()> {
+        let (UrlSource(source), mut last_reload_at) =
+            (self.url_source.get()?.clone(), self.last_reload_at.lock().await);
+        if last_reload_at.is_some_and(|at| at.elapsed() < POSTGRES_CREDENTIALS_RELOAD_INTERVAL) {
             return None;
         }
 
         let url = tokio::task::spawn_blocking(move || source()).await;
-        *read_at = Some(clock::monotonic());
-        let new = postgres_urls::servers(&url.ok()??).ok()?;
-        if !postgres_urls::are_same_databases(&new, &self.options()) {
+        *last_reload_at = Some(clock::monotonic());
+        let new_options = postgres_urls::parse_servers(&url.ok()??).ok()?;
+        if !postgres_urls::are_same_databases(&new_options, &self.options()) {
             return None;
         }
 
         info!("the database refuses the login, so it was read from the configuration again");
-        *self.options.write().unwrap_or_else(PoisonError::into_inner) = new;
+        *self.options.write().unwrap_or_else(PoisonError::into_inner) = new_options;
         Some(())
     }
 
     /// Returns the active pool, first reconnecting if it is suspect.
-    pub(super) async fn current(&self) -> Result<Current, StoreError> {
-        let asked = clock::monotonic();
-        if let Some(current) = self.trusted() {
+    pub(super) async fn active_pool(&self) -> Result<ActivePool, StoreError> {
+        let requested_at = clock::monotonic();
+        if let Some(current) = self.healthy_pool() {
             return Ok(current);
         }
 
-        let mut failed = self.failed.lock().await;
-        if let Some(current) = self.trusted() {
+        let mut last_failure = self.last_failure.lock().await;
+        if let Some(current) = self.healthy_pool() {
             return Ok(current);
         }
-        if let Some((at, why)) = &*failed
-            && (*at >= asked || at.elapsed() < POSTGRES_LOOK)
+        if let Some((failed_at, message)) = &*last_failure
+            && (*failed_at >= requested_at || failed_at.elapsed() < POSTGRES_DISCOVERY_TTL)
         {
-            return Err(StoreError::NoServer(why.clone()));
+            return Err(StoreError::NoWritableServer(message.clone()));
         }
 
-        let mut found = writable(&self.options()).await;
-        if found.as_ref().is_err_and(|it| it.refusals > 0) && self.read_login().await.is_some() {
-            found = writable(&self.options()).await;
+        let mut result = find_writable(&self.options()).await;
+        if result.as_ref().is_err_and(|error| error.rejected_logins > 0) && self.reload_credentials().await.is_some() {
+            result = find_writable(&self.options()).await;
         }
-        match found {
+        match result {
             Ok(server) => {
-                *failed = None;
-                Ok(self.replace(&server))
+                *last_failure = None;
+                Ok(self.replace_pool(&server))
             }
-            Err(NoServer { why, .. }) => {
-                *failed = Some((clock::monotonic(), why.clone()));
-                Err(StoreError::NoServer(why))
+            Err(DiscoveryError { message: why, .. }) => {
+                *last_failure = Some((clock::monotonic(), why.clone()));
+                Err(StoreError::NoWritableServer(why))
             }
         }
     }
 
     /// Marks a pool as suspect after a connection breaks or its server rejects writes.
-    pub(super) fn suspect(&self, number: u64) {
-        self.suspected.fetch_max(number, Ordering::Relaxed);
+    pub(super) fn mark_suspect(&self, generation: u64) {
+        self.suspect_generation.fetch_max(generation, Ordering::Relaxed);
     }
 
     /// Checks that the server is still reachable.
     ///
     /// Concurrent callers share one check, because the server may be short of connections.
-    pub(super) async fn confirm(&self) -> Result<(), StoreError> {
-        let asked = clock::monotonic();
-        let mut confirmed = self.confirmed.lock().await;
-        if confirmed.is_some_and(|at| at >= asked || at.elapsed() < POSTGRES_LOOK) {
+    pub(super) async fn check_reachable(&self) -> Result<(), StoreError> {
+        let requested_at = clock::monotonic();
+        let mut last_confirmed_at = self.last_confirmed_at.lock().await;
+        if last_confirmed_at.is_some_and(|at| at >= requested_at || at.elapsed() < POSTGRES_DISCOVERY_TTL) {
             return Ok(());
         }
 
-        let Current { number, server, .. } = self.read();
-        if self.trusted().is_some()
-            && let Err(NoServer { why, .. }) = writable(&[server]).await
+        let ActivePool { generation, server, .. } = self.clone_pool();
+        if self.healthy_pool().is_some()
+            && let Err(DiscoveryError { message, .. }) = find_writable(&[server]).await
         {
-            self.suspect(number);
-            return Err(StoreError::NoServer(why));
+            self.mark_suspect(generation);
+            return Err(StoreError::NoWritableServer(message));
         }
 
-        *confirmed = Some(clock::monotonic());
+        *last_confirmed_at = Some(clock::monotonic());
         Ok(())
     }
 
     /// Closes all connections once their transactions finish.
     pub(super) async fn close(&self) {
-        end(self.read().pool).await;
+        close_pool(self.clone_pool().pool).await;
     }
 
-    fn read(&self) -> Current {
+    fn clone_pool(&self) -> ActivePool {
         self.current.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    fn trusted(&self) -> Option<Current> {
-        let current = self.read();
-        (self.suspected.load(Ordering::Relaxed) < current.number).then_some(current)
+    fn healthy_pool(&self) -> Option<ActivePool> {
+        let current = self.clone_pool();
+        (self.suspect_generation.load(Ordering::Relaxed) < current.generation).then_some(current)
     }
 
-    fn replace(&self, server: &PgConnectOptions) -> Current {
+    fn replace_pool(&self, server: &PgConnectOptions) -> ActivePool {
         let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
-        let number = current.number + 1;
-        let next = Current { pool: pool(server), number, server: server.clone() };
+        let generation = current.generation + 1;
+        let next = ActivePool { pool: create_pool(server), generation, server: server.clone() };
         let old = std::mem::replace(&mut *current, next.clone());
-        warn!(server = name(server), "reconnecting to the database");
+        warn!(server = display_address(server), "reconnecting to the database");
         // Open transactions finish on the old connections.
-        tokio::spawn(end(old.pool));
+        tokio::spawn(close_pool(old.pool));
         next
     }
 }
 
 /// Closes a pool once its transactions finish. A timeout is needed because an unreachable server
 /// never acknowledges the close.
-async fn end(pool: PgPool) {
-    if tokio::time::timeout(POSTGRES_STATEMENT, pool.close()).await.is_err() {
+async fn close_pool(pool: PgPool) {
+    if tokio::time::timeout(POSTGRES_STATEMENT_TIMEOUT, pool.close()).await.is_err() {
         debug!("connections to the database were abandoned");
     }
 }
 
-fn pool(server: &PgConnectOptions) -> PgPool {
+fn create_pool(server: &PgConnectOptions) -> PgPool {
     PgPoolOptions::new()
-        .max_connections(POSTGRES_CONNECTIONS)
-        .acquire_timeout(POSTGRES_ACQUIRE)
+        .max_connections(MAX_POSTGRES_CONNECTIONS)
+        .acquire_timeout(POSTGRES_ACQUIRE_TIMEOUT)
         .test_before_acquire(false)
         .before_acquire(|connection, _| {
             Box::pin(async move {
                 // Ping with a timeout, because an unreachable server hangs rather than returning an
                 // error.
-                let pong = tokio::time::timeout(POSTGRES_CONNECT, connection.ping()).await;
-                pong.map_err(|_| no_answer(POSTGRES_CONNECT))?.map(|()| true)
+                let pong = tokio::time::timeout(POSTGRES_CONNECT_TIMEOUT, connection.ping()).await;
+                pong.map_err(|_| timeout_error(POSTGRES_CONNECT_TIMEOUT))?.map(|()| true)
             })
         })
         .connect_lazy_with(server.clone())
 }
 
 /// Creates the error for a statement or connection attempt that timed out.
-pub(super) fn no_answer(waited: std::time::Duration) -> sqlx::Error {
+pub(super) fn timeout_error(waited: std::time::Duration) -> sqlx::Error {
     let text = format!("no answer within {waited:?}");
     sqlx::Error::Io(std::io::Error::new(std::io::ErrorKind::TimedOut, text))
 }

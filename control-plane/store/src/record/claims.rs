@@ -3,7 +3,7 @@
 //! Each call handles either upgrade marks or regular marks, never both.
 
 use crate::params;
-use crate::{StoreError, Tx, listed_id, rows_text};
+use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::RecomputeRequest;
 use hyperverge_control_core::time::Timestamp;
@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 /// marks.
 ///
 /// Marks being updated by another transaction are skipped, because waiting for them could deadlock.
-pub async fn still_claimed(
+pub async fn lock_valid_claims(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     is_upgrade: bool,
@@ -32,7 +32,7 @@ pub async fn still_claimed(
 
 /// Releases claimed marks. Each mark is replaced by the remaining work and its due time, or deleted
 /// if no work remains.
-pub async fn finish(
+pub async fn finish_claims(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     is_upgrade: bool,
@@ -46,19 +46,19 @@ pub async fn finish(
         FROM listed l WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id = l.id",
         hint "monitor_id IN (SELECT id FROM listed)");
 
-    let (mut done, mut rows) = (Vec::new(), Vec::new());
+    let (mut completed_ids, mut rows) = (Vec::new(), Vec::new());
     for (id, remainder) in remainders {
         match remainder {
-            None => done.push(*id),
+            None => completed_ids.push(*id),
             Some((mark, due_at)) => rows.push(json!({
-                "id": listed_id(*id), "cause": mark.cause.as_str(), "from_at": mark.from,
+                "id": encode_json_uuid(*id), "cause": mark.cause.as_str(), "from_at": mark.from,
                 "marked_at": mark.marked_at, "due_at": due_at,
             })),
         }
     }
 
-    tx.execute(delete, params![organisation_id, is_upgrade, done]).await?;
-    tx.execute(update, params![organisation_id, is_upgrade, rows_text(rows.into_iter())])
+    tx.execute(delete, params![organisation_id, is_upgrade, completed_ids]).await?;
+    tx.execute(update, params![organisation_id, is_upgrade, encode_json_rows(rows.into_iter())])
         .await
         .map(drop)
 }

@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 
 /// History that lags by less than this is treated as complete, because agents can take up to ten
 /// seconds between batches.
-const LAG_MS: TimeDelta = TimeDelta::from_secs(15);
+const LAG_TOLERANCE: TimeDelta = TimeDelta::from_secs(15);
 
 /// Returns completeness information for each of the given monitors whose history is incomplete.
-pub async fn completeness(
+pub async fn load_completeness(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
@@ -33,33 +33,33 @@ pub async fn completeness(
         WHERE reported_through < $2 OR late_from IS NOT NULL OR overdue_at IS NOT NULL");
 
     let now = tx.now().await?;
-    let (mut marks, mut late) = (BTreeMap::new(), BTreeMap::new());
+    let (mut marks, mut late_from) = (BTreeMap::new(), BTreeMap::new());
     for row in
-        tx.fetch_all(sql, params![organisation_id, now - LAG_MS, monitor_ids.to_vec()]).await?
+        tx.fetch_all(sql, params![organisation_id, now - LAG_TOLERANCE, monitor_ids.to_vec()]).await?
     {
         let (id, overdue_at): (MonitorId, _) = (row.get("monitor_id")?, row.get("overdue_at")?);
-        let through: Option<Timestamp> = row.get("reported_through")?;
-        let reported_through = through.filter(|at| *at < now - LAG_MS);
+        let watermark: Option<Timestamp> = row.get("reported_through")?;
+        let reported_through = watermark.filter(|at| *at < now - LAG_TOLERANCE);
         // Skip monitors without agents, because heartbeat verdicts are never recalculated.
-        late.extend(through.and(row.get::<Option<Timestamp>>("late_from")?).map(|from| (id, from)));
+        late_from.extend(watermark.and(row.get::<Option<Timestamp>>("late_from")?).map(|from| (id, from)));
         marks.insert(id, HistoryCoverage { reported_through, overdue_at, ..HistoryCoverage::default() });
     }
     if marks.is_empty() {
         return Ok(marks);
     }
 
-    let absences = match late.values().min() {
-        Some(since) => presence::absences(tx, Role::Gateway, *since, now).await?,
+    let absences = match late_from.values().min() {
+        Some(since) => presence::downtime_periods(tx, Role::Gateway, *since, now).await?,
         None => Vec::new(),
     };
     let ids = Vec::from_iter(marks.keys().copied());
-    for (id, _, spec) in states::specs(tx, organisation_id, &ids).await? {
+    for (id, _, spec) in states::load_specs(tx, organisation_id, &ids).await? {
         let Some(mark) = marks.get_mut(&id) else { continue };
         mark.stale_after = Thresholds::from_spec(&spec).stale_after;
-        if let Some(from) = late.get(&id) {
+        if let Some(from) = late_from.get(&id) {
             // Clamp to `from`, because earlier history is already calculated. The last result may
             // be older than `from`, but that isn't known here.
-            mark.gateway_outages = absences.iter().map(|it| it.start.max(*from)..it.end).collect();
+            mark.gateway_outages = absences.iter().map(|absence| absence.start.max(*from)..absence.end).collect();
         }
     }
     Ok(marks)

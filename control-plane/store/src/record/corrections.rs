@@ -1,8 +1,8 @@
 //! Writes recalculated verdict history and logs the corrections made.
 
-use crate::history::Span;
+use crate::history::MonitorSpan;
 use crate::params;
-use crate::{StoreError, Tx, listed_id, rows_text, uptime};
+use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows, uptime};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{Correction, HistoryRewrite};
@@ -11,18 +11,18 @@ use serde_json::json;
 use std::iter::repeat;
 
 /// Replaces the verdict history in each span. The caller must have locked the monitors' states.
-pub async fn write(
+pub async fn write_history(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    records: &[(Span, &HistoryRewrite)],
+    rewrites: &[(MonitorSpan, &HistoryRewrite)],
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let changed: Vec<_> =
-        records.iter().filter_map(|(span, it)| Some((*span, it.changes.as_deref()?))).collect();
+        rewrites.iter().filter_map(|(span, rewrite)| Some((*span, rewrite.changes.as_deref()?))).collect();
     if !changed.is_empty() {
         uptime::replace(tx, organisation_id, &changed).await?;
     }
-    if records.iter().all(|(_, rewrite)| rewrite.corrections.is_empty()) {
+    if rewrites.iter().all(|(_, rewrite)| rewrite.corrections.is_empty()) {
         return Ok(());
     }
 
@@ -32,14 +32,14 @@ pub async fn write(
             before_verdict, after_verdict)
         SELECT $1, l.id, $2, l.from_at, l.until_at, l.before_verdict, l.after_verdict FROM listed l
         WHERE TRUE ON CONFLICT DO NOTHING");
-    let all = records.iter().flat_map(|(span, it)| repeat(span.monitor_id).zip(&it.corrections));
-    let rows = rows_text(all.map(|(monitor_id, one)| {
+    let corrections = rewrites.iter().flat_map(|(span, rewrite)| repeat(span.monitor_id).zip(&rewrite.corrections));
+    let rows = encode_json_rows(corrections.map(|(monitor_id, correction)| {
         json!({
-            "id": listed_id(monitor_id),
-            "from_at": one.range.start,
-            "until_at": one.range.end,
-            "before_verdict": one.before.map(Verdict::as_str),
-            "after_verdict": one.after.map(Verdict::as_str),
+            "id": encode_json_uuid(monitor_id),
+            "from_at": correction.range.start,
+            "until_at": correction.range.end,
+            "before_verdict": correction.before.map(Verdict::as_str),
+            "after_verdict": correction.after.map(Verdict::as_str),
         })
     }));
     tx.execute(sql, params![organisation_id, now, rows]).await.map(drop)
@@ -62,8 +62,8 @@ pub async fn correction_at(
 
     let correction = Correction {
         range: row.get("from_at")?..row.get("until_at")?,
-        before: row.optional_word("before_verdict")?,
-        after: row.optional_word("after_verdict")?,
+        before: row.parse_optional("before_verdict")?,
+        after: row.parse_optional("after_verdict")?,
     };
     Ok(Some((correction, row.get("corrected_at")?)))
 }

@@ -1,8 +1,8 @@
 //! Loads incidents and corrects them to match recalculated verdict history.
 
-use super::Claimed;
-use crate::history::{Span, by_monitor, listed_spans};
-use crate::{Row, StoreError, Tx, json_text};
+use super::ClaimedMark;
+use crate::history::{MonitorSpan, group_by_monitor, spans_to_json};
+use crate::{Row, StoreError, Tx, to_json_column};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::FAILURE_RATE;
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
@@ -13,13 +13,13 @@ use std::collections::BTreeMap;
 
 /// Maximum number of incidents loaded per monitor in one recalculation step. A step has too few
 /// checks to reach this limit.
-const INCIDENTS: i64 = 10_000;
+const MAX_INCIDENTS: i64 = 10_000;
 
 /// Returns the incidents that overlap the given spans, keyed by monitor ID.
-pub async fn known_incidents(
+pub async fn load_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    spans: &[Span],
+    spans: &[MonitorSpan],
 ) -> Result<BTreeMap<MonitorId, Vec<ExistingIncident>>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, subject_id text, from_at bigint, until_at bigint],
         "SELECT * FROM (SELECT l.monitor_id, i.id, i.started_at, i.flaps, i.cause,
@@ -40,48 +40,48 @@ pub async fn known_incidents(
             AND i.track <> 'certificate'
             AND COALESCE(i.resolved_at, l.from_at) >= l.from_at AND +i.started_at <= l.until_at) k
         WHERE place <= $3 ORDER BY place");
-    let values = params![organisation_id, listed_spans(spans), INCIDENTS];
-    let read = |row: &Row| {
+    let values = params![organisation_id, spans_to_json(spans), MAX_INCIDENTS];
+    let parse_row = |row: &Row| {
         Ok(from_row!(row => ExistingIncident {
             get: id, started_at, ended_at, last_down_at, notified_at, flaps, is_local;
             .. is_rate: row.get::<Option<String>>("cause")?.as_deref() == Some(FAILURE_RATE),
         }))
     };
-    by_monitor(&tx.fetch_all(sql, values).await?, read)
+    group_by_monitor(&tx.fetch_all(sql, values).await?, parse_row)
 }
 
 /// Updates an incident's start and recovery times. Existing notifications are not changed.
-pub async fn correct(
+pub async fn correct_incident(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: IncidentId,
     span: &CorrectedSpan,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    const INCIDENT: &str = "UPDATE incidents SET started_at = $3, recovered_at = $4, summary = $5,
+    const UPDATE_INCIDENT: &str = "UPDATE incidents SET started_at = $3, recovered_at = $4, summary = $5,
             last_event = last_event + $6, details = $7
         WHERE organisation_id = $1 AND id = $2";
-    const EVENT: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
+    const INSERT_EVENT: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
             kind, verdict, scope, summary, evidence)
         SELECT organisation_id, id, last_event, $3, 'corrected', verdict, scope, $4,
             '{\"input\":{\"recorded\":true}}'
         FROM incidents WHERE organisation_id = $1 AND id = $2";
 
     let CorrectedSpan { started_at, recovered_at, summary, details, event } = span;
-    let (events, details) = (i64::from(event.is_some()), json_text("details", details)?);
-    let values = params![organisation_id, id, *started_at, *recovered_at, summary, events, details];
-    tx.execute(INCIDENT, values).await?;
+    let (event_count, details) = (i64::from(event.is_some()), to_json_column("details", details)?);
+    let values = params![organisation_id, id, *started_at, *recovered_at, summary, event_count, details];
+    tx.execute(UPDATE_INCIDENT, values).await?;
     let Some(event) = event else { return Ok(()) };
-    tx.execute(EVENT, params![organisation_id, id, now, event]).await.map(drop)
+    tx.execute(INSERT_EVENT, params![organisation_id, id, now, event]).await.map(drop)
 }
 
 /// Records the recovery time for a monitor's open incident, unless the monitor is down again.
-pub async fn set_recovered(
+pub async fn set_recovered_at(
     tx: &mut Tx,
-    claimed: &Claimed,
-    at: Timestamp,
+    claim: &ClaimedMark,
+    recovered_at: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE monitor_states SET recovered_at = $3
         WHERE organisation_id = $1 AND monitor_id = $2 AND verdict <> 'down'";
-    tx.execute(SQL, params![claimed.organisation_id, claimed.monitor_id, at]).await.map(drop)
+    tx.execute(SQL, params![claim.organisation_id, claim.monitor_id, recovered_at]).await.map(drop)
 }

@@ -1,7 +1,7 @@
 //! Loads checks and the other inputs needed to recalculate verdict history.
 
-use super::Claimed;
-use crate::history::{self, DATED_FROM_US, Span, by_monitor, listed_spans};
+use super::ClaimedMark;
+use crate::history::{self, MIN_UNIX_TIME, MonitorSpan, group_by_monitor, spans_to_json};
 use crate::results::{self, Direction};
 use crate::{StoreError, Tx, series};
 use crate::{from_row, params};
@@ -14,18 +14,18 @@ use std::collections::BTreeMap;
 
 /// Maximum number of checks loaded per region in one recalculation step. A typical step needs about
 /// a quarter of this.
-const CHECKS: usize = 50_000;
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const MAX_CHECKS_PER_REGION: usize = 50_000;
+const DAY: TimeDelta = TimeDelta::from_days(1);
 
 /// Returns, for each span, the time up to which the monitor's online agents have reported all
 /// results, capped at the end of the span.
 ///
 /// Agents that went offline after `offline_cutoff` are treated as online.
-pub async fn complete_through(
+pub async fn load_watermarks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    spans: &[Span],
-    lost_after: Timestamp,
+    spans: &[MonitorSpan],
+    offline_cutoff: Timestamp,
 ) -> Result<Vec<Timestamp>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint],
         "SELECT a.monitor_id, COALESCE(g.complete_through, a.assigned_at) AS through
@@ -34,19 +34,19 @@ pub async fn complete_through(
             AND g.state = 'enrolled' AND (g.lost_at IS NULL OR g.lost_at > $3)
             AND (a.ended_at IS NULL OR (+a.ended_at >= l.from_at AND g.complete_through < +a.ended_at))");
 
-    let rows = tx.fetch_all(sql, params![organisation_id, listed_spans(spans), lost_after]).await?;
-    let mut found = by_monitor(&rows, |row| row.get("through"))?;
-    let earliest = |it: &Span| {
-        found.remove(&it.monitor_id).into_iter().flatten().fold(it.until, Timestamp::min)
+    let rows = tx.fetch_all(sql, params![organisation_id, spans_to_json(spans), offline_cutoff]).await?;
+    let mut watermarks = group_by_monitor(&rows, |row| row.get("through"))?;
+    let earliest = |span: &MonitorSpan| {
+        watermarks.remove(&span.monitor_id).into_iter().flatten().fold(span.until, Timestamp::min)
     };
     Ok(spans.iter().map(earliest).collect())
 }
 
 /// Returns the start of the day containing the monitor's oldest stored check, or of today if it has
 /// no checks. Retention deletes whole days.
-pub async fn kept_from(
+pub async fn retention_start(
     tx: &mut Tx,
-    claimed: &Claimed,
+    claim: &ClaimedMark,
     now: Timestamp,
 ) -> Result<Timestamp, StoreError> {
     const SQL: &str = "SELECT MIN(day) AS day FROM (
@@ -59,47 +59,47 @@ pub async fn kept_from(
                 WHERE r.organisation_id = $1 AND r.monitor_id = $2 AND r.due_us >= $3
         ) AS oldest";
 
-    let values = params![claimed.organisation_id, claimed.monitor_id, DATED_FROM_US];
+    let values = params![claim.organisation_id, claim.monitor_id, MIN_UNIX_TIME];
     let row = tx.fetch_optional(SQL, values).await?;
     let day: Option<i64> = row.map_or(Ok(None), |row| row.get("day"))?;
-    Ok(Timestamp::UNIX_EPOCH + day.unwrap_or(now.div_euclid(DAY_MS)) * DAY_MS)
+    Ok(Timestamp::UNIX_EPOCH + day.unwrap_or(now.div_euclid(DAY)) * DAY)
 }
 
 /// Loads all recalculation inputs except revisions for each monitor's window.
 ///
 /// A window that contains too many checks is shortened in place.
-pub async fn inputs(
+pub async fn load_inputs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     windows: &mut [(MonitorId, &mut Window)],
 ) -> Result<Vec<History>, StoreError> {
     let mut spans = Vec::new();
-    for (monitor_id, Window { read_range: read, .. }) in windows.iter() {
-        spans.push(Span {
+    for (monitor_id, Window { read_range, .. }) in windows.iter() {
+        spans.push(MonitorSpan {
             organisation_id,
             monitor_id: *monitor_id,
-            from: read.start,
-            until: read.end,
+            from: read_range.start,
+            until: read_range.end,
         });
     }
 
     let monitor_ids = spans.iter().map(|span| span.monitor_id).collect();
-    let all = series::of_monitors(tx, organisation_id, monitor_ids).await?;
+    let all_series = series::list_for_monitors(tx, organisation_id, monitor_ids).await?;
     let mut ranges = Vec::new();
     for span in &spans {
-        let range = span.from.to_micros().max(DATED_FROM_US)..=span.until.to_micros();
+        let range = span.from.to_micros().max(MIN_UNIX_TIME)..=span.until.to_micros();
         ranges.extend(
-            all.iter().filter(|it| it.monitor_id == span.monitor_id).map(|it| (it, range.clone())),
+            all_series.iter().filter(|series| series.monitor_id == span.monitor_id).map(|series| (series, range.clone())),
         );
     }
-    let checks = results::spans(tx, &ranges, Direction::OldestFirst, CHECKS).await?;
+    let checks = results::load_ranges(tx, &ranges, Direction::OldestFirst, MAX_CHECKS_PER_REGION).await?;
 
-    let mut found = history::surroundings(tx, &spans).await?;
-    let mut successes = successes(tx, organisation_id, &spans).await?;
+    let mut histories = history::load_context(tx, &spans).await?;
+    let mut successes = load_counted_successes(tx, organisation_id, &spans).await?;
     let mut checks = ranges.iter().map(|(series, _)| series).zip(checks).peekable();
-    for ((monitor_id, window), history) in windows.iter_mut().zip(&mut found) {
-        while let Some((series, checks)) = checks.next_if(|(it, _)| it.monitor_id == *monitor_id) {
-            if let Some(last) = checks.get(CHECKS - 1) {
+    for ((monitor_id, window), history) in windows.iter_mut().zip(&mut histories) {
+        while let Some((series, checks)) = checks.next_if(|(series, _)| series.monitor_id == *monitor_id) {
+            if let Some(last) = checks.get(MAX_CHECKS_PER_REGION - 1) {
                 window.read_range.end = window.read_range.end.min(last.row.due.to_millis());
                 window.range.end = window
                     .range
@@ -108,19 +108,19 @@ pub async fn inputs(
                     .max(window.range.start + TimeDelta::MILLISECOND);
             }
             let dated = checks.into_iter().filter(|check| !check.is_undated());
-            history.arrivals.extend(dated.map(|check| history::arrival(series, check, true)));
+            history.arrivals.extend(dated.map(|check| history::arrival_from_check(series, check, true)));
         }
         history.successes = successes.remove(monitor_id).unwrap_or_default();
     }
-    Ok(found)
+    Ok(histories)
 }
 
 /// Loads the successful checks that agents reported only as counts because their spool was full.
 /// These always arrive after their due time.
-async fn successes(
+async fn load_counted_successes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    spans: &[Span],
+    spans: &[MonitorSpan],
 ) -> Result<BTreeMap<MonitorId, Vec<CountedSuccesses>>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
         "SELECT s.monitor_id, s.region_id, s.revision, s.first_slot, s.last_slot
@@ -133,10 +133,10 @@ async fn successes(
                 AND a.anchor_ms + (s.last_slot + 1) * a.interval_ms >= l.from_at)
         ORDER BY s.first_slot LIMIT $4");
 
-    let (reason, most) = (i64::from(i32::from(MissedReason::SpoolFull)), 4 * CHECKS as i64);
+    let (reason, limit) = (i64::from(i32::from(MissedReason::SpoolFull)), 4 * MAX_CHECKS_PER_REGION as i64);
     let rows =
-        tx.fetch_all(sql, params![organisation_id, listed_spans(spans), reason, most]).await?;
-    by_monitor(&rows, |row| {
+        tx.fetch_all(sql, params![organisation_id, spans_to_json(spans), reason, limit]).await?;
+    group_by_monitor(&rows, |row| {
         Ok(from_row!(row => CountedSuccesses { get: region_id, revision, first_slot, last_slot; }))
     })
 }

@@ -3,9 +3,9 @@
 //! A task claims a mark, recalculates without holding a lock, and writes the result only if the
 //! claim is still valid. Marking the monitor again invalidates the claim.
 
-use crate::history::Span;
-use crate::limits::RECORD_BACKLOG;
-use crate::{Row, StoreError, Tx, listed_id, rows_text};
+use crate::history::MonitorSpan;
+use crate::limits::HISTORY_BACKLOG_THRESHOLD;
+use crate::{Row, StoreError, Tx, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
 use hyperverge_control_core::evaluation::OutdatedHistory;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -16,27 +16,27 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Delay before a new mark is due. Other regions usually report the same change within this time.
-const WAIT_MS: TimeDelta = TimeDelta::from_secs(3);
+const DEBOUNCE: TimeDelta = TimeDelta::from_secs(3);
 /// During a backlog, how long a monitor must be unchanged before recalculation, so that one step
 /// covers all of its regions.
-const SETTLED_MS: TimeDelta = TimeDelta::from_secs(15);
+const BACKLOG_DEBOUNCE: TimeDelta = TimeDelta::from_secs(15);
 /// Longest valid delay for a mark. A mark due later than this was written before the clock went
 /// backwards.
-const LONGEST_WAIT_MS: TimeDelta = TimeDelta::from_mins(10);
+const MAX_DELAY: TimeDelta = TimeDelta::from_mins(10);
 
 /// A mark that a task has claimed for recalculation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Claimed {
+pub struct ClaimedMark {
     pub organisation_id: OrganisationId,
     pub monitor_id: MonitorId,
     pub mark: RecomputeRequest,
 }
 
-impl Claimed {
+impl ClaimedMark {
     /// Returns a span covering `range` for the claimed monitor.
-    pub fn span(&self, range: Range<Timestamp>) -> Span {
+    pub fn span(&self, range: Range<Timestamp>) -> MonitorSpan {
         let Self { organisation_id, monitor_id, .. } = *self;
-        Span { organisation_id, monitor_id, from: range.start, until: range.end }
+        MonitorSpan { organisation_id, monitor_id, from: range.start, until: range.end }
     }
 }
 
@@ -52,7 +52,7 @@ pub enum MarkReason<'a> {
 }
 
 /// Marks the given monitors' verdict history as outdated up to `now`.
-pub async fn mark(
+pub async fn mark_outdated(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitors: &BTreeMap<MonitorId, OutdatedHistory>,
@@ -76,22 +76,22 @@ pub async fn mark(
         WHERE o.is_claimed OR excluded.from_at < o.from_at OR o.until_at < $4
             OR (excluded.cause = 'late' AND o.cause <> 'late')");
 
-    let (covered, waits) = match reason {
-        MarkReason::Evaluation(waits) => (now, Some(waits)),
+    let (covered_until, due_times) = match reason {
+        MarkReason::Evaluation(due_times) => (now, Some(due_times)),
         MarkReason::Backlog => (now - LATE_RESULT_THRESHOLD, None),
     };
     let rows = monitors.iter().map(|(monitor_id, outdated)| {
         let cause = if outdated.is_late { RecomputeCause::LateResults } else { RecomputeCause::StateChange };
-        let wait = waits.and_then(|it| it.get(monitor_id)).filter(|_| !outdated.is_late);
-        let due_at = wait.copied().unwrap_or(Timestamp::UNIX_EPOCH).max(now + WAIT_MS);
-        json!({ "monitor_id": listed_id(*monitor_id), "cause": cause.as_str(), "from_at": outdated.from, "due_at": due_at })
+        let not_before = due_times.and_then(|times| times.get(monitor_id)).filter(|_| !outdated.is_late);
+        let due_at = not_before.copied().unwrap_or(Timestamp::UNIX_EPOCH).max(now + DEBOUNCE);
+        json!({ "monitor_id": encode_json_uuid(*monitor_id), "cause": cause.as_str(), "from_at": outdated.from, "due_at": due_at })
     });
-    let values = params![organisation_id, rows_text(rows), now, covered];
+    let values = params![organisation_id, encode_json_rows(rows), now, covered_until];
     tx.execute(sql, values).await.map(drop)
 }
 
 /// Marks every monitor's history as outdated after gateway downtime that started at `from`.
-pub async fn mark_all(tx: &mut Tx, from: Timestamp, now: Timestamp) -> Result<(), StoreError> {
+pub async fn mark_all_outdated(tx: &mut Tx, from: Timestamp, now: Timestamp) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO outdated_records AS o (organisation_id, monitor_id, is_upgrade,
             cause, from_at, until_at, marked_at, due_at, is_claimed)
         SELECT organisation_id, id, FALSE, 'late', $1, $2, $2, $3, FALSE FROM monitors
@@ -100,7 +100,7 @@ pub async fn mark_all(tx: &mut Tx, from: Timestamp, now: Timestamp) -> Result<()
             from_at = CASE WHEN o.from_at < excluded.from_at THEN o.from_at ELSE excluded.from_at END,
             cause = excluded.cause, until_at = excluded.until_at, marked_at = excluded.marked_at,
             due_at = excluded.due_at, is_claimed = FALSE";
-    tx.execute(SQL, params![from, now, now + WAIT_MS]).await.map(drop)
+    tx.execute(SQL, params![from, now, now + DEBOUNCE]).await.map(drop)
 }
 
 macro_rules! due {
@@ -117,7 +117,7 @@ macro_rules! due {
 
 /// Returns `true` if any mark is due. `is_upgrade` selects between upgrade marks and regular marks.
 pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: Timestamp) -> Result<bool, StoreError> {
-    let values = params![is_upgrade, now, now + LONGEST_WAIT_MS, 1i64, SETTLED_MS, RECORD_BACKLOG];
+    let values = params![is_upgrade, now, now + MAX_DELAY, 1i64, BACKLOG_DEBOUNCE, HISTORY_BACKLOG_THRESHOLD];
     Ok(tx.fetch_optional(due!(""), values).await?.is_some())
 }
 
@@ -126,32 +126,32 @@ pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: Timestamp) -> Result<bo
 pub async fn claim(
     tx: &mut Tx,
     is_upgrade: bool,
-    most: i64,
+    limit: i64,
     now: Timestamp,
-) -> Result<Vec<Claimed>, StoreError> {
-    let claim = crate::listed!(tx, "$1", [organisation_id uuid, monitor_id uuid],
+) -> Result<Vec<ClaimedMark>, StoreError> {
+    let mark_claimed = crate::listed!(tx, "$1", [organisation_id uuid, monitor_id uuid],
         "UPDATE outdated_records SET is_claimed = TRUE WHERE is_upgrade = $2 AND NOT is_claimed
             AND (organisation_id, monitor_id) IN (SELECT organisation_id, monitor_id FROM listed)");
 
     let sql = tx.for_update(due!(""), due!(" FOR UPDATE SKIP LOCKED"));
-    let values = params![is_upgrade, now, now + LONGEST_WAIT_MS, most, SETTLED_MS, RECORD_BACKLOG];
+    let values = params![is_upgrade, now, now + MAX_DELAY, limit, BACKLOG_DEBOUNCE, HISTORY_BACKLOG_THRESHOLD];
     let rows = tx.fetch_all(sql, values).await?;
-    let claimed: Vec<Claimed> = rows.iter().map(read).collect::<Result<_, _>>()?;
+    let claimed: Vec<ClaimedMark> = rows.iter().map(claim_from_row).collect::<Result<_, _>>()?;
 
-    let keys = claimed.iter().map(|one| {
+    let keys = claimed.iter().map(|entry| {
         let (organisation_id, monitor_id) =
-            (listed_id(one.organisation_id), listed_id(one.monitor_id));
+            (encode_json_uuid(entry.organisation_id), encode_json_uuid(entry.monitor_id));
         json!({ "organisation_id": organisation_id, "monitor_id": monitor_id })
     });
-    tx.execute(claim, params![rows_text(keys), is_upgrade]).await?;
+    tx.execute(mark_claimed, params![encode_json_rows(keys), is_upgrade]).await?;
     Ok(claimed)
 }
 
-fn read(row: &Row) -> Result<Claimed, StoreError> {
+fn claim_from_row(row: &Row) -> Result<ClaimedMark, StoreError> {
     let mark = from_row!(row => RecomputeRequest {
         get: marked_at;
-        word: cause;
+        parse: cause;
         .. from: row.get("from_at")?, until: row.get("until_at")?,
     });
-    Ok(from_row!(row => Claimed { get: organisation_id, monitor_id; .. mark: mark }))
+    Ok(from_row!(row => ClaimedMark { get: organisation_id, monitor_id; .. mark: mark }))
 }

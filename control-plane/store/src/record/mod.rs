@@ -19,10 +19,10 @@ mod incidents;
 mod inputs;
 mod marks;
 
-pub use claims::{finish, still_claimed};
-pub use completeness::{completeness, is_incomplete};
-pub use corrections::{correction_at, write};
-pub use ends::{End, WaitingEnd, hold_ends, hurry_ends, release_ends, waiting_ends};
-pub use incidents::{correct, known_incidents, set_recovered};
-pub use inputs::{complete_through, inputs, kept_from};
-pub use marks::{Claimed, MarkReason, any_due, claim, mark, mark_all};
+pub use claims::{finish_claims, lock_valid_claims};
+pub use completeness::{load_completeness, is_incomplete};
+pub use corrections::{correction_at, write_history};
+pub use ends::{ResolvedIncident, DeferredRecovery, defer_recoveries, expedite_recoveries, release_recoveries, load_deferred_recoveries};
+pub use incidents::{correct_incident, load_incidents, set_recovered_at};
+pub use inputs::{load_watermarks, load_inputs, retention_start};
+pub use marks::{ClaimedMark, MarkReason, any_due, claim, mark_outdated, mark_all_outdated};

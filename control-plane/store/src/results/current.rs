@@ -1,7 +1,7 @@
 //! Loads the latest result from each of a monitor's regions.
 
-use crate::history::outcome;
-use crate::states::phases;
+use crate::history::decode_outcome;
+use crate::states::phases_from_row;
 use crate::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
@@ -29,14 +29,14 @@ pub struct CurrentResult {
 
 impl CurrentResult {
     /// Returns the total duration of the check's phases, or `None` if the check did not succeed.
-    pub fn duration_us(&self) -> Option<Micros> {
+    pub fn duration(&self) -> Option<Micros> {
         let duration = Micros::from_micros(self.phases.total().as_micros() as i64);
         matches!(self.outcome, Outcome::Ok | Outcome::Degraded).then_some(duration)
     }
 }
 
 /// Returns the latest result from each assigned region, keyed by `(monitor ID, region ID)`.
-pub async fn current(
+pub async fn load_current(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -60,15 +60,15 @@ pub async fn current(
         uuids "$2", " ORDER BY c.burst_index");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     rows.iter()
-        .map(|row| Ok(((row.get("monitor_id")?, row.get("region_id")?), read(row)?)))
+        .map(|row| Ok(((row.get("monitor_id")?, row.get("region_id")?), current_result_from_row(row)?)))
         .collect()
 }
 
-fn read(row: &Row) -> Result<CurrentResult, StoreError> {
+fn current_result_from_row(row: &Row) -> Result<CurrentResult, StoreError> {
     Ok(from_row!(row => CurrentResult {
         get: region, assigned_agent, started_us, ended_us, reason, address, status,
             certificate_expires_s, details;
-        .. outcome: outcome(row.get("outcome")?),
-        phases: phases(row)?,
+        .. outcome: decode_outcome(row.get("outcome")?),
+        phases: phases_from_row(row)?,
     }))
 }

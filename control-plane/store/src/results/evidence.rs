@@ -1,11 +1,11 @@
 //! Finds the check that best illustrates an incident's failure, and a successful check for
 //! comparison.
 
-use super::read::read;
-use super::span::{Selection, selected};
-use super::{Direction, Outcomes, StoredResult};
+use super::read::result_from_check;
+use super::span::{Selection, select_checks};
+use super::{Direction, OutcomeSet, StoredResult};
 use crate::incidents::Incident;
-use crate::limits::{EVIDENCE_LEAD_MS, EVIDENCE_REACH_MS, EVIDENCE_RESULTS};
+use crate::limits::{EVIDENCE_LOOKBACK, EVIDENCE_SEARCH_WINDOW, MAX_EVIDENCE_CANDIDATES};
 use crate::series::{self, Series};
 use crate::{StoreError, Tx};
 use hyperverge_control_core::correlation::Verdict;
@@ -15,8 +15,8 @@ use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_protocol::wire::Outcome;
 use std::cmp::Reverse;
 
-const LEAD_US: Micros = EVIDENCE_LEAD_MS.to_micros();
-const REACH_US: Micros = EVIDENCE_REACH_MS.to_micros();
+const LOOKBACK: Micros = EVIDENCE_LOOKBACK.to_micros();
+const SEARCH_WINDOW: Micros = EVIDENCE_SEARCH_WINDOW.to_micros();
 
 /// A representative failed check for an incident, and a successful check to compare it with.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub struct Evidence {
 
 /// Finds evidence for an incident. Returns `None` if it was not caused by failed checks, or if
 /// those checks have been deleted.
-pub async fn evidence(
+pub async fn find_evidence(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident: &Incident,
@@ -38,97 +38,97 @@ pub async fn evidence(
     }
     let Some(monitor_id) = incident.monitor_id() else { return Ok(None) };
 
-    let all = series::of_monitor(tx, organisation_id, monitor_id, None).await?;
+    let all_series = series::list_for_monitor(tx, organisation_id, monitor_id, None).await?;
     let ended_at = match incident.ended_at() {
         Some(at) => at,
         None => tx.now().await?,
     };
     let (start, end) = (incident.started_at.to_micros(), ended_at.to_micros());
 
-    let mut failures = failures(tx, &all, incident.verdict, (start, end)).await?;
+    let mut failures = load_boundary_failures(tx, &all_series, incident.verdict, (start, end)).await?;
     // Sort so that the most representative failure is last.
-    failures.sort_by_key(|one| {
-        let is_failure = one.outcome == i64::from(Outcome::Fail as i32);
-        let is_within = one.started_us >= start;
-        (one.reason == incident.cause, is_failure, one.has_answer(), is_within, Reverse(one.due_us))
+    failures.sort_by_key(|result| {
+        let is_failure = result.outcome == i64::from(Outcome::Fail as i32);
+        let is_during_incident = result.started >= start;
+        (result.reason == incident.cause, is_failure, result.has_response(), is_during_incident, Reverse(result.due))
     });
     let Some(failed) = failures.pop() else { return Ok(None) };
 
-    let mut next = next_successes(tx, &all, &failed, end).await?;
+    let mut successes = next_successes(tx, &all_series, &failed, end).await?;
     // Prefer regions that stayed healthy over regions that failed later.
-    next.sort_by_key(|one| {
-        (failures.iter().all(|it| it.region != one.region), Reverse(one.due_us))
+    successes.sort_by_key(|success| {
+        (failures.iter().all(|failure| failure.region != success.region), Reverse(success.due))
     });
-    let healthy = match next.pop() {
+    let healthy = match successes.pop() {
         Some(healthy) => Some(healthy),
-        None => last_success(tx, &all, &failed).await?,
+        None => last_success(tx, &all_series, &failed).await?,
     };
     Ok(Some(Evidence { failed, healthy }))
 }
 
 /// Returns each region's first and last failures, because compaction retains the responses for
 /// those checks.
-async fn failures(
+async fn load_boundary_failures(
     tx: &mut Tx,
-    all: &[Series],
+    all_series: &[Series],
     verdict: Verdict,
     (start, end): (TimestampMicros, TimestampMicros),
 ) -> Result<Vec<StoredResult>, StoreError> {
     let degraded = matches!(verdict, Verdict::Up | Verdict::Degraded).then_some(Outcome::Degraded);
-    let outcomes = Outcomes::of(degraded.into_iter().chain([Outcome::Fail]));
-    let ends = [
-        (start - LEAD_US..=end.min(start + REACH_US), Direction::OldestFirst),
-        (start.max(end - REACH_US)..=end, Direction::NewestFirst),
+    let outcomes = OutcomeSet::new(degraded.into_iter().chain([Outcome::Fail]));
+    let searches = [
+        (start - LOOKBACK..=end.min(start + SEARCH_WINDOW), Direction::OldestFirst),
+        (start.max(end - SEARCH_WINDOW)..=end, Direction::NewestFirst),
     ];
 
-    let mut found = Vec::new();
-    for (range, direction) in ends {
-        let selection = Selection { range, outcomes, direction, most: EVIDENCE_RESULTS };
-        found.extend(results(tx, all, &selection).await?);
+    let mut failures = Vec::new();
+    for (range, direction) in searches {
+        let selection = Selection { range, outcomes, direction, limit: MAX_EVIDENCE_CANDIDATES };
+        failures.extend(load_results(tx, all_series, &selection).await?);
     }
-    Ok(found)
+    Ok(failures)
 }
 
 /// Returns the first check after `failed` from each other region, provided that it succeeded before
 /// `end`.
 async fn next_successes(
     tx: &mut Tx,
-    all: &[Series],
+    all_series: &[Series],
     failed: &StoredResult,
     end: TimestampMicros,
 ) -> Result<Vec<StoredResult>, StoreError> {
-    let range = failed.due_us..=(end - Micros::MICROSECOND).min(failed.due_us + REACH_US);
-    let next = Selection::all(range, Direction::OldestFirst, 1);
-    let mut found = results(tx, all, &next).await?;
-    found.retain(|one| one.region != failed.region && one.outcome == i64::from(Outcome::Ok as i32));
-    Ok(found)
+    let range = failed.due..=(end - Micros::MICROSECOND).min(failed.due + SEARCH_WINDOW);
+    let selection = Selection::any_outcome(range, Direction::OldestFirst, 1);
+    let mut successes = load_results(tx, all_series, &selection).await?;
+    successes.retain(|result| result.region != failed.region && result.outcome == i64::from(Outcome::Ok as i32));
+    Ok(successes)
 }
 
 /// Returns the last success before `failed`, preferring the same region.
 async fn last_success(
     tx: &mut Tx,
-    all: &[Series],
+    all_series: &[Series],
     failed: &StoredResult,
 ) -> Result<Option<StoredResult>, StoreError> {
-    let last = Selection {
-        range: failed.due_us - REACH_US..=failed.due_us - Micros::MICROSECOND,
-        outcomes: Outcomes::of([Outcome::Ok]),
+    let selection = Selection {
+        range: failed.due - SEARCH_WINDOW..=failed.due - Micros::MICROSECOND,
+        outcomes: OutcomeSet::new([Outcome::Ok]),
         direction: Direction::NewestFirst,
-        most: 1,
+        limit: 1,
     };
-    let found = results(tx, all, &last).await?;
-    Ok(found.into_iter().max_by_key(|one| (one.region == failed.region, one.due_us)))
+    let successes = load_results(tx, all_series, &selection).await?;
+    Ok(successes.into_iter().max_by_key(|result| (result.region == failed.region, result.due)))
 }
 
-async fn results(
+async fn load_results(
     tx: &mut Tx,
-    all: &[Series],
+    all_series: &[Series],
     selection: &Selection,
 ) -> Result<Vec<StoredResult>, StoreError> {
-    let mut found = Vec::new();
-    for series in all {
-        let checks = selected(tx, series, selection).await?;
-        found.extend(checks.into_iter().map(|check| read(series, check)));
+    let mut results = Vec::new();
+    for series in all_series {
+        let checks = select_checks(tx, series, selection).await?;
+        results.extend(checks.into_iter().map(|check| result_from_check(series, check)));
     }
-    Ok(found)
+    Ok(results)
 }

@@ -3,7 +3,7 @@
 use super::{NewMissedRange, NewResult, Origin};
 use crate::latency::bands;
 use crate::params;
-use crate::{StoreError, Tx, TxKind, listed_id, rows_text, series};
+use crate::{StoreError, Tx, TxKind, encode_json_uuid, encode_json_rows, series};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::latency::is_unusual;
@@ -19,8 +19,8 @@ pub(crate) struct NewCheck<'a> {
     pub(crate) agent: i64,
     pub(crate) burst_index: i64,
     pub(crate) burst_id: Option<ConfirmationId>,
-    pub(crate) arrival_ms: TimeDelta,
-    pub(crate) behind_ms: Option<TimeDelta>,
+    pub(crate) arrival: TimeDelta,
+    pub(crate) behind: Option<TimeDelta>,
     pub(crate) row: &'a NewResult,
 }
 
@@ -35,59 +35,59 @@ pub async fn insert_all(
     tx: &mut Tx,
     batches: &[(&Origin, &[NewResult])],
 ) -> Result<Vec<u64>, StoreError> {
-    let place = |origin: &Origin| (origin.organisation_id, origin.region_id);
-    let mut monitors: BTreeMap<_, BTreeSet<MonitorId>> = BTreeMap::new();
+    let region_key = |origin: &Origin| (origin.organisation_id, origin.region_id);
+    let mut monitors_by_region: BTreeMap<_, BTreeSet<MonitorId>> = BTreeMap::new();
     for (origin, rows) in batches.iter().filter(|(_, rows)| !rows.is_empty()) {
-        monitors.entry(place(origin)).or_default().extend(rows.iter().map(|row| row.monitor_id));
+        monitors_by_region.entry(region_key(origin)).or_default().extend(rows.iter().map(|row| row.monitor_id));
     }
-    if monitors.is_empty() {
+    if monitors_by_region.is_empty() {
         return Ok(vec![0; batches.len()]);
     }
 
-    let ids = batches.iter().map(|(origin, _)| origin.agent_id.clone()).collect();
-    let agents = agent_numbers(tx, ids).await?;
-    let mut series = BTreeMap::new();
-    for (place, monitor_ids) in monitors {
-        series.insert(place, series::numbers(tx, place, monitor_ids).await?);
+    let agent_ids = batches.iter().map(|(origin, _)| origin.agent_id.clone()).collect();
+    let agents = agent_numbers(tx, agent_ids).await?;
+    let mut series_by_region = BTreeMap::new();
+    for (key, monitor_ids) in monitors_by_region {
+        series_by_region.insert(key, series::get_or_insert_many(tx, key, monitor_ids).await?);
     }
 
-    let (mut checks, mut unusual) = (Vec::new(), Vec::new());
+    let (mut checks, mut anomalous_series) = (Vec::new(), Vec::new());
     for (&(origin, rows), &agent) in batches.iter().zip(&agents) {
-        let Some(series) = series.get(&place(origin)) else { continue };
+        let Some(series_by_monitor) = series_by_region.get(&region_key(origin)) else { continue };
         for row in rows {
-            let known = series.get(&row.monitor_id).ok_or(StoreError::Conflict)?;
-            if is_unusual(row, known.limit_us, known.certificate_expires_s) {
-                unusual.push(known.id);
+            let series_info = series_by_monitor.get(&row.monitor_id).ok_or(StoreError::Conflict)?;
+            if is_unusual(row, series_info.limit, series_info.certificate_expires_s) {
+                anomalous_series.push(series_info.id);
             }
             checks.push(NewCheck {
-                series: known.id,
+                series: series_info.id,
                 agent,
                 burst_index: match origin.undated {
                     true => undated_index(row.confirmation_id.as_uuid()),
                     false => row.confirmation_index,
                 },
                 burst_id: (!row.confirmation_id.is_nil()).then_some(row.confirmation_id),
-                arrival_ms: origin.received_at - row.due.floor_millis(),
-                behind_ms: origin.complete_through.map(|through| origin.received_at - through),
+                arrival: origin.received_at - row.due.floor_millis(),
+                behind: origin.complete_through.map(|through| origin.received_at - through),
                 row,
             });
         }
     }
 
-    bands::mark(tx, unusual.into_iter().collect()).await?;
-    let (mut stored, began) = (HashMap::new(), clock::monotonic());
+    bands::request_update(tx, anomalous_series.into_iter().collect()).await?;
+    let (mut inserted_by_agent, started_at) = (HashMap::new(), clock::monotonic());
     match &mut tx.kind {
         TxKind::Sqlite(tx) => {
             for checks in checks.chunk_by(|a, b| a.agent == b.agent).collect::<Vec<_>>() {
                 let count = tx.insert_checks(checks).await?;
-                stored.extend(checks.first().map(|check| (check.agent, count)));
+                inserted_by_agent.extend(checks.first().map(|check| (check.agent, count)));
             }
         }
-        TxKind::Postgres(tx) => stored = tx.insert_checks(&checks).await?,
+        TxKind::Postgres(tx) => inserted_by_agent = tx.insert_checks(&checks).await?,
     }
 
-    tx.measured("INSERT INTO checks", stored.values().sum(), began);
-    Ok(agents.iter().map(|agent| stored.get(agent).copied().unwrap_or(0)).collect())
+    tx.profile_statement("INSERT INTO checks", inserted_by_agent.values().sum(), started_at);
+    Ok(agents.iter().map(|agent| inserted_by_agent.get(agent).copied().unwrap_or(0)).collect())
 }
 
 /// Maps agent IDs to the numeric IDs used in the `checks` table, preserving their order.
@@ -103,8 +103,8 @@ async fn agent_numbers(tx: &mut Tx, ids: Vec<String>) -> Result<Vec<i64>, StoreE
 /// Returns the negative `burst_index` used for checks without an absolute timestamp.
 ///
 /// Each boot needs a distinct index, because its times restart from 0.
-pub(super) fn undated_index(boot: Uuid) -> i64 {
-    -1 - (boot.as_u64_pair().1 >> 1).cast_signed()
+pub(super) fn undated_index(boot_id: Uuid) -> i64 {
+    -1 - (boot_id.as_u64_pair().1 >> 1).cast_signed()
 }
 
 /// Inserts ranges of missed slots, ignoring any that are already stored.
@@ -123,9 +123,9 @@ pub async fn insert_missed(
         "INSERT INTO missed_slots (monitor_id, revision, first_slot, last_slot, reason,
             organisation_id, region_id, agent_id, received_at)
         SELECT l.*, $2, $3, $4, $5 FROM listed l WHERE TRUE ON CONFLICT DO NOTHING");
-    let rows = rows_text(ranges.iter().map(|range| {
+    let rows = encode_json_rows(ranges.iter().map(|range| {
         json!({
-            "monitor_id": listed_id(range.monitor_id), "revision": range.revision,
+            "monitor_id": encode_json_uuid(range.monitor_id), "revision": range.revision,
             "first_slot": range.first_slot, "last_slot": range.last_slot, "reason": range.reason,
         })
     }));

@@ -29,20 +29,20 @@ mod timings;
 use hyperverge_control_core::ids::{OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 
-pub use current::{CurrentResult, current};
-pub use evidence::{Evidence, evidence};
+pub use current::{CurrentResult, load_current};
+pub use evidence::{Evidence, find_evidence};
 pub use hyperverge_control_core::results::{NewMissedRange, NewResult, missed_reason_code};
 pub(crate) use insert::NewCheck;
 pub use insert::{insert, insert_all, insert_missed};
-pub use newest::newest;
-pub use old::watched;
-pub use outcomes::Outcomes;
-pub use read::{Filter, Position, StoredResult, page, seen};
-pub(crate) use recent::recent;
-pub use search::{Found, search};
-pub use span::{Direction, count, latest, span};
-pub use spans::{SeriesRange, spans};
-pub use timings::{timings, timings_from};
+pub use newest::load_latest_slots;
+pub use old::monitored_periods;
+pub use outcomes::OutcomeSet;
+pub use read::{Filter, Position, StoredResult, list_page, build_result};
+pub(crate) use recent::load_recent;
+pub use search::{SearchPage, search};
+pub use span::{Direction, count, load_latest, load_range};
+pub use spans::{SeriesRange, load_ranges};
+pub use timings::{load_timings, load_timings_since};
 
 /// The source of a result batch.
 ///

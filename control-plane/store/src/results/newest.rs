@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 ///
 /// These are used to detect failures that arrive out of order. The map is keyed by
 /// `(monitor ID, revision)`.
-pub async fn newest(
+pub async fn load_latest_slots(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: RegionId,
@@ -32,19 +32,19 @@ pub async fn newest(
             AND c.burst_index >= 0 AND s.monitor_id ", uuids "$3", "");
     let rows = tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids]).await?;
 
-    let mut found: BTreeMap<(MonitorId, i64), LatestCheck> = BTreeMap::new();
+    let mut by_revision: BTreeMap<(MonitorId, i64), LatestCheck> = BTreeMap::new();
     for row in &rows {
-        let of_confirmation = row.get::<i64>("burst_index")? > 0;
+        let is_confirmation = row.get::<i64>("burst_index")? > 0;
         // Use the previous slot for a confirmation check, because its own slot's scheduled check
         // may still arrive.
-        let slot = row.get::<i64>("slot")? - i64::from(of_confirmation);
+        let slot = row.get::<i64>("slot")? - i64::from(is_confirmation);
         let started_at = row.get::<TimestampMicros>("started_us")?.to_millis();
         let key = (row.get("monitor_id")?, row.get("revision")?);
-        let newest = found.entry(key).or_insert(LatestCheck { slot, started_at });
-        if !of_confirmation {
-            newest.slot = slot;
+        let latest = by_revision.entry(key).or_insert(LatestCheck { slot, started_at });
+        if !is_confirmation {
+            latest.slot = slot;
         }
-        newest.started_at = newest.started_at.max(started_at);
+        latest.started_at = latest.started_at.max(started_at);
     }
-    Ok(found)
+    Ok(by_revision)
 }

@@ -4,7 +4,7 @@
 use super::Direction;
 use super::insert::undated_index;
 use super::span::Selection;
-use crate::history::DATED_FROM_US;
+use crate::history::MIN_UNIX_TIME;
 use crate::params;
 use crate::series::Series;
 use crate::{Row, StoreError, Tx};
@@ -28,23 +28,23 @@ macro_rules! select {
 }
 
 /// Returns up to `limit` legacy results that were due in `range`, given in microseconds.
-pub(crate) async fn old(
+pub(crate) async fn load_range(
     tx: &mut Tx,
     series: &Series,
     range: &RangeInclusive<TimestampMicros>,
     direction: Direction,
-    most: usize,
+    limit: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    selected_old(tx, series, &Selection::all(range.clone(), direction, most)).await
+    select_legacy(tx, series, &Selection::any_outcome(range.clone(), direction, limit)).await
 }
 
 /// Like [`load_range`], but also filters by outcome.
-pub(super) async fn selected_old(
+pub(super) async fn select_legacy(
     tx: &mut Tx,
     series: &Series,
     selection: &Selection,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let Selection { ref range, outcomes, direction, most } = *selection;
+    let Selection { ref range, outcomes, direction, limit: most } = *selection;
     let sql = match direction {
         Direction::OldestFirst => select!(
             "AND r.due_us BETWEEN $4 AND $5 AND (($7 >> CAST(r.outcome AS INTEGER)) & 1) = 1
@@ -56,21 +56,21 @@ pub(super) async fn selected_old(
         ),
     };
 
-    let most = i64::try_from(most).unwrap_or(i64::MAX);
+    let limit = i64::try_from(most).unwrap_or(i64::MAX);
     let values = params![
         series.organisation_id,
         series.monitor_id,
         series.region_id,
         *range.start(),
         *range.end(),
-        most,
+        limit,
         outcomes.0
     ];
-    tx.fetch_all(sql, values).await?.iter().map(check).collect()
+    tx.fetch_all(sql, values).await?.iter().map(check_from_row).collect()
 }
 
 /// Returns the organisation, monitor and region IDs of the next series that has unmigrated results.
-pub(crate) async fn next(
+pub(crate) async fn next_series_key(
     tx: &mut Tx,
 ) -> Result<Option<(OrganisationId, MonitorId, RegionId)>, StoreError> {
     const SQL: &str = "SELECT organisation_id, monitor_id, region_id FROM results
@@ -81,19 +81,19 @@ pub(crate) async fn next(
 }
 
 /// Returns a series' first `limit` legacy results, ordered by revision and slot.
-pub(crate) async fn first(
+pub(crate) async fn load_oldest(
     tx: &mut Tx,
     (organisation_id, monitor_id, region_id): (OrganisationId, MonitorId, RegionId),
-    most: i64,
+    limit: i64,
 ) -> Result<Vec<StoredCheck>, StoreError> {
     let sql = select!("ORDER BY r.revision, r.slot, r.burst_id, r.burst_index LIMIT $4");
-    let values = params![organisation_id, monitor_id, region_id, most];
-    tx.fetch_all(sql, values).await?.iter().map(check).collect()
+    let values = params![organisation_id, monitor_id, region_id, limit];
+    tx.fetch_all(sql, values).await?.iter().map(check_from_row).collect()
 }
 
 /// Deletes a series' legacy results up to and including the given revision and slot. Returns the
 /// number deleted.
-pub(crate) async fn remove(
+pub(crate) async fn delete_through(
     tx: &mut Tx,
     (organisation_id, monitor_id, region_id): (OrganisationId, MonitorId, RegionId),
     (revision, slot): (i64, i64),
@@ -106,11 +106,11 @@ pub(crate) async fn remove(
 
 /// Returns the periods covered by a monitor's legacy results, split wherever a gap exceeds the
 /// given maximum.
-pub async fn watched(
+pub async fn monitored_periods(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
-    gap_ms: TimeDelta,
+    max_gap: TimeDelta,
 ) -> Result<Vec<Range<Timestamp>>, StoreError> {
     const SQL: &str = "SELECT due_us, earlier FROM (SELECT due_us,
                 LAG(due_us) OVER (ORDER BY due_us) AS earlier FROM results
@@ -120,39 +120,39 @@ pub async fn watched(
         WHERE earlier IS NULL OR due_us IS NULL OR due_us - earlier > $4
         ORDER BY COALESCE(due_us, earlier + 1)";
 
-    let values = params![organisation_id, monitor_id, DATED_FROM_US, gap_ms.to_micros()];
-    let mut watched: Vec<Range<Timestamp>> = Vec::new();
+    let values = params![organisation_id, monitor_id, MIN_UNIX_TIME, max_gap.to_micros()];
+    let mut periods: Vec<Range<Timestamp>> = Vec::new();
     for row in &tx.fetch_all(SQL, values).await? {
-        if let (Some(last), Some(earlier)) =
-            (watched.last_mut(), row.get::<Option<TimestampMicros>>("earlier")?)
+        if let (Some(last), Some(previous_due_us)) =
+            (periods.last_mut(), row.get::<Option<TimestampMicros>>("earlier")?)
         {
-            last.end = earlier.to_millis() + gap_ms;
+            last.end = previous_due_us.to_millis() + max_gap;
         }
         if let Some(due_us) = row.get::<Option<TimestampMicros>>("due_us")? {
-            watched.push(due_us.to_millis()..due_us.to_millis());
+            periods.push(due_us.to_millis()..due_us.to_millis());
         }
     }
-    Ok(watched)
+    Ok(periods)
 }
 
-fn check(row: &Row) -> Result<StoredCheck, StoreError> {
-    let through = match (row.get::<Option<i64>>("batch")?, row.get("complete_through")?) {
+fn check_from_row(row: &Row) -> Result<StoredCheck, StoreError> {
+    let watermark = match (row.get::<Option<i64>>("batch")?, row.get("complete_through")?) {
         (None, _) => BatchWatermark::Pruned,
         (Some(_), None) => BatchWatermark::Absent,
         (Some(_), Some(through)) => BatchWatermark::Reported(through),
     };
-    let burst_id: ConfirmationId = row.get("burst_id")?;
+    let confirmation_id: ConfirmationId = row.get("burst_id")?;
     Ok(StoredCheck {
         agent_id: row.get("agent_id")?,
         received_at: row.get("received_at")?,
-        complete_through: through,
+        complete_through: watermark,
         row: NewResult {
             monitor_id: row.get("monitor_id")?,
             revision: row.get("revision")?,
             slot: row.get("slot")?,
-            confirmation_id: burst_id,
+            confirmation_id,
             confirmation_index: match row.get("undated")? {
-                true => undated_index(burst_id.as_uuid()),
+                true => undated_index(confirmation_id.as_uuid()),
                 false => row.get("burst_index")?,
             },
             due: row.get("due_us")?,

@@ -1,7 +1,7 @@
 //! Paginated queries over a monitor's results.
 
-use super::span::{Selection, selected};
-use super::{Direction, Outcomes};
+use super::span::{Selection, select_checks};
+use super::{Direction, OutcomeSet};
 use crate::series::{self, Series};
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
@@ -16,7 +16,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 /// Upper bound on the number of results in one region that can share a due time.
-const SAME_TIME: usize = 16;
+const MAX_RESULTS_PER_DUE_TIME: usize = 16;
 
 /// A stored result.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,9 +26,9 @@ pub struct StoredResult {
     pub revision: i64,
     pub slot: i64,
     pub burst_index: i64,
-    pub due_us: TimestampMicros,
-    pub started_us: TimestampMicros,
-    pub ended_us: TimestampMicros,
+    pub due: TimestampMicros,
+    pub started: TimestampMicros,
+    pub ended: TimestampMicros,
     /// The numeric value of the wire `Outcome`.
     pub outcome: i64,
     pub reason: Option<String>,
@@ -50,7 +50,7 @@ pub struct StoredResult {
 
 impl StoredResult {
     /// Returns `true` if the result includes response headers or a body sample.
-    pub(super) fn has_answer(&self) -> bool {
+    pub(super) fn has_response(&self) -> bool {
         let details = self.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
         self.sample.is_some() || details.is_some_and(|details| !details.headers.is_empty())
     }
@@ -59,7 +59,7 @@ impl StoredResult {
 /// A pagination cursor that identifies a result. Pages are returned in descending cursor order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
-    pub due_us: TimestampMicros,
+    pub due: TimestampMicros,
     pub region_id: RegionId,
     pub burst_id: ConfirmationId,
     pub burst_index: i64,
@@ -67,9 +67,9 @@ pub struct Position {
 
 impl Position {
     /// Returns a position that sorts after every result due at or before `due_us`.
-    pub(super) fn after_all_at(due_us: TimestampMicros) -> Self {
+    pub(super) fn upper_bound(due: TimestampMicros) -> Self {
         Self {
-            due_us,
+            due,
             region_id: RegionId::max(),
             burst_id: ConfirmationId::max(),
             burst_index: i64::MAX,
@@ -81,13 +81,13 @@ impl Position {
 #[derive(Debug, Clone)]
 pub struct Filter<'a> {
     pub region: Option<&'a str>,
-    pub outcomes: Outcomes,
-    pub due_us: RangeInclusive<TimestampMicros>,
+    pub outcomes: OutcomeSet,
+    pub due: RangeInclusive<TimestampMicros>,
 }
 
 /// Returns a page of a monitor's results older than `before`, most recent first, optionally limited
 /// to one region.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
@@ -96,8 +96,8 @@ pub async fn page(
     limit: i64,
 ) -> Result<Vec<StoredResult>, StoreError> {
     let limit = usize::try_from(limit).unwrap_or(0);
-    let newest = before.map_or(TimestampMicros::MAX, |before| before.due_us);
-    let filter = Filter { region, outcomes: Outcomes::ALL, due_us: TimestampMicros::MIN..=newest };
+    let max_due_us = before.map_or(TimestampMicros::MAX, |before| before.due);
+    let filter = Filter { region, outcomes: OutcomeSet::ALL, due: TimestampMicros::MIN..=max_due_us };
     filtered_page(tx, organisation_id, monitor_id, &filter, before, limit).await
 }
 
@@ -111,40 +111,40 @@ pub(super) async fn filtered_page(
     limit: usize,
 ) -> Result<Vec<StoredResult>, StoreError> {
     let selection = Selection {
-        range: filter.due_us.clone(),
+        range: filter.due.clone(),
         outcomes: filter.outcomes,
         direction: Direction::NewestFirst,
         // Fetch extra rows, because results that share the cursor's due time may already have been
         // returned on the previous page.
-        most: limit + SAME_TIME,
+        limit: limit + MAX_RESULTS_PER_DUE_TIME,
     };
 
-    let mut found = Vec::new();
-    for series in series::of_monitor(tx, organisation_id, monitor_id, filter.region).await? {
-        let checks = selected(tx, &series, &selection).await?;
-        let results = checks.into_iter().map(|check| read(&series, check));
-        found.extend(results.filter(|result| before.is_none_or(|before| result.position < before)));
+    let mut merged = Vec::new();
+    for series in series::list_for_monitor(tx, organisation_id, monitor_id, filter.region).await? {
+        let checks = select_checks(tx, &series, &selection).await?;
+        let results = checks.into_iter().map(|check| result_from_check(&series, check));
+        merged.extend(results.filter(|result| before.is_none_or(|before| result.position < before)));
     }
 
-    found.sort_by_key(|result| Reverse(result.position));
-    found.truncate(limit);
-    Ok(found)
+    merged.sort_by_key(|result| Reverse(result.position));
+    merged.truncate(limit);
+    Ok(merged)
 }
 
-pub(super) fn read(series: &Series, check: StoredCheck) -> StoredResult {
+pub(super) fn result_from_check(series: &Series, check: StoredCheck) -> StoredResult {
     let undated = check.is_undated();
     let region = (series.region_id, series.region.clone());
-    StoredResult { undated, ..seen(region, check.agent_id, check.row) }
+    StoredResult { undated, ..build_result(region, check.agent_id, check.row) }
 }
 
 /// Builds a `StoredResult` from a check that an agent ran in the given region.
-pub fn seen(
+pub fn build_result(
     (region_id, region): (RegionId, String),
     agent_id: String,
     row: NewResult,
 ) -> StoredResult {
-    let phase = |us: Option<Micros>| {
-        us.map(|us| Duration::from_micros(us.as_micros().max(0).unsigned_abs()))
+    let to_duration = |micros: Option<Micros>| {
+        micros.map(|micros| Duration::from_micros(micros.as_micros().max(0).unsigned_abs()))
     };
     StoredResult {
         region,
@@ -152,18 +152,18 @@ pub fn seen(
         revision: row.revision,
         slot: row.slot,
         burst_index: row.confirmation_index.max(0),
-        due_us: row.due,
-        started_us: row.started,
-        ended_us: row.ended,
+        due: row.due,
+        started: row.started,
+        ended: row.ended,
         outcome: row.outcome,
         reason: row.reason,
         message: row.message,
         phases: Phases {
-            resolve: phase(row.resolve),
-            connect: phase(row.connect),
-            tls: phase(row.tls),
-            processing: phase(row.processing),
-            transfer: phase(row.transfer),
+            resolve: to_duration(row.resolve),
+            connect: to_duration(row.connect),
+            tls: to_duration(row.tls),
+            processing: to_duration(row.processing),
+            transfer: to_duration(row.transfer),
         },
         address: row.address,
         status: row.status,
@@ -174,7 +174,7 @@ pub fn seen(
         details: row.details,
         undated: false,
         position: Position {
-            due_us: row.due,
+            due: row.due,
             region_id,
             burst_id: row.confirmation_id,
             burst_index: row.confirmation_index,

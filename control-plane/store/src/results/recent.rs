@@ -1,11 +1,11 @@
 //! Reads uncompacted results from the `checks` table.
 
 use super::span::Selection;
-use super::spans::{SeriesRange, listed_ranges};
-use super::{Direction, Outcomes};
+use super::spans::{SeriesRange, ranges_to_json};
+use super::{Direction, OutcomeSet};
 use crate::params;
 use crate::series::Series;
-use crate::{Dialect, StoreError, Tx, gather, gathered};
+use crate::{Dialect, StoreError, Tx, fetch_json_rows, gathered};
 use hyperverge_control_core::history::BatchWatermark;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_control_core::results::NewResult;
@@ -19,20 +19,30 @@ use std::ops::RangeInclusive;
 #[derive(Deserialize)]
 struct CheckRow {
     series: i64,
-    due_us: TimestampMicros,
-    late_us: Micros,
-    total_us: Micros,
+    #[serde(rename = "due_us")]
+due: TimestampMicros,
+    #[serde(rename = "late_us")]
+late: Micros,
+    #[serde(rename = "total_us")]
+total: Micros,
     revision: i64,
     burst_index: i64,
     slot: i64,
     outcome: i64,
-    arrival_ms: TimeDelta,
-    behind_ms: Option<TimeDelta>,
-    resolve_us: Option<Micros>,
-    connect_us: Option<Micros>,
-    tls_us: Option<Micros>,
-    processing_us: Option<Micros>,
-    transfer_us: Option<Micros>,
+    #[serde(rename = "arrival_ms")]
+arrival: TimeDelta,
+    #[serde(rename = "behind_ms")]
+behind: Option<TimeDelta>,
+    #[serde(rename = "resolve_us")]
+resolve: Option<Micros>,
+    #[serde(rename = "connect_us")]
+connect: Option<Micros>,
+    #[serde(rename = "tls_us")]
+tls: Option<Micros>,
+    #[serde(rename = "processing_us")]
+processing: Option<Micros>,
+    #[serde(rename = "transfer_us")]
+transfer: Option<Micros>,
     address: Option<String>,
     status: Option<i64>,
     body_bytes: i64,
@@ -79,7 +89,7 @@ macro_rules! select {
 /// Returns all uncompacted checks in the given ranges, keyed by series ID.
 ///
 /// There is no row limit, so the caller must ensure that the ranges are small.
-pub(super) async fn all_recent(
+pub(super) async fn load_all_recent(
     tx: &mut Tx,
     ranges: &[SeriesRange<'_>],
 ) -> Result<BTreeMap<i64, Vec<StoredCheck>>, StoreError> {
@@ -94,90 +104,90 @@ pub(super) async fn all_recent(
                 WHERE series = l.series AND due_us BETWEEN l.from_us AND l.until_us OFFSET 0) k"),
     };
 
-    let monitors: BTreeMap<_, _> = ranges.iter().map(|(it, _)| (it.id, it.monitor_id)).collect();
-    let mut found: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
-    for row in gather::<CheckRow>(tx, sql, params![listed_ranges(ranges)]).await? {
-        let monitor_id = monitors.get(&row.series).copied().unwrap_or_default();
-        found.entry(row.series).or_default().push(row.check(monitor_id)?);
+    let monitor_by_series: BTreeMap<_, _> = ranges.iter().map(|(series, _)| (series.id, series.monitor_id)).collect();
+    let mut by_series: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
+    for row in fetch_json_rows::<CheckRow>(tx, sql, params![ranges_to_json(ranges)]).await? {
+        let monitor_id = monitor_by_series.get(&row.series).copied().unwrap_or_default();
+        by_series.entry(row.series).or_default().push(row.into_check(monitor_id)?);
     }
-    Ok(found)
+    Ok(by_series)
 }
 
 /// Returns up to `limit` uncompacted checks, sorted by key, that were due in `range`, given in
 /// microseconds.
-pub(crate) async fn recent(
+pub(crate) async fn load_recent(
     tx: &mut Tx,
     series: &Series,
     range: &RangeInclusive<TimestampMicros>,
     direction: Direction,
-    most: usize,
+    limit: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    selected_recent(tx, series, &Selection::all(range.clone(), direction, most)).await
+    select_recent(tx, series, &Selection::any_outcome(range.clone(), direction, limit)).await
 }
 
 /// Like [`load_recent`], but also filters by outcome.
-pub(super) async fn selected_recent(
+pub(super) async fn select_recent(
     tx: &mut Tx,
     series: &Series,
     selection: &Selection,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let Selection { ref range, outcomes, direction, most } = *selection;
-    let most = i64::try_from(most).unwrap_or(i64::MAX);
+    let Selection { ref range, outcomes, direction, limit: most } = *selection;
+    let limit = i64::try_from(most).unwrap_or(i64::MAX);
     let (start, end) = (*range.start(), *range.end());
 
     // Omit the outcome condition when it isn't needed, because it makes PostgreSQL sort the whole
     // range.
-    let rows: Vec<CheckRow> = if outcomes == Outcomes::ALL {
+    let rows: Vec<CheckRow> = if outcomes == OutcomeSet::ALL {
         let sql = select!(tx, direction, "");
-        gather(tx, sql, params![series.id, start, end, most]).await?
+        fetch_json_rows(tx, sql, params![series.id, start, end, limit]).await?
     } else {
         let sql = select!(tx, direction, "AND (($5 >> CAST(outcome AS INTEGER)) & 1) = 1");
-        gather(tx, sql, params![series.id, start, end, most, outcomes.0]).await?
+        fetch_json_rows(tx, sql, params![series.id, start, end, limit, outcomes.0]).await?
     };
 
-    let checks = rows.into_iter().map(|row| row.check(series.monitor_id));
+    let checks = rows.into_iter().map(|row| row.into_check(series.monitor_id));
     let mut checks: Vec<StoredCheck> = checks.collect::<Result<_, _>>()?;
     checks.sort_by_key(StoredCheck::sort_key);
     Ok(checks)
 }
 
 impl CheckRow {
-    fn check(self, monitor_id: MonitorId) -> Result<StoredCheck, StoreError> {
-        let started_us = self.due_us + self.late_us;
-        let received_at = self.due_us.floor_millis() + self.arrival_ms;
+    fn into_check(self, monitor_id: MonitorId) -> Result<StoredCheck, StoreError> {
+        let started = self.due + self.late;
+        let received_at = self.due.floor_millis() + self.arrival;
         let burst_id = self.burst_id.filter(|digits| !digits.is_empty());
         let burst_id = burst_id.map_or(Ok(ConfirmationId::nil()), |digits| digits.parse());
         Ok(StoredCheck {
             agent_id: self.agent_id,
             received_at,
-            complete_through: match self.behind_ms {
-                Some(behind) => BatchWatermark::Reported(received_at - behind),
+            complete_through: match self.behind {
+                Some(lag_ms) => BatchWatermark::Reported(received_at - lag_ms),
                 None => BatchWatermark::Absent,
             },
             row: NewResult {
                 monitor_id,
                 revision: self.revision,
                 slot: self.slot,
-                confirmation_id: burst_id.map_err(|error| unreadable("burst_id", error))?,
+                confirmation_id: burst_id.map_err(|error| column_error("burst_id", error))?,
                 confirmation_index: self.burst_index,
-                due: self.due_us,
-                started: started_us,
-                ended: started_us + self.total_us,
+                due: self.due,
+                started,
+                ended: started + self.total,
                 outcome: self.outcome,
                 reason: self.reason,
                 message: self.message,
-                resolve: self.resolve_us,
-                connect: self.connect_us,
-                tls: self.tls_us,
-                processing: self.processing_us,
-                transfer: self.transfer_us,
+                resolve: self.resolve,
+                connect: self.connect,
+                tls: self.tls,
+                processing: self.processing,
+                transfer: self.transfer,
                 address: self.address,
                 status: self.status,
                 certificate_expires_s: self.certificate_expires_s,
-                sample: bytes("sample", self.sample)?,
+                sample: decode_hex_column("sample", self.sample)?,
                 redirects: self.redirects.unwrap_or(0),
                 body_bytes: self.body_bytes,
-                details: bytes("details", self.details)?,
+                details: decode_hex_column("details", self.details)?,
             },
         })
     }
@@ -185,12 +195,12 @@ impl CheckRow {
 
 /// Decodes a hex-encoded column. An empty string means `NULL`, because these columns never store
 /// empty values.
-fn bytes(column: &'static str, digits: Option<String>) -> Result<Option<Vec<u8>>, StoreError> {
+fn decode_hex_column(column: &'static str, digits: Option<String>) -> Result<Option<Vec<u8>>, StoreError> {
     let digits = digits.filter(|digits| !digits.is_empty());
-    digits.map(|digits| hex::decode(digits).map_err(|error| unreadable(column, error))).transpose()
+    digits.map(|digits| hex::decode(digits).map_err(|error| column_error(column, error))).transpose()
 }
 
-fn unreadable(
+fn column_error(
     column: &'static str,
     error: impl std::error::Error + Send + Sync + 'static,
 ) -> StoreError {

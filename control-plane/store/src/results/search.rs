@@ -4,8 +4,8 @@
 //! cutoff derived from the stored check counts, and the next request resumes from there.
 
 use super::read::{Filter, filtered_page};
-use super::{Outcomes, Position, StoredResult};
-use crate::limits::{SEARCHED_DAYS, SEARCHED_RESULTS};
+use super::{OutcomeSet, Position, StoredResult};
+use crate::limits::{MAX_SCANNED_SEGMENTS, MAX_SCANNED_RESULTS};
 use crate::params;
 use crate::series::{self, Series};
 use crate::{StoreError, Tx};
@@ -16,7 +16,7 @@ use std::ops::RangeInclusive;
 
 /// A page of search results.
 #[derive(Debug)]
-pub struct Found {
+pub struct SearchPage {
     /// Matching results, most recent first. This can be empty even if later pages contain matches.
     pub results: Vec<StoredResult>,
     /// The cursor for the next page, or `None` if the search is complete.
@@ -31,18 +31,18 @@ pub async fn search(
     mut filter: Filter<'_>,
     before: Option<Position>,
     limit: usize,
-) -> Result<Found, StoreError> {
-    let newest =
-        before.map_or(TimestampMicros::MAX, |before| before.due_us).min(*filter.due_us.end());
-    filter.due_us = *filter.due_us.start()..=newest;
+) -> Result<SearchPage, StoreError> {
+    let max_due_us =
+        before.map_or(TimestampMicros::MAX, |before| before.due).min(*filter.due.end());
+    filter.due = *filter.due.start()..=max_due_us;
 
-    let mut stop = None;
-    if filter.outcomes != Outcomes::ALL {
-        let all = series::of_monitor(tx, organisation_id, monitor_id, filter.region).await?;
-        let packed = packed_stop(tx, &all, &filter.due_us).await?;
-        stop = packed.max(recent_stop(tx, &all, &filter.due_us).await?);
+    let mut cutoff = None;
+    if filter.outcomes != OutcomeSet::ALL {
+        let all_series = series::list_for_monitor(tx, organisation_id, monitor_id, filter.region).await?;
+        let packed_cutoff = segment_scan_cutoff(tx, &all_series, &filter.due).await?;
+        cutoff = packed_cutoff.max(row_scan_cutoff(tx, &all_series, &filter.due).await?);
     }
-    filter.due_us = stop.unwrap_or(*filter.due_us.start())..=newest;
+    filter.due = cutoff.unwrap_or(*filter.due.start())..=max_due_us;
 
     let mut results =
         filtered_page(tx, organisation_id, monitor_id, &filter, before, limit + 1).await?;
@@ -50,27 +50,27 @@ pub async fn search(
     results.truncate(limit);
     let next = match has_more {
         true => results.last().map(|result| result.position),
-        false => stop.map(|due_us| Position::after_all_at(due_us - Micros::MICROSECOND)),
+        false => cutoff.map(|due_us| Position::upper_bound(due_us - Micros::MICROSECOND)),
     };
-    Ok(Found { results, next })
+    Ok(SearchPage { results, next })
 }
 
 /// Returns the start of the oldest segment that this request should scan, or `None` if it can scan
 /// all of `range`.
 ///
 /// At least one day is always scanned.
-async fn packed_stop(
+async fn segment_scan_cutoff(
     tx: &mut Tx,
-    all: &[Series],
+    all_series: &[Series],
     range: &RangeInclusive<TimestampMicros>,
 ) -> Result<Option<TimestampMicros>, StoreError> {
     const SQL: &str = "SELECT day, checks FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day DESC LIMIT $4";
 
-    let (first, last) = (epoch_day(*range.start()), epoch_day(*range.end()));
+    let (first_day, last_day) = (epoch_day(*range.start()), epoch_day(*range.end()));
     let mut days: Vec<(i64, i64)> = Vec::new();
-    for series in all {
-        for row in tx.fetch_all(SQL, params![series.id, first, last, SEARCHED_DAYS + 1]).await? {
+    for series in all_series {
+        for row in tx.fetch_all(SQL, params![series.id, first_day, last_day, MAX_SCANNED_SEGMENTS + 1]).await? {
             days.push((row.get("day")?, row.get("checks")?));
         }
     }
@@ -78,10 +78,10 @@ async fn packed_stop(
 
     let (mut searched_days, mut searched_results) = (0, 0);
     for pair in days.windows(2) {
-        let ((day, checks), (older, _)) = (pair[0], pair[1]);
+        let ((day, checks), (older_day, _)) = (pair[0], pair[1]);
         searched_days += 1;
         searched_results += checks;
-        if older < day && (searched_days >= SEARCHED_DAYS || searched_results >= SEARCHED_RESULTS) {
+        if older_day < day && (searched_days >= MAX_SCANNED_SEGMENTS || searched_results >= MAX_SCANNED_RESULTS) {
             return Ok(Some(TimestampMicros::UNIX_EPOCH + day * DAY_US));
         }
     }
@@ -90,19 +90,19 @@ async fn packed_stop(
 
 /// Returns the oldest due time that this request should scan in the `checks` table, which can be
 /// large if compaction is behind.
-async fn recent_stop(
+async fn row_scan_cutoff(
     tx: &mut Tx,
-    all: &[Series],
+    all_series: &[Series],
     range: &RangeInclusive<TimestampMicros>,
 ) -> Result<Option<TimestampMicros>, StoreError> {
     const SQL: &str = "SELECT due_us FROM checks
         WHERE series = $1 AND due_us BETWEEN $2 AND $3 ORDER BY due_us DESC LIMIT 1 OFFSET $4";
-    let each = SEARCHED_RESULTS / i64::try_from(all.len().max(1)).unwrap_or(1);
-    let mut stop = None;
-    for series in all {
-        let values = params![series.id, *range.start(), *range.end(), each];
+    let rows_per_series = MAX_SCANNED_RESULTS / i64::try_from(all_series.len().max(1)).unwrap_or(1);
+    let mut cutoff = None;
+    for series in all_series {
+        let values = params![series.id, *range.start(), *range.end(), rows_per_series];
         let row = tx.fetch_optional(SQL, values).await?;
-        stop = stop.max(row.map(|row| row.get::<TimestampMicros>("due_us")).transpose()?);
+        cutoff = cutoff.max(row.map(|row| row.get::<TimestampMicros>("due_us")).transpose()?);
     }
-    Ok(stop)
+    Ok(cutoff)
 }

@@ -1,8 +1,8 @@
 //! Reads the results in a time range from all result tables.
 
-use super::Outcomes;
-use super::old::selected_old;
-use super::recent::selected_recent;
+use super::OutcomeSet;
+use super::old::select_legacy;
+use super::recent::select_recent;
 use crate::params;
 use crate::series::{self, Series};
 use crate::{StoreError, Tx, segments};
@@ -23,113 +23,113 @@ pub enum Direction {
 #[derive(Debug)]
 pub(super) struct Selection {
     pub(super) range: RangeInclusive<TimestampMicros>,
-    pub(super) outcomes: Outcomes,
+    pub(super) outcomes: OutcomeSet,
     pub(super) direction: Direction,
-    pub(super) most: usize,
+    pub(super) limit: usize,
 }
 
 impl Selection {
     /// Creates a selection that matches every outcome.
-    pub(super) fn all(
+    pub(super) fn any_outcome(
         range: RangeInclusive<TimestampMicros>,
         direction: Direction,
-        most: usize,
+        limit: usize,
     ) -> Self {
-        Self { range, outcomes: Outcomes::ALL, direction, most }
+        Self { range, outcomes: OutcomeSet::ALL, direction, limit }
     }
 
     /// Sorts, deduplicates and truncates checks read from several tables. Checks from segments must
     /// come first in the input.
-    pub(super) fn first_of(&self, mut found: Vec<StoredCheck>) -> Vec<StoredCheck> {
+    pub(super) fn merge(&self, mut checks: Vec<StoredCheck>) -> Vec<StoredCheck> {
         // A compacted check may have been received again as a row. The stable sort keeps the
         // compacted copy, which takes precedence until its day is compacted again.
-        found.sort_by_key(StoredCheck::sort_key);
-        found.dedup_by_key(|check| check.sort_key());
+        checks.sort_by_key(StoredCheck::sort_key);
+        checks.dedup_by_key(|check| check.sort_key());
         if self.direction == Direction::NewestFirst {
-            found.reverse();
+            checks.reverse();
         }
-        found.truncate(self.most);
-        found
+        checks.truncate(self.limit);
+        checks
     }
 }
 
 /// Returns up to `limit` of a series' results that were due in `range`, given in microseconds.
-pub async fn span(
+pub async fn load_range(
     tx: &mut Tx,
     series: &Series,
     range: RangeInclusive<TimestampMicros>,
     direction: Direction,
-    most: usize,
+    limit: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    selected(tx, series, &Selection::all(range, direction, most)).await
+    select_checks(tx, series, &Selection::any_outcome(range, direction, limit)).await
 }
 
 /// Returns a series' latest `limit` timestamped results, most recent first.
 ///
 /// Segments are only unpacked if there are too few uncompacted rows.
-pub async fn latest(
+pub async fn load_latest(
     tx: &mut Tx,
     series: &Series,
-    most: usize,
+    limit: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let selection = Selection::all(
+    let selection = Selection::any_outcome(
         TimestampMicros::UNIX_EPOCH..=TimestampMicros::MAX,
         Direction::NewestFirst,
-        most,
+        limit,
     );
-    let mut found = selected_recent(tx, series, &selection).await?;
-    if found.len() < most {
-        found = selected(tx, series, &selection).await?;
+    let mut checks = select_recent(tx, series, &selection).await?;
+    if checks.len() < limit {
+        checks = select_checks(tx, series, &selection).await?;
     }
-    found.retain(|check| check.row.confirmation_index >= 0);
-    Ok(selection.first_of(found))
+    checks.retain(|check| check.row.confirmation_index >= 0);
+    Ok(selection.merge(checks))
 }
 
 /// Like [`load_range`], but also filters by outcome.
 ///
 /// Searching for a rare outcome scans the entire range, so the caller must keep the range bounded.
-pub(super) async fn selected(
+pub(super) async fn select_checks(
     tx: &mut Tx,
     series: &Series,
     selection: &Selection,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let mut found = packed(tx, series, selection).await?;
-    found.extend(selected_old(tx, series, selection).await?);
-    found.extend(selected_recent(tx, series, selection).await?);
-    Ok(selection.first_of(found))
+    let mut checks = select_from_segments(tx, series, selection).await?;
+    checks.extend(select_legacy(tx, series, selection).await?);
+    checks.extend(select_recent(tx, series, selection).await?);
+    Ok(selection.merge(checks))
 }
 
-pub(super) async fn packed(
+pub(super) async fn select_from_segments(
     tx: &mut Tx,
     series: &Series,
     selection: &Selection,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let Selection { ref range, outcomes, direction, most } = *selection;
-    let (mut first, mut last) = (epoch_day(*range.start()), epoch_day(*range.end()));
+    let Selection { ref range, outcomes, direction, limit } = *selection;
+    let (mut first_day, mut last_day) = (epoch_day(*range.start()), epoch_day(*range.end()));
 
-    let mut found = Vec::new();
-    while found.len() < most && first <= last {
-        let Some((day, content)) = segments::next(tx, series.id, first..=last, direction).await?
+    let mut checks = Vec::new();
+    while checks.len() < limit && first_day <= last_day {
+        let Some((day, segment)) = segments::first_in_range(tx, series.id, first_day..=last_day, direction).await?
         else {
             break;
         };
 
-        let room = most - found.len();
-        let stored = |check| content.expand_check(check, series.monitor_id);
-        let within = content.checks().iter().filter(|check| range.contains(&check.due));
-        let within = within.filter(|check| outcomes.has(content.outcome(check)));
+        let remaining = limit - checks.len();
+        let to_stored = |check| segment.expand_check(check, series.monitor_id);
+        let in_range = segment.checks().iter().filter(|check| range.contains(&check.due));
+        let matching = in_range.filter(|check| outcomes.contains(segment.outcome(check)));
         match direction {
             Direction::OldestFirst => {
-                found.extend(within.take(room).map(stored));
-                first = day + 1;
+                checks.extend(matching.take(remaining).map(to_stored));
+                first_day = day + 1;
             }
             Direction::NewestFirst => {
-                found.extend(within.rev().take(room).map(stored));
-                last = day - 1;
+                checks.extend(matching.rev().take(remaining).map(to_stored));
+                last_day = day - 1;
             }
         }
     }
-    Ok(found)
+    Ok(checks)
 }
 
 /// Counts a monitor's results that were due in `range`, given in microseconds.
@@ -149,17 +149,17 @@ pub async fn count(
             WHERE s.organisation_id = $1 AND s.monitor_id = $2) AS n";
 
     let (start, end) = (*range.start(), *range.end());
-    let (first, last) = (epoch_day(start), epoch_day(end));
-    let values = params![organisation_id, monitor_id, start, end, first, last];
+    let (first_day, last_day) = (epoch_day(start), epoch_day(end));
+    let values = params![organisation_id, monitor_id, start, end, first_day, last_day];
     let row = tx.fetch_optional(SQL, values).await?;
     let mut count: i64 = row.map_or(Ok(0), |row| row.get("n"))?;
 
     // The range may cover only part of the first and last days, so count their checks individually.
-    for series in series::of_monitor(tx, organisation_id, monitor_id, None).await? {
-        for day in [Some(first), (last > first).then_some(last)].into_iter().flatten() {
-            let Some(day) = segments::get(tx, series.id, day).await? else { continue };
-            let within = day.checks().iter().filter(|check| range.contains(&check.due));
-            count += within.count() as i64;
+    for series in series::list_for_monitor(tx, organisation_id, monitor_id, None).await? {
+        for day in [Some(first_day), (last_day > first_day).then_some(last_day)].into_iter().flatten() {
+            let Some(segment) = segments::get(tx, series.id, day).await? else { continue };
+            let in_range = segment.checks().iter().filter(|check| range.contains(&check.due));
+            count += in_range.count() as i64;
         }
     }
     Ok(count)

@@ -1,10 +1,10 @@
 //! Reads short time ranges from many series using batched queries.
 
-use super::recent::all_recent;
-use super::span::{Direction, Selection, packed, selected};
+use super::recent::load_all_recent;
+use super::span::{Direction, Selection, select_from_segments, select_checks};
 use crate::params;
 use crate::series::Series;
-use crate::{StoreError, Tx, listed_id, rows_text};
+use crate::{StoreError, Tx, encode_json_uuid, encode_json_rows};
 use hyperverge_control_core::series::{StoredCheck, epoch_day};
 use hyperverge_control_core::time::TimestampMicros;
 use serde_json::json;
@@ -15,14 +15,14 @@ use std::ops::RangeInclusive;
 pub type SeriesRange<'a> = (&'a Series, RangeInclusive<TimestampMicros>);
 
 /// A range with more rows than this is queried separately instead of being batched.
-const SHARED_ROWS: i64 = 200;
+const MAX_ROWS_PER_BATCHED_RANGE: i64 = 200;
 
 /// Batch version of [`super::load_range()`], for distinct series.
-pub async fn spans(
+pub async fn load_ranges(
     tx: &mut Tx,
     ranges: &[SeriesRange<'_>],
     direction: Direction,
-    most: usize,
+    limit: usize,
 ) -> Result<Vec<Vec<StoredCheck>>, StoreError> {
     if ranges.is_empty() {
         return Ok(Vec::new());
@@ -39,37 +39,37 @@ pub async fn spans(
                 AND c.due_us BETWEEN l.from_us AND l.until_us LIMIT 1 OFFSET $2) IS NOT NULL AS is_alone
         FROM listed l");
 
-    let (mut alone, mut with_segments) = (BTreeSet::new(), BTreeSet::new());
-    for row in tx.fetch_all(sql, params![listed_ranges(ranges), SHARED_ROWS]).await? {
+    let (mut unbatched, mut with_segments) = (BTreeSet::new(), BTreeSet::new());
+    for row in tx.fetch_all(sql, params![ranges_to_json(ranges), MAX_ROWS_PER_BATCHED_RANGE]).await? {
         let series: i64 = row.get("series")?;
-        alone.extend(row.get::<bool>("is_alone")?.then_some(series));
+        unbatched.extend(row.get::<bool>("is_alone")?.then_some(series));
         with_segments.extend(row.get::<bool>("is_packed")?.then_some(series));
     }
 
-    let shared: Vec<_> = ranges.iter().filter(|(it, _)| !alone.contains(&it.id)).cloned().collect();
-    let (mut rows, mut found) = (all_recent(tx, &shared).await?, Vec::new());
+    let batched: Vec<_> = ranges.iter().filter(|(series, _)| !unbatched.contains(&series.id)).cloned().collect();
+    let (mut rows, mut results) = (load_all_recent(tx, &batched).await?, Vec::new());
     for (series, range) in ranges {
-        let selection = Selection::all(range.clone(), direction, most);
-        if alone.contains(&series.id) {
-            found.push(selected(tx, series, &selection).await?);
+        let selection = Selection::any_outcome(range.clone(), direction, limit);
+        if unbatched.contains(&series.id) {
+            results.push(select_checks(tx, series, &selection).await?);
             continue;
         }
 
         let mut checks = Vec::new();
         if with_segments.contains(&series.id) {
-            checks = packed(tx, series, &selection).await?;
+            checks = select_from_segments(tx, series, &selection).await?;
         }
         checks.extend(rows.remove(&series.id).unwrap_or_default());
-        found.push(selection.first_of(checks));
+        results.push(selection.merge(checks));
     }
-    Ok(found)
+    Ok(results)
 }
 
-pub(super) fn listed_ranges(ranges: &[SeriesRange<'_>]) -> String {
-    rows_text(ranges.iter().map(|(series, range)| {
+pub(super) fn ranges_to_json(ranges: &[SeriesRange<'_>]) -> String {
+    encode_json_rows(ranges.iter().map(|(series, range)| {
         json!({
-            "series": series.id, "organisation_id": listed_id(series.organisation_id),
-            "monitor_id": listed_id(series.monitor_id),
+            "series": series.id, "organisation_id": encode_json_uuid(series.organisation_id),
+            "monitor_id": encode_json_uuid(series.monitor_id),
             "from_us": range.start(), "until_us": range.end(),
             "first_day": epoch_day(*range.start()), "last_day": epoch_day(*range.end()),
         })

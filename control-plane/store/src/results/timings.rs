@@ -3,23 +3,23 @@
 
 use super::NewResult;
 use crate::params;
-use crate::{Dialect, StoreError, Tx, gather, gathered, rows_text};
+use crate::{Dialect, StoreError, Tx, fetch_json_rows, gathered, encode_json_rows};
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-type Optional = Option<Micros>;
+type NullableInt = Option<Micros>;
 type TimingRow = (
     TimestampMicros,
     i64,
     i64,
     Micros,
-    Optional,
-    Optional,
-    Optional,
-    Optional,
-    Optional,
+    NullableInt,
+    NullableInt,
+    NullableInt,
+    NullableInt,
+    NullableInt,
     Option<i64>,
     i64,
 );
@@ -41,7 +41,7 @@ macro_rules! select {
 /// time.
 ///
 /// Only the fields needed for charts and baselines are populated.
-pub async fn timings(
+pub async fn load_timings(
     tx: &mut Tx,
     series: i64,
     range: &RangeInclusive<TimestampMicros>,
@@ -51,21 +51,21 @@ pub async fn timings(
         "FROM checks k WHERE series = $1 AND due_us BETWEEN $2 AND $3 AND burst_index = 0"
     );
     let mut rows: Vec<TimingRow> =
-        gather(tx, sql, params![series, *range.start(), *range.end()]).await?;
+        fetch_json_rows(tx, sql, params![series, *range.start(), *range.end()]).await?;
     rows.sort_unstable_by_key(|row| row.0);
-    Ok(rows.into_iter().map(result).collect())
+    Ok(rows.into_iter().map(result_from_row).collect())
 }
 
 /// Like [`load_timings`], but for several series, each with its own start time. The returned map
 /// has an entry for every series.
-pub async fn timings_from(
+pub async fn load_timings_since(
     tx: &mut Tx,
     from_us: BTreeMap<i64, TimestampMicros>,
 ) -> Result<BTreeMap<i64, Vec<NewResult>>, StoreError> {
-    let mut found: BTreeMap<i64, Vec<NewResult>> =
+    let mut by_series: BTreeMap<i64, Vec<NewResult>> =
         from_us.keys().map(|id| (*id, Vec::new())).collect();
-    if found.is_empty() {
-        return Ok(found);
+    if by_series.is_empty() {
+        return Ok(by_series);
     }
 
     // `OFFSET 0` stops PostgreSQL from flattening the subquery and joining the whole table.
@@ -76,16 +76,16 @@ pub async fn timings_from(
             LATERAL (SELECT * FROM checks WHERE series = l.series AND due_us >= l.from_us AND burst_index = 0 OFFSET 0) k"),
     };
 
-    let list = rows_text(
+    let series_json = encode_json_rows(
         from_us.iter().map(|(series, from_us)| json!({ "series": series, "from_us": from_us })),
     );
-    let mut rows: Vec<TimingRow> = gather(tx, sql, params![list]).await?;
+    let mut rows: Vec<TimingRow> = fetch_json_rows(tx, sql, params![series_json]).await?;
     rows.sort_unstable_by_key(|row| row.0);
-    rows.into_iter().for_each(|row| found.entry(row.10).or_default().push(result(row)));
-    Ok(found)
+    rows.into_iter().for_each(|row| by_series.entry(row.10).or_default().push(result_from_row(row)));
+    Ok(by_series)
 }
 
-fn result(row: TimingRow) -> NewResult {
+fn result_from_row(row: TimingRow) -> NewResult {
     NewResult {
         due: row.0,
         revision: row.1,

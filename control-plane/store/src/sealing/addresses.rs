@@ -1,52 +1,52 @@
 //! Encrypts channel configurations, heartbeat ping keys and subscriber addresses.
 
-use crate::channel_secrets::conceal;
+use crate::channel_secrets::encrypt_config;
 use crate::params;
 use crate::{Row, StoreError, Tx, channels, heartbeats, status_subscribers};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::heartbeat::redact_log;
 
-pub(super) async fn channels(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    const READ: &str = "SELECT * FROM channels";
-    let mut sealed = 0;
-    for row in tx.fetch_all(READ, params![]).await? {
-        let mut channel = channels::read(&row)?;
+pub(super) async fn encrypt_channels(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
+    const SELECT: &str = "SELECT * FROM channels";
+    let mut changed = 0;
+    for row in tx.fetch_all(SELECT, params![]).await? {
+        let mut channel = channels::channel_from_row(&row)?;
         (channel.config, channel.sealed_config) =
-            conceal(keys, channel.organisation_id, channel.id, &channel.config)?;
+            encrypt_config(keys, channel.organisation_id, channel.id, &channel.config)?;
         if channel.sealed_config.is_some() {
             let revision = channel.revision;
-            sealed += u64::from(channels::update(tx, &channel, revision).await?);
+            changed += u64::from(channels::update(tx, &channel, revision).await?);
         }
     }
-    Ok(sealed)
+    Ok(changed)
 }
 
 /// Encrypts heartbeat ping keys, and redacts them from the jobs' logs.
-pub(super) async fn jobs(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    const READ: &str =
+pub(super) async fn encrypt_ping_keys(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
+    const SELECT: &str =
         "SELECT organisation_id, monitor_id, key_hash FROM heartbeats WHERE sealed_key IS NULL";
-    const WRITE: &str = "UPDATE heartbeat_reports SET log = $4
+    const UPDATE_LOG: &str = "UPDATE heartbeat_reports SET log = $4
         WHERE organisation_id = $1 AND monitor_id = $2 AND id = $3";
 
-    let rows = tx.fetch_all(READ, params![]).await?;
+    let rows = tx.fetch_all(SELECT, params![]).await?;
     for row in &rows {
         let job = (row.get("organisation_id")?, row.get("monitor_id")?);
         let key: String = row.get("key_hash")?;
         heartbeats::set_key(tx, keys, job, &key).await?;
-        for report in heartbeats::reports(tx, job.0, job.1).await? {
+        for report in heartbeats::list_reports(tx, job.0, job.1).await? {
             let log = redact_log(&report.log, &key);
             if log != report.log {
-                tx.execute(WRITE, params![job.0, job.1, report.id, log]).await?;
+                tx.execute(UPDATE_LOG, params![job.0, job.1, report.id, log]).await?;
             }
         }
     }
     Ok(rows.len() as u64)
 }
 
-pub(super) async fn subscribers(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    let plain = |row: &Row| match row.get::<Option<Vec<u8>>>("sealed_address") {
+pub(super) async fn encrypt_subscribers(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
+    let read_plaintext = |row: &Row| match row.get::<Option<Vec<u8>>>("sealed_address") {
         Ok(None) => row.get("address_hash").ok(),
         _ => None,
     };
-    Ok(status_subscribers::seal_all(tx, keys, plain).await?.0)
+    Ok(status_subscribers::reencrypt_all(tx, keys, read_plaintext).await?.0)
 }

@@ -8,11 +8,11 @@ use super::texts;
 use crate::{Dialect, StoreError, Tx, params};
 use hyperverge_protocol::redaction::redact_message;
 
-const NAME: &str = "redact_answers";
+const TASK_NAME: &str = "redact_answers";
 /// Maximum number of series read per step. A step ends early once it has `MAX_CHANGES_PER_STEP`
 /// changes.
-const SERIES: i64 = 50;
-const CHANGES: usize = 500;
+const MAX_SERIES_PER_STEP: i64 = 50;
+const MAX_CHANGES_PER_STEP: usize = 500;
 
 /// One batch of pending redactions. Compaction must not run between reading and writing it.
 #[derive(Debug)]
@@ -26,17 +26,17 @@ pub struct RedactionStep {
 impl RedactionStep {
     /// Prepares the next step, or returns `None` if redaction is complete.
     pub async fn read(tx: &mut Tx) -> Result<Option<Self>, StoreError> {
-        const POSITION: &str = "SELECT position FROM upkeep WHERE name = $1";
-        const NEXT: &str = "SELECT id FROM series WHERE id > $1 ORDER BY id LIMIT $2";
+        const SELECT_POSITION: &str = "SELECT position FROM upkeep WHERE name = $1";
+        const SELECT_NEXT_SERIES: &str = "SELECT id FROM series WHERE id > $1 ORDER BY id LIMIT $2";
 
-        let Some(row) = tx.fetch_optional(POSITION, params![NAME]).await? else { return Ok(None) };
+        let Some(row) = tx.fetch_optional(SELECT_POSITION, params![TASK_NAME]).await? else { return Ok(None) };
         let after: i64 = row.get("position")?;
 
         let mut step = Self { is_first: after == 0, series: Vec::new(), position: None };
-        for id in tx.fetch_as(NEXT, params![after, SERIES], |row| row.get("id")).await? {
+        for id in tx.fetch_as(SELECT_NEXT_SERIES, params![after, MAX_SERIES_PER_STEP], |row| row.get("id")).await? {
             step.series.push(RedactedSeries::read(tx, id, redact_message).await?);
             step.position = Some(id);
-            if step.series.iter().map(RedactedSeries::len).sum::<usize>() >= CHANGES {
+            if step.series.iter().map(RedactedSeries::len).sum::<usize>() >= MAX_CHANGES_PER_STEP {
                 break;
             }
         }
@@ -45,24 +45,24 @@ impl RedactionStep {
 
     /// Applies the redactions, and returns `true` if more steps remain.
     pub async fn write(self, tx: &mut Tx) -> Result<bool, StoreError> {
-        const MOVE: &str = "UPDATE upkeep SET position = $2 WHERE name = $1";
-        const END: &str = "DELETE FROM upkeep WHERE name = $1";
-        const OVERWRITE: &str = "INSERT INTO upkeep (name, position) VALUES ('overwrite_unused', 0)
+        const UPDATE_POSITION: &str = "UPDATE upkeep SET position = $2 WHERE name = $1";
+        const DELETE_TASK: &str = "DELETE FROM upkeep WHERE name = $1";
+        const SCHEDULE_OVERWRITE: &str = "INSERT INTO upkeep (name, position) VALUES ('overwrite_unused', 0)
             ON CONFLICT (name) DO UPDATE SET position = 0";
 
         if self.is_first {
-            texts::messages(tx, redact_message).await?;
+            texts::redact_quoted_messages(tx, redact_message).await?;
         }
         for series in self.series {
             series.write(tx).await?;
         }
 
         if let Some(position) = self.position {
-            return tx.execute(MOVE, params![NAME, position]).await.map(|_| true);
+            return tx.execute(UPDATE_POSITION, params![TASK_NAME, position]).await.map(|_| true);
         }
-        tx.execute(END, params![NAME]).await?;
+        tx.execute(DELETE_TASK, params![TASK_NAME]).await?;
         if tx.dialect() == Dialect::Sqlite {
-            tx.execute(OVERWRITE, params![]).await?;
+            tx.execute(SCHEDULE_OVERWRITE, params![]).await?;
         }
         Ok(false)
     }

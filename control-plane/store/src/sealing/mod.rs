@@ -27,15 +27,15 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::secrets::redact_cut_message;
 
 /// Number of rows read per query.
-const ROWS: i64 = 500;
+const BATCH_SIZE: i64 = 500;
 
 /// Runs any pending encryption and redaction tasks, and returns the number of rows changed.
-pub async fn seal_stored(store: &Store, keys: &Keys) -> Result<u64, StoreError> {
-    const DUE: &str = "SELECT name FROM upkeep
+pub async fn migrate_plaintext_secrets(store: &Store, keys: &Keys) -> Result<u64, StoreError> {
+    const SELECT_TASKS: &str = "SELECT name FROM upkeep
         WHERE name IN ('seal_secrets', 'clean_secrets', 'rewrite_audit_log')";
-    const TAKE: &str = "DELETE FROM upkeep
+    const CLAIM_TASKS: &str = "DELETE FROM upkeep
         WHERE name IN ('seal_secrets', 'clean_secrets', 'rewrite_audit_log') RETURNING name";
-    if store.read().await?.fetch_all(DUE, params![]).await?.is_empty() {
+    if store.read().await?.fetch_all(SELECT_TASKS, params![]).await?.is_empty() {
         return Ok(0);
     }
 
@@ -46,21 +46,21 @@ pub async fn seal_stored(store: &Store, keys: &Keys) -> Result<u64, StoreError> 
     }
 
     // A process that starts concurrently blocks here, and then finds no tasks left.
-    let due = tx.fetch_all(TAKE, params![]).await?;
-    let due: Vec<String> = due.iter().map(|row| row.get("name")).collect::<Result<_, _>>()?;
-    if due.is_empty() {
+    let rows = tx.fetch_all(CLAIM_TASKS, params![]).await?;
+    let tasks: Vec<String> = rows.iter().map(|row| row.get("name")).collect::<Result<_, _>>()?;
+    if tasks.is_empty() {
         return Ok(0);
     }
 
-    let is_due = |work: &str| due.iter().any(|name| name == work);
+    let is_pending = |task: &str| tasks.iter().any(|name| name == task);
     let mut changed = 0;
-    if is_due("seal_secrets") {
-        changed += seal_first_version(&mut tx, keys).await?;
+    if is_pending("seal_secrets") {
+        changed += migrate_v0_1_secrets(&mut tx, keys).await?;
     }
-    if is_due("seal_secrets") || is_due("clean_secrets") {
-        changed += clean(&mut tx, keys).await?;
+    if is_pending("seal_secrets") || is_pending("clean_secrets") {
+        changed += migrate_remaining_secrets(&mut tx, keys).await?;
     }
-    if is_due("rewrite_audit_log") {
+    if is_pending("rewrite_audit_log") {
         rewrite_audit_log(&mut tx).await?;
     }
 
@@ -86,30 +86,30 @@ macro_rules! rewritten {
 }
 
 /// Encrypts or redacts the secrets that only version 0.1.0 stored in plain text.
-async fn seal_first_version(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    let changed = addresses::channels(tx, keys).await?
-        + texts::targets(tx).await?
-        + monitors::parts(tx, keys).await?;
-    rewrite(tx, changed, rewritten!("channels", "deliveries", "assignment_set_parts")).await
+async fn migrate_v0_1_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
+    let changed = addresses::encrypt_channels(tx, keys).await?
+        + texts::redact_notice_targets(tx).await?
+        + monitors::encrypt_assignment_sets(tx, keys).await?;
+    rewrite_if_changed(tx, changed, rewritten!("channels", "deliveries", "assignment_set_parts")).await
 }
 
 /// Encrypts or redacts the secrets that releases after 0.1.0 also stored in plain text. This is
 /// idempotent.
-async fn clean(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    let specs = monitors::present(tx, keys).await? + monitors::revisions(tx, keys).await?;
-    let audited = texts::audited_steps(tx).await?;
-    let jobs = addresses::jobs(tx, keys).await?;
-    let subscribers = addresses::subscribers(tx, keys).await?;
+async fn migrate_remaining_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
+    let specs = monitors::encrypt_current_specs(tx, keys).await? + monitors::encrypt_revisions(tx, keys).await?;
+    let audit_entries = texts::redact_audit_log(tx).await?;
+    let jobs = addresses::encrypt_ping_keys(tx, keys).await?;
+    let subscribers = addresses::encrypt_subscribers(tx, keys).await?;
     let (results, copies) =
-        (results::messages(tx).await?, texts::messages(tx, redact_cut_message).await?);
+        (results::redact_results(tx).await?, texts::redact_quoted_messages(tx, redact_cut_message).await?);
 
-    let of_copies = rewritten!("region_states", "incidents", "incident_events", "deliveries");
-    Ok(rewrite(tx, specs, rewritten!("monitors", "monitor_revisions")).await?
-        + rewrite(tx, audited, rewritten!("audit_log")).await?
-        + rewrite(tx, jobs, rewritten!("heartbeats", "heartbeat_reports")).await?
-        + rewrite(tx, subscribers, rewritten!("status_subscribers")).await?
-        + rewrite(tx, results, rewritten!("checks", "segments")).await?
-        + rewrite(tx, copies, of_copies).await?)
+    let rewrite_copies = rewritten!("region_states", "incidents", "incident_events", "deliveries");
+    Ok(rewrite_if_changed(tx, specs, rewritten!("monitors", "monitor_revisions")).await?
+        + rewrite_if_changed(tx, audit_entries, rewritten!("audit_log")).await?
+        + rewrite_if_changed(tx, jobs, rewritten!("heartbeats", "heartbeat_reports")).await?
+        + rewrite_if_changed(tx, subscribers, rewritten!("status_subscribers")).await?
+        + rewrite_if_changed(tx, results, rewritten!("checks", "segments")).await?
+        + rewrite_if_changed(tx, copies, rewrite_copies).await?)
 }
 
 /// Rewrites the audit log to discard the old row versions left after a PostgreSQL migration
@@ -123,7 +123,7 @@ async fn rewrite_audit_log(tx: &mut Tx) -> Result<(), StoreError> {
 
 /// On PostgreSQL, runs the statements from [`rewritten!`] if any rows changed. Returns `changed`
 /// unmodified.
-async fn rewrite(
+async fn rewrite_if_changed(
     tx: &mut Tx,
     changed: u64,
     statements: &[&'static str],

@@ -1,44 +1,44 @@
 //! Encrypts the secrets in monitors, monitor revisions and assignment sets.
 
-use super::ROWS;
-use crate::assignments::sealed_part_place;
+use super::BATCH_SIZE;
+use crate::assignments::part_encryption_context;
 use crate::params;
-use crate::{Row, StoreError, Tx, json_text, specs};
+use crate::{Row, StoreError, Tx, to_json_column, specs};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::secrets;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-pub(super) async fn present(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    const READ: &str = "SELECT organisation_id, id, open_spec, sealed_spec FROM monitors
+pub(super) async fn encrypt_current_specs(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
+    const SELECT: &str = "SELECT organisation_id, id, open_spec, sealed_spec FROM monitors
         WHERE (organisation_id, id) > ($1, $2) ORDER BY organisation_id, id LIMIT $3";
-    const WRITE: &str = "UPDATE monitors SET open_spec = $3, sealed_spec = $4
+    const UPDATE: &str = "UPDATE monitors SET open_spec = $3, sealed_spec = $4
         WHERE organisation_id = $1 AND id = $2";
 
-    let (mut after, mut sealed) = ((OrganisationId::nil(), MonitorId::nil()), 0);
+    let (mut cursor, mut changed) = ((OrganisationId::nil(), MonitorId::nil()), 0);
     loop {
-        let rows = tx.fetch_all(READ, params![after.0, after.1, ROWS]).await?;
+        let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1, BATCH_SIZE]).await?;
         for row in &rows {
-            after = (row.get("organisation_id")?, row.get("id")?);
-            if let Some((open, whole)) = split(keys, after.0, after.1, row)? {
-                sealed += tx.execute(WRITE, params![after.0, after.1, open, whole]).await?;
+            cursor = (row.get("organisation_id")?, row.get("id")?);
+            if let Some((redacted, encrypted)) = redact_and_encrypt(keys, cursor.0, cursor.1, row)? {
+                changed += tx.execute(UPDATE, params![cursor.0, cursor.1, redacted, encrypted]).await?;
             }
         }
         if rows.is_empty() {
-            return Ok(sealed);
+            return Ok(changed);
         }
     }
 }
 
 /// Encrypts the secrets in monitor revisions. Secrets are dropped unless the revision is current or
 /// still assigned to an agent.
-pub(super) async fn revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    const READ: &str = "SELECT organisation_id, monitor_id, revision, open_spec, sealed_spec
+pub(super) async fn encrypt_revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
+    const SELECT: &str = "SELECT organisation_id, monitor_id, revision, open_spec, sealed_spec
         FROM monitor_revisions WHERE (organisation_id, monitor_id, revision) > ($1, $2, $3)
         ORDER BY organisation_id, monitor_id, revision LIMIT $4";
-    const WRITE: &str = "UPDATE monitor_revisions SET open_spec = $4, sealed_spec = $5
+    const UPDATE: &str = "UPDATE monitor_revisions SET open_spec = $4, sealed_spec = $5
         WHERE organisation_id = $1 AND monitor_id = $2 AND revision = $3";
-    const FORGET: &str = "UPDATE monitor_revisions SET sealed_spec = NULL
+    const ERASE_UNUSED_SECRETS: &str = "UPDATE monitor_revisions SET sealed_spec = NULL
         WHERE sealed_spec IS NOT NULL
             AND NOT EXISTS (SELECT 1 FROM monitors m
                 WHERE m.organisation_id = monitor_revisions.organisation_id
@@ -49,18 +49,18 @@ pub(super) async fn revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
                     AND a.monitor_id = monitor_revisions.monitor_id
                     AND a.revision = monitor_revisions.revision AND a.ended_at IS NULL)";
 
-    let (mut after, mut sealed) = ((OrganisationId::nil(), MonitorId::nil(), 0i64), 0);
+    let (mut cursor, mut changed) = ((OrganisationId::nil(), MonitorId::nil(), 0i64), 0);
     loop {
-        let rows = tx.fetch_all(READ, params![after.0, after.1, after.2, ROWS]).await?;
+        let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1, cursor.2, BATCH_SIZE]).await?;
         for row in &rows {
-            after = (row.get("organisation_id")?, row.get("monitor_id")?, row.get("revision")?);
-            if let Some((open, whole)) = split(keys, after.0, after.1, row)? {
-                let values = params![after.0, after.1, after.2, open, whole];
-                sealed += tx.execute(WRITE, values).await?;
+            cursor = (row.get("organisation_id")?, row.get("monitor_id")?, row.get("revision")?);
+            if let Some((redacted, encrypted)) = redact_and_encrypt(keys, cursor.0, cursor.1, row)? {
+                let values = params![cursor.0, cursor.1, cursor.2, redacted, encrypted];
+                changed += tx.execute(UPDATE, values).await?;
             }
         }
         if rows.is_empty() {
-            return Ok(sealed + tx.execute(FORGET, params![]).await?);
+            return Ok(changed + tx.execute(ERASE_UNUSED_SECRETS, params![]).await?);
         }
     }
 }
@@ -69,50 +69,50 @@ pub(super) async fn revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
 /// secrets.
 ///
 /// The original bytes are encrypted unchanged, so that agents' assignment sets stay the same.
-fn split(
+fn redact_and_encrypt(
     keys: &Keys,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     row: &Row,
 ) -> Result<Option<(String, Vec<u8>)>, StoreError> {
-    let Ok(spec) = specs::read(row) else { return Ok(None) };
-    let (open, sealed): (String, Option<Vec<u8>>) =
+    let Ok(spec) = specs::redacted_from_row(row) else { return Ok(None) };
+    let (stored_json, encrypted): (String, Option<Vec<u8>>) =
         (row.get("open_spec")?, row.get("sealed_spec")?);
-    let whole = specs::whole(keys, organisation_id, monitor_id, &open, sealed.as_deref()).ok();
-    let whole: Option<MonitorSpec> = whole.and_then(|json| serde_json::from_str(&json).ok());
+    let full_json = specs::decrypt(keys, organisation_id, monitor_id, &stored_json, encrypted.as_deref()).ok();
+    let full_spec: Option<MonitorSpec> = full_json.and_then(|json| serde_json::from_str(&json).ok());
 
     // Ignore the decrypted form if it uses named secrets, because their values may be in fields
     // that redaction doesn't cover.
-    let whole = whole.filter(|_| secrets::named::monitor_references(&spec).is_empty());
-    let shown = secrets::redact(whole.as_ref().unwrap_or(&spec));
-    if shown == spec {
+    let full_spec = full_spec.filter(|_| secrets::named::monitor_references(&spec).is_empty());
+    let redacted = secrets::redact(full_spec.as_ref().unwrap_or(&spec));
+    if redacted == spec {
         return Ok(None);
     }
 
-    let sealed = sealed.unwrap_or_else(|| specs::seal(keys, organisation_id, monitor_id, &open));
-    Ok(Some((json_text("open_spec", &shown)?, sealed)))
+    let encrypted = encrypted.unwrap_or_else(|| specs::encrypt(keys, organisation_id, monitor_id, &stored_json));
+    Ok(Some((to_json_column("open_spec", &redacted)?, encrypted)))
 }
 
-pub(super) async fn parts(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
-    const READ: &str = "SELECT organisation_id, agent_id, part, sealed_payload
+pub(super) async fn encrypt_assignment_sets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
+    const SELECT: &str = "SELECT organisation_id, agent_id, part, sealed_payload
         FROM assignment_set_parts WHERE (organisation_id, agent_id, part) > ($1, $2, $3)
         ORDER BY organisation_id, agent_id, part LIMIT $4";
-    const WRITE: &str = "UPDATE assignment_set_parts SET sealed_payload = $4
+    const UPDATE: &str = "UPDATE assignment_set_parts SET sealed_payload = $4
         WHERE organisation_id = $1 AND agent_id = $2 AND part = $3";
 
-    let (mut after, mut sealed) = ((OrganisationId::nil(), String::new(), 0i64), 0);
+    let (mut cursor, mut changed) = ((OrganisationId::nil(), String::new(), 0i64), 0);
     loop {
         // Use a small batch, because each part can be up to a megabyte.
-        let rows = tx.fetch_all(READ, params![after.0, &after.1, after.2, 16i64]).await?;
+        let rows = tx.fetch_all(SELECT, params![cursor.0, &cursor.1, cursor.2, 16i64]).await?;
         for row in &rows {
-            after = (row.get("organisation_id")?, row.get("agent_id")?, row.get("part")?);
+            cursor = (row.get("organisation_id")?, row.get("agent_id")?, row.get("part")?);
             let payload: Vec<u8> = row.get("sealed_payload")?;
-            let place = sealed_part_place(after.0, &after.1, after.2);
-            let payload = keys.seal(place.as_bytes(), &payload);
-            sealed += tx.execute(WRITE, params![after.0, &after.1, after.2, payload]).await?;
+            let context = part_encryption_context(cursor.0, &cursor.1, cursor.2);
+            let payload = keys.encrypt(context.as_bytes(), &payload);
+            changed += tx.execute(UPDATE, params![cursor.0, &cursor.1, cursor.2, payload]).await?;
         }
         if rows.is_empty() {
-            return Ok(sealed);
+            return Ok(changed);
         }
     }
 }

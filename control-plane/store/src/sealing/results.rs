@@ -7,7 +7,7 @@ use hyperverge_control_core::series::DaySegment;
 use hyperverge_protocol::redaction::redact_sample;
 
 /// A function that returns a redacted message, or `None` if the message contains no secrets.
-pub(super) type Redact = fn(&str) -> Option<String>;
+pub(super) type RedactFn = fn(&str) -> Option<String>;
 
 /// Redacted rows and segments for one series, ready to be written.
 #[derive(Debug, Default)]
@@ -26,12 +26,12 @@ struct RedactedRow {
 }
 
 /// Redacts the results of every monitor that has ever been a flow or used login credentials.
-pub(super) async fn messages(tx: &mut Tx) -> Result<u64, StoreError> {
-    const SERIES: &str = r#"SELECT id FROM series WHERE (organisation_id, monitor_id) IN
+pub(super) async fn redact_results(tx: &mut Tx) -> Result<u64, StoreError> {
+    const SELECT_SERIES: &str = r#"SELECT id FROM series WHERE (organisation_id, monitor_id) IN
         (SELECT organisation_id, monitor_id FROM monitor_revisions
             WHERE open_spec LIKE '%"kind":"flow"%' OR open_spec LIKE '%"login":%"password":%')"#;
     let mut changed = 0;
-    for series in tx.fetch_all(SERIES, params![]).await? {
+    for series in tx.fetch_all(SELECT_SERIES, params![]).await? {
         let redacted = RedactedSeries::read(tx, series.get("id")?, redact_cut_message).await?;
         changed += redacted.write(tx).await?;
     }
@@ -41,28 +41,28 @@ pub(super) async fn messages(tx: &mut Tx) -> Result<u64, StoreError> {
 impl RedactedSeries {
     /// Reads and redacts a series' results. Corrupt segments are skipped so that they don't block
     /// the rest.
-    pub(super) async fn read(tx: &mut Tx, series: i64, redact: Redact) -> Result<Self, StoreError> {
-        const ROWS: &str = "SELECT due_us, revision, burst_index, message, sample FROM checks
+    pub(super) async fn read(tx: &mut Tx, series: i64, redact: RedactFn) -> Result<Self, StoreError> {
+        const SELECT_CHECKS: &str = "SELECT due_us, revision, burst_index, message, sample FROM checks
             WHERE series = $1 AND message IS NOT NULL";
-        const DAYS: &str = "SELECT day, body FROM segments WHERE series = $1";
+        const SELECT_SEGMENTS: &str = "SELECT day, body FROM segments WHERE series = $1";
 
-        let mut found = Self { series, ..Self::default() };
-        for row in tx.fetch_all(ROWS, params![series]).await? {
+        let mut redacted = Self { series, ..Self::default() };
+        for row in tx.fetch_all(SELECT_CHECKS, params![series]).await? {
             let message = redact(&row.get::<String>("message")?);
             let sample = row.get::<Option<Vec<u8>>>("sample")?.as_deref().and_then(redact_sample);
             if message.is_some() || sample.is_some() {
                 let key = [row.get("due_us")?, row.get("revision")?, row.get("burst_index")?];
-                found.rows.push(RedactedRow { key, message, sample });
+                redacted.rows.push(RedactedRow { key, message, sample });
             }
         }
 
-        for row in tx.fetch_all(DAYS, params![series]).await? {
-            let Ok(mut content) = DaySegment::unpack(&row.get::<Vec<u8>>("body")?) else { continue };
-            if content.rewrite_text_fields(redact, redact_sample) {
-                found.days.push((row.get("day")?, content.pack()));
+        for row in tx.fetch_all(SELECT_SEGMENTS, params![series]).await? {
+            let Ok(mut segment) = DaySegment::unpack(&row.get::<Vec<u8>>("body")?) else { continue };
+            if segment.rewrite_text_fields(redact, redact_sample) {
+                redacted.days.push((row.get("day")?, segment.pack()));
             }
         }
-        Ok(found)
+        Ok(redacted)
     }
 
     pub(super) fn len(&self) -> usize {
@@ -71,18 +71,18 @@ impl RedactedSeries {
 
     /// Writes the redacted data and returns the number of rows changed.
     pub(super) async fn write(self, tx: &mut Tx) -> Result<u64, StoreError> {
-        const ROW: &str =
+        const UPDATE_CHECK: &str =
             "UPDATE checks SET message = COALESCE($5, message), sample = COALESCE($6, sample)
             WHERE series = $1 AND due_us = $2 AND revision = $3 AND burst_index = $4";
-        const DAY: &str = "UPDATE segments SET body = $3 WHERE series = $1 AND day = $2";
+        const UPDATE_SEGMENT: &str = "UPDATE segments SET body = $3 WHERE series = $1 AND day = $2";
 
         let mut changed = 0;
         for RedactedRow { key: [due_us, revision, index], message, sample } in self.rows {
             let values = params![self.series, due_us, revision, index, message, sample];
-            changed += tx.execute(ROW, values).await?;
+            changed += tx.execute(UPDATE_CHECK, values).await?;
         }
         for (day, body) in self.days {
-            changed += tx.execute(DAY, params![self.series, day, body]).await?;
+            changed += tx.execute(UPDATE_SEGMENT, params![self.series, day, body]).await?;
         }
         Ok(changed)
     }

@@ -1,7 +1,7 @@
 //! Removes copies of secrets from notifications, incidents and the audit log.
 
-use super::ROWS;
-use super::results::Redact;
+use super::BATCH_SIZE;
+use super::results::RedactFn;
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_core::ids::OrganisationId;
@@ -44,17 +44,17 @@ macro_rules! quoting {
 }
 
 /// Redacts the target URLs in stored notifications, which may contain secrets.
-pub(super) async fn targets(tx: &mut Tx) -> Result<u64, StoreError> {
+pub(super) async fn redact_notice_targets(tx: &mut Tx) -> Result<u64, StoreError> {
     let redact = |notice: &mut Value| {
         if let Some(Value::String(target)) = notice.get_mut("target") {
             *target = redact_target(target);
         }
     };
-    change(tx, texts!("deliveries", "id", "notice", "%://%=%"), |text| in_json(text, redact)).await
+    redact_column(tx, texts!("deliveries", "id", "notice", "%://%=%"), |text| transform_json(text, redact)).await
 }
 
 /// Redacts the old and new flow steps recorded in audit log entries.
-pub(super) async fn audited_steps(tx: &mut Tx) -> Result<u64, StoreError> {
+pub(super) async fn redact_audit_log(tx: &mut Tx) -> Result<u64, StoreError> {
     let redact = |changes: &mut Value| {
         let versions = changes.get_mut("flow.steps").and_then(Value::as_array_mut);
         for version in versions.into_iter().flatten() {
@@ -65,39 +65,39 @@ pub(super) async fn audited_steps(tx: &mut Tx) -> Result<u64, StoreError> {
         }
     };
     let column = texts!("audit_log", "id", "changes", "%flow.steps%{{%");
-    change(tx, column, |text| in_json(text, redact)).await
+    redact_column(tx, column, |text| transform_json(text, redact)).await
 }
 
 /// Redacts the result messages quoted in region states, incidents and notifications.
-pub(super) async fn messages(tx: &mut Tx, redact: Redact) -> Result<u64, StoreError> {
+pub(super) async fn redact_quoted_messages(tx: &mut Tx, redact: RedactFn) -> Result<u64, StoreError> {
     let states = quoting!("region_states", "monitor_id", "message");
-    let mut changed = change(tx, states, redact).await?;
+    let mut changed = redact_column(tx, states, redact).await?;
     for column in [
         quoting!("incidents", "id", "regions"),
         quoting!("incident_events", "incident_id", "evidence"),
         quoting!("deliveries", "id", "notice"),
     ] {
         changed +=
-            change(tx, column, |text| in_json(text, |json| redact_messages(json, redact))).await?;
+            redact_column(tx, column, |text| transform_json(text, |json| redact_json_strings(json, redact))).await?;
     }
     Ok(changed)
 }
 
-fn redact_messages(json: &mut Value, redact: Redact) {
+fn redact_json_strings(json: &mut Value, redact: RedactFn) {
     match json {
         Value::String(text) => {
-            if let Some(shown) = redact(text) {
-                *text = shown;
+            if let Some(redacted) = redact(text) {
+                *text = redacted;
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(|it| redact_messages(it, redact)),
-        Value::Object(fields) => fields.values_mut().for_each(|it| redact_messages(it, redact)),
+        Value::Array(items) => items.iter_mut().for_each(|item| redact_json_strings(item, redact)),
+        Value::Object(fields) => fields.values_mut().for_each(|value| redact_json_strings(value, redact)),
         _ => {}
     }
 }
 
 /// Applies `redact` to a JSON document. Returns `None` if nothing changed.
-fn in_json(text: &str, redact: impl Fn(&mut Value)) -> Option<String> {
+fn transform_json(text: &str, redact: impl Fn(&mut Value)) -> Option<String> {
     let before: Value = serde_json::from_str(text).ok()?;
     let mut after = before.clone();
     redact(&mut after);
@@ -105,19 +105,19 @@ fn in_json(text: &str, redact: impl Fn(&mut Value)) -> Option<String> {
 }
 
 /// Applies `redact` to each matching value in a column, and returns the number of rows changed.
-async fn change(
+async fn redact_column(
     tx: &mut Tx,
     column: Column,
     redact: impl Fn(&str) -> Option<String>,
 ) -> Result<u64, StoreError> {
-    let (mut after, mut changed) = ((OrganisationId::nil(), Uuid::nil()), 0);
+    let (mut cursor, mut changed) = ((OrganisationId::nil(), Uuid::nil()), 0);
     loop {
-        let rows = tx.fetch_all(column.read, params![after.0, after.1, ROWS]).await?;
+        let rows = tx.fetch_all(column.read, params![cursor.0, cursor.1, BATCH_SIZE]).await?;
         for row in &rows {
-            after = (row.get("organisation_id")?, row.get("id")?);
+            cursor = (row.get("organisation_id")?, row.get("id")?);
             let text: String = row.get("text")?;
-            if let Some(shown) = redact(&text) {
-                changed += tx.execute(column.write, params![after.0, after.1, text, shown]).await?;
+            if let Some(redacted) = redact(&text) {
+                changed += tx.execute(column.write, params![cursor.0, cursor.1, text, redacted]).await?;
             }
         }
         if rows.is_empty() {

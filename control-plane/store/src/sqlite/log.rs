@@ -7,7 +7,7 @@
 //! A checkpoint holds the write lock. With a concurrent writer it would never catch up, and the WAL
 //! would keep growing.
 
-use crate::limits::{SQLITE_LOG_COMMITS, SQLITE_PAUSE};
+use crate::limits::{SQLITE_COMMITS_PER_CHECKPOINT, SQLITE_CHECKPOINT_IDLE_TIME};
 use hyperverge_logging::debug;
 use sqlx::SqlitePool;
 use std::sync::Arc;
@@ -16,44 +16,44 @@ use tokio::sync::Mutex;
 
 /// Runs WAL checkpoints for one database when it is idle.
 #[derive(Debug)]
-pub(super) struct Log {
+pub(super) struct Checkpointer {
     writer: SqlitePool,
-    turn: Arc<Mutex<()>>,
+    write_lock: Arc<Mutex<()>>,
     /// Number of commits since the last checkpoint.
     commits: AtomicU64,
 }
 
-impl Log {
-    pub(super) fn new(writer: SqlitePool, turn: Arc<Mutex<()>>) -> Arc<Self> {
-        Arc::new(Self { writer, turn, commits: AtomicU64::new(0) })
+impl Checkpointer {
+    pub(super) fn new(writer: SqlitePool, write_lock: Arc<Mutex<()>>) -> Arc<Self> {
+        Arc::new(Self { writer, write_lock, commits: AtomicU64::new(0) })
     }
 
     /// Records a commit. Once enough have accumulated, schedules a checkpoint that runs if the
     /// database stays idle.
-    pub(super) fn committed(self: Arc<Self>) {
+    pub(super) fn on_commit(self: Arc<Self>) {
         let commits = self.commits.fetch_add(1, Ordering::Relaxed) + 1;
-        if commits < SQLITE_LOG_COMMITS {
+        if commits < SQLITE_COMMITS_PER_CHECKPOINT {
             return;
         }
         tokio::spawn(async move {
-            tokio::time::sleep(SQLITE_PAUSE).await;
-            if let Err(error) = self.copy_if_idle(commits).await {
+            tokio::time::sleep(SQLITE_CHECKPOINT_IDLE_TIME).await;
+            if let Err(error) = self.checkpoint_if_idle(commits).await {
                 debug!(%error, "SQLite's log is not copied; its commits are safe in it");
             }
         });
     }
 
-    async fn copy_if_idle(&self, commits: u64) -> Result<(), sqlx::Error> {
-        if self.commits.load(Ordering::Relaxed) != commits {
+    async fn checkpoint_if_idle(&self, expected_commits: u64) -> Result<(), sqlx::Error> {
+        if self.commits.load(Ordering::Relaxed) != expected_commits {
             return Ok(());
         }
-        let Ok(_turn) = self.turn.try_lock() else { return Ok(()) };
+        let Ok(_guard) = self.write_lock.try_lock() else { return Ok(()) };
         self.commits.store(0, Ordering::Relaxed);
 
         let mut connection = self.writer.acquire().await?;
-        let copied = sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&mut *connection).await;
+        let result = sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&mut *connection).await;
         // Close the connection on error, because a full disk may leave it unable to write.
-        copied.map(drop).inspect_err(|_| connection.close_on_drop())
+        result.map(drop).inspect_err(|_| connection.close_on_drop())
     }
 }
 
@@ -65,26 +65,26 @@ mod tests {
     use std::time::Duration;
 
     #[tokio::test]
-    async fn a_pause_brings_small_commits_into_the_file() {
-        const MARK: &str = "written to the log first";
+    async fn idle_database_checkpoints_small_commits() {
+        const MARKER: &str = "written to the log first";
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("log.db");
         let database = Database::open(&format!("sqlite://{}", file.display())).await.unwrap();
-        let is_in_file = || String::from_utf8_lossy(&std::fs::read(&file).unwrap()).contains(MARK);
+        let is_checkpointed = || String::from_utf8_lossy(&std::fs::read(&file).unwrap()).contains(MARKER);
 
-        for number in 0..SQLITE_LOG_COMMITS {
-            assert!(!is_in_file(), "copied after {number} commits");
+        for number in 0..SQLITE_COMMITS_PER_CHECKPOINT {
+            assert!(!is_checkpointed(), "copied after {number} commits");
             let mut tx = database.begin().await.unwrap();
             let insert = "INSERT INTO upkeep (name, position) VALUES ($1, 0)";
-            tx.execute(insert, params![format!("{MARK} {number}")]).await.unwrap();
+            tx.execute(insert, params![format!("{MARKER} {number}")]).await.unwrap();
             tx.commit().await.unwrap();
         }
 
-        let copied = async {
-            while !is_in_file() {
+        let wait_for_checkpoint = async {
+            while !is_checkpointed() {
                 tokio::task::yield_now().await;
             }
         };
-        tokio::time::timeout(Duration::from_secs(30), copied).await.expect("the log is copied");
+        tokio::time::timeout(Duration::from_secs(30), wait_for_checkpoint).await.expect("the log is copied");
     }
 }

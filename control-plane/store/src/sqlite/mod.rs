@@ -13,15 +13,15 @@ mod results;
 mod unused;
 mod users;
 
-pub use unused::Overwritten;
-pub use users::user;
+pub use unused::OverwriteProgress;
+pub use users::find_lock_holder;
 
-use self::log::Log;
-use super::held::Held;
+use self::log::Checkpointer;
+use super::held::TxConnection;
 use super::tx::{Tx, TxKind};
 use super::value::RowKind;
 use super::{Row, StoreError, Value, migrator};
-use crate::limits::SQLITE_TURN;
+use crate::limits::SQLITE_WRITE_LOCK_TIMEOUT;
 use futures_util::TryStreamExt;
 use sqlx::error::ErrorKind;
 use sqlx::query::Query;
@@ -35,27 +35,27 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
-const READERS: u32 = 8;
+const MAX_READERS: u32 = 8;
 /// A 16 MiB page cache for the writer. A transaction that overflows the cache writes some pages
 /// twice.
-const WRITER_CACHE: &str = "-16384";
+const WRITER_CACHE_SIZE: &str = "-16384";
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A handle to an open SQLite database.
 #[derive(Debug, Clone)]
 pub(super) struct Database {
     writer: SqlitePool,
-    turn: Arc<Mutex<()>>,
+    write_lock: Arc<Mutex<()>>,
     readers: SqlitePool,
-    log: Arc<Log>,
+    checkpointer: Arc<Checkpointer>,
 }
 
 /// An open SQLite transaction. Write transactions hold the write lock.
 #[derive(Debug)]
 pub(super) struct Transaction {
-    held: Held<Sqlite>,
+    conn: TxConnection<Sqlite>,
     // Declared after `conn` so that the write lock is released after the connection is dropped.
-    writing: Option<(OwnedMutexGuard<()>, Arc<Log>)>,
+    write_guard: Option<(OwnedMutexGuard<()>, Arc<Checkpointer>)>,
 }
 
 impl Database {
@@ -71,10 +71,10 @@ impl Database {
             .pragma("secure_delete", "FAST")
             .foreign_keys(true);
         if url.contains(":memory:") {
-            return Err(StoreError::Url);
+            return Err(StoreError::InvalidUrl);
         }
 
-        users::wait_for_older(&options).await?;
+        users::wait_for_older_processes(&options).await?;
         let database = Self::connect(options).await?;
 
         // A process that starts concurrently blocks here, and then finds the migrations already
@@ -83,45 +83,45 @@ impl Database {
         migrator::sqlite().run(&mut *tx).await.map_err(StoreError::Migrate)?;
         tx.commit().await?;
 
-        require_durability(&database.writer).await?;
+        verify_durability(&database.writer).await?;
         Ok(database)
     }
 
-    pub(super) async fn connect_anew(&self) -> Result<Self, StoreError> {
+    pub(super) async fn reconnect(&self) -> Result<Self, StoreError> {
         Self::connect((*self.writer.connect_options()).clone()).await
     }
 
     async fn connect(options: SqliteConnectOptions) -> Result<Self, StoreError> {
         // Skip the health check on acquire: an idle file connection cannot break, and the check
         // costs two context switches.
-        let pool = |size| SqlitePoolOptions::new().max_connections(size).test_before_acquire(false);
-        let cached = options.clone().pragma("cache_size", WRITER_CACHE);
-        let writer = pool(1).connect_with(cached).await.map_err(StoreError::Open)?;
-        let readers = pool(READERS).connect_lazy_with(options.read_only(true));
+        let pool_options = |size| SqlitePoolOptions::new().max_connections(size).test_before_acquire(false);
+        let writer_options = options.clone().pragma("cache_size", WRITER_CACHE_SIZE);
+        let writer = pool_options(1).connect_with(writer_options).await.map_err(StoreError::Open)?;
+        let readers = pool_options(MAX_READERS).connect_lazy_with(options.read_only(true));
 
-        let turn = Arc::default();
-        let log = Log::new(writer.clone(), Arc::clone(&turn));
-        Ok(Self { writer, turn, readers, log })
+        let write_lock = Arc::default();
+        let checkpointer = Checkpointer::new(writer.clone(), Arc::clone(&write_lock));
+        Ok(Self { writer, write_lock, readers, checkpointer })
     }
 
-    pub(super) fn file(&self) -> std::path::PathBuf {
+    pub(super) fn path(&self) -> std::path::PathBuf {
         self.writer.connect_options().get_filename().to_owned()
     }
 
-    async fn take_turn(&self) -> Result<OwnedMutexGuard<()>, StoreError> {
-        let turn = tokio::time::timeout(SQLITE_TURN, self.turn.clone().lock_owned()).await;
-        turn.map_err(|_| StoreError::Busy(sqlx::Error::PoolTimedOut))
+    async fn acquire_write_lock(&self) -> Result<OwnedMutexGuard<()>, StoreError> {
+        let guard = tokio::time::timeout(SQLITE_WRITE_LOCK_TIMEOUT, self.write_lock.clone().lock_owned()).await;
+        guard.map_err(|_| StoreError::Busy(sqlx::Error::PoolTimedOut))
     }
 
     pub(super) async fn begin(&self) -> Result<Tx, StoreError> {
-        let turn = self.take_turn().await?;
-        let held = Held::begin(self.writer.acquire().await?, "BEGIN IMMEDIATE").await?;
-        Ok(Tx::new(TxKind::Sqlite(Transaction { held, writing: Some((turn, self.log.clone())) })))
+        let guard = self.acquire_write_lock().await?;
+        let conn = TxConnection::begin(self.writer.acquire().await?, "BEGIN IMMEDIATE").await?;
+        Ok(Tx::new(TxKind::Sqlite(Transaction { conn, write_guard: Some((guard, self.checkpointer.clone())) })))
     }
 
-    pub(super) async fn read(&self) -> Result<Tx, StoreError> {
-        let held = Held::begin(self.readers.acquire().await?, "BEGIN").await?;
-        Ok(Tx::new(TxKind::Sqlite(Transaction { held, writing: None })))
+    pub(super) async fn begin_read_only(&self) -> Result<Tx, StoreError> {
+        let conn = TxConnection::begin(self.readers.acquire().await?, "BEGIN").await?;
+        Ok(Tx::new(TxKind::Sqlite(Transaction { conn, write_guard: None })))
     }
 
     pub(super) async fn close(&self) {
@@ -131,7 +131,7 @@ impl Database {
 }
 
 /// Verifies that SQLite is actually using the durability settings that were requested.
-async fn require_durability(pool: &SqlitePool) -> Result<(), StoreError> {
+async fn verify_durability(pool: &SqlitePool) -> Result<(), StoreError> {
     let mode: String = sqlx::query_scalar("PRAGMA journal_mode").fetch_one(pool).await?;
     let synchronous: i64 = sqlx::query_scalar("PRAGMA synchronous").fetch_one(pool).await?;
     if mode != "wal" || synchronous < 2 {
@@ -155,26 +155,26 @@ impl Transaction {
         &mut self,
         sql: &'static str,
         params: Vec<Value>,
-        add: &mut (dyn FnMut(Row) + Send),
+        on_row: &mut (dyn FnMut(Row) + Send),
     ) -> Result<(), StoreError> {
         let query = sqlx::query_with(sql, bind(params)?);
-        let rows = self.held.connection().fetch(query).map_ok(|row| add(Row(RowKind::Sqlite(row))));
+        let rows = self.conn.connection().fetch(query).map_ok(|row| on_row(Row(RowKind::Sqlite(row))));
         let outcome = rows.try_collect::<()>().await;
-        Ok(self.held.settle(outcome, is_usable_after)?)
+        Ok(self.conn.record_result(outcome, is_usable_after)?)
     }
 
     pub(super) async fn commit(self) -> Result<(), StoreError> {
-        self.held.commit().await?;
-        if let Some((turn, log)) = self.writing {
-            drop(turn);
-            log.committed();
+        self.conn.commit().await?;
+        if let Some((guard, checkpointer)) = self.write_guard {
+            drop(guard);
+            checkpointer.on_commit();
         }
         Ok(())
     }
 
     async fn run(&mut self, query: Query<'_, Sqlite, SqliteArguments>) -> Result<u64, StoreError> {
-        let outcome = self.held.connection().execute(query).await;
-        Ok(self.held.settle(outcome, is_usable_after)?.rows_affected())
+        let outcome = self.conn.connection().execute(query).await;
+        Ok(self.conn.record_result(outcome, is_usable_after)?.rows_affected())
     }
 }
 
@@ -205,11 +205,11 @@ fn bind(params: Vec<Value>) -> Result<SqliteArguments, StoreError> {
 }
 
 /// Formats items as a JSON array of strings. The items must not need escaping.
-fn json_list<T: std::fmt::Display>(words: impl Iterator<Item = T>) -> String {
+fn json_list<T: std::fmt::Display>(items: impl Iterator<Item = T>) -> String {
     let mut list = String::from("[");
-    for word in words {
+    for item in items {
         list.push_str(if list.len() == 1 { "\"" } else { ",\"" });
-        list.push_str(&word.to_string());
+        list.push_str(&item.to_string());
         list.push('"');
     }
     list.push(']');

@@ -16,73 +16,73 @@ use sqlx::{Arguments, AssertSqlSafe};
 use std::sync::LazyLock;
 
 /// Rows per statement, in descending order. Each row binds 26 parameters, and SQLite allows 32,766.
-const SIZES: [usize; 4] = [128, 32, 8, 1];
-const ROW_PARAMS: usize = 26;
+const BATCH_SIZES: [usize; 4] = [128, 32, 8, 1];
+const PARAMS_PER_ROW: usize = 26;
 
-static STATEMENTS: LazyLock<[String; 4]> = LazyLock::new(|| SIZES.map(statement));
+static STATEMENTS: LazyLock<[String; 4]> = LazyLock::new(|| BATCH_SIZES.map(build_insert_sql));
 
-fn statement(rows: usize) -> String {
-    let row = format!("({})", ["?"; ROW_PARAMS].join(","));
+fn build_insert_sql(row_count: usize) -> String {
+    let row = format!("({})", ["?"; PARAMS_PER_ROW].join(","));
     format!(
         "INSERT INTO checks (series, due_us, revision, burst_index, slot, agent, outcome, late_us,
             total_us, resolve_us, connect_us, tls_us, processing_us, transfer_us, address, status,
             body_bytes, details, arrival_ms, behind_ms, burst_id, reason, message, sample,
             redirects, certificate_expires_s)
         VALUES {} ON CONFLICT DO NOTHING",
-        vec![row; rows].join(",")
+        vec![row; row_count].join(",")
     )
 }
 
 impl Transaction {
     /// See [`crate::results::insert`].
     pub(crate) async fn insert_checks(&mut self, rows: &[NewCheck<'_>]) -> Result<u64, StoreError> {
-        let mut stored = 0;
+        let mut inserted = 0;
         let mut rest = rows;
-        for (size, sql) in SIZES.iter().zip(STATEMENTS.iter()) {
-            let whole = rest.len() - rest.len() % size;
-            let (now, later) = rest.split_at(whole);
-            for chunk in now.chunks(*size) {
+        for (size, sql) in BATCH_SIZES.iter().zip(STATEMENTS.iter()) {
+            let batched_len = rest.len() - rest.len() % size;
+            let (batched, remainder) = rest.split_at(batched_len);
+            for chunk in batched.chunks(*size) {
                 let arguments = bind(chunk)
                     .map_err(|error| StoreError::Database(sqlx::Error::Encode(error)))?;
                 let query = sqlx::query_with(AssertSqlSafe(sql.as_str()), arguments);
-                stored += self.run(query).await?;
+                inserted += self.run(query).await?;
             }
-            rest = later;
+            rest = remainder;
         }
-        Ok(stored)
+        Ok(inserted)
     }
 }
 
 fn bind(checks: &[NewCheck<'_>]) -> Result<SqliteArguments, sqlx::error::BoxDynError> {
-    let mut a = SqliteArguments::default();
+    let mut args = SqliteArguments::default();
     for check in checks {
         let row = check.row;
-        a.add(check.series)?;
-        a.add(row.due.as_micros())?;
-        a.add(row.revision)?;
-        a.add(check.burst_index)?;
-        a.add(row.slot)?;
-        a.add(check.agent)?;
-        a.add(row.outcome)?;
-        a.add((row.started - row.due).as_micros())?;
-        a.add((row.ended - row.started).as_micros())?;
-        a.add(row.resolve.map(Micros::as_micros))?;
-        a.add(row.connect.map(Micros::as_micros))?;
-        a.add(row.tls.map(Micros::as_micros))?;
-        a.add(row.processing.map(Micros::as_micros))?;
-        a.add(row.transfer.map(Micros::as_micros))?;
-        a.add(row.address.clone())?;
-        a.add(row.status)?;
-        a.add(row.body_bytes)?;
-        a.add(row.details.clone())?;
-        a.add(check.arrival_ms.as_millis())?;
-        a.add(check.behind_ms.map(TimeDelta::as_millis))?;
-        a.add(check.burst_id.map(ConfirmationId::as_uuid))?;
-        a.add(row.reason.clone())?;
-        a.add(row.message.clone())?;
-        a.add(row.sample.clone())?;
-        a.add((row.redirects > 0).then_some(row.redirects))?;
-        a.add(row.certificate_expires_s)?;
+        args.add(check.series)?;
+        args.add(row.due.as_micros())?;
+        args.add(row.revision)?;
+        args.add(check.burst_index)?;
+        args.add(row.slot)?;
+        args.add(check.agent)?;
+        args.add(row.outcome)?;
+        args.add((row.started - row.due).as_micros())?;
+        args.add((row.ended - row.started).as_micros())?;
+        args.add(row.resolve.map(Micros::as_micros))?;
+        args.add(row.connect.map(Micros::as_micros))?;
+        args.add(row.tls.map(Micros::as_micros))?;
+        args.add(row.processing.map(Micros::as_micros))?;
+        args.add(row.transfer.map(Micros::as_micros))?;
+        args.add(row.address.clone())?;
+        args.add(row.status)?;
+        args.add(row.body_bytes)?;
+        args.add(row.details.clone())?;
+        args.add(check.arrival.as_millis())?;
+        args.add(check.behind.map(TimeDelta::as_millis))?;
+        args.add(check.burst_id.map(ConfirmationId::as_uuid))?;
+        args.add(row.reason.clone())?;
+        args.add(row.message.clone())?;
+        args.add(row.sample.clone())?;
+        args.add((row.redirects > 0).then_some(row.redirects))?;
+        args.add(row.certificate_expires_s)?;
     }
-    Ok(a)
+    Ok(args)
 }

@@ -5,7 +5,7 @@
 //! opening the database.
 
 use crate::StoreError;
-use crate::older::{SEALED, Wait};
+use crate::older::{ENCRYPTION_MIGRATION_VERSION, UpgradeWaiter};
 use rustix::process::{Flock, FlockType, fcntl_getlk};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection};
 use sqlx::{ConnectOptions, Connection};
@@ -13,7 +13,7 @@ use std::fs::File;
 use std::io;
 
 /// Describes another process that holds a lock on `file`, if any. `file` must be open for writing.
-pub fn user(file: &File) -> io::Result<Option<String>> {
+pub fn find_lock_holder(file: &File) -> io::Result<Option<String>> {
     let lock = fcntl_getlk(file, &Flock::from(FlockType::WriteLock))?;
     let lock = lock.filter(|lock| lock.typ != FlockType::Unlocked);
     // The PID is unavailable if the process is in another container.
@@ -21,31 +21,31 @@ pub fn user(file: &File) -> io::Result<Option<String>> {
 }
 
 /// Waits until no control plane of an older version has the file open.
-pub(super) async fn wait_for_older(options: &SqliteConnectOptions) -> Result<(), StoreError> {
+pub(super) async fn wait_for_older_processes(options: &SqliteConnectOptions) -> Result<(), StoreError> {
     let path = options.get_filename();
-    let failed = |error: io::Error| StoreError::Open(error.into());
-    let mut wait = Wait::begin();
-    while path.exists() && is_older(options).await? {
-        let file = File::options().read(true).write(true).open(path).map_err(failed)?;
-        let Some(who) = user(&file).map_err(failed)? else { return Ok(()) };
+    let open_error = |error: io::Error| StoreError::Open(error.into());
+    let mut waiter = UpgradeWaiter::new();
+    while path.exists() && predates_encryption(options).await? {
+        let file = File::options().read(true).write(true).open(path).map_err(open_error)?;
+        let Some(holder) = find_lock_holder(&file).map_err(open_error)? else { return Ok(()) };
         drop(file);
-        wait.on(format!("{who} uses {}", path.display())).await?;
+        waiter.wait_for(format!("{holder} uses {}", path.display())).await?;
     }
     Ok(())
 }
 
 /// Returns `true` if the database has a schema from before secrets were encrypted.
-async fn is_older(options: &SqliteConnectOptions) -> Result<bool, StoreError> {
-    const TABLES: &str = "SELECT COUNT(*) FROM sqlite_schema WHERE name = '_sqlx_migrations'";
-    const VERSION: &str = "SELECT COALESCE(MAX(version), 0) FROM _sqlx_migrations";
+async fn predates_encryption(options: &SqliteConnectOptions) -> Result<bool, StoreError> {
+    const COUNT_MIGRATION_TABLES: &str = "SELECT COUNT(*) FROM sqlite_schema WHERE name = '_sqlx_migrations'";
+    const SELECT_VERSION: &str = "SELECT COALESCE(MAX(version), 0) FROM _sqlx_migrations";
 
     let options = options.clone().create_if_missing(false);
     let mut connection: SqliteConnection = options.connect().await.map_err(StoreError::Open)?;
-    let tables: i64 = sqlx::query_scalar(TABLES).fetch_one(&mut connection).await?;
+    let tables: i64 = sqlx::query_scalar(COUNT_MIGRATION_TABLES).fetch_one(&mut connection).await?;
     let version: i64 = match tables {
         0 => 0,
-        _ => sqlx::query_scalar(VERSION).fetch_one(&mut connection).await?,
+        _ => sqlx::query_scalar(SELECT_VERSION).fetch_one(&mut connection).await?,
     };
     connection.close().await?;
-    Ok((1..SEALED).contains(&version))
+    Ok((1..ENCRYPTION_MIGRATION_VERSION).contains(&version))
 }

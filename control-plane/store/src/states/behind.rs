@@ -4,8 +4,8 @@
 //! Under overload, the task that stores `unknown` verdicts also falls behind, so code that displays
 //! a verdict must check for lag here.
 
-use super::{MonitorState, verdicts};
-use crate::limits::{BEHIND_AFTER_MS, BEHIND_AT_MOST_MS};
+use super::{MonitorState, load_verdicts};
+use crate::limits::{LAG_THRESHOLD, MAX_LAG};
 use crate::monitors::Monitor;
 use crate::{Row, StoreError, Tx, params};
 use hyperverge_control_core::correlation::Verdict;
@@ -18,23 +18,23 @@ use std::collections::BTreeMap;
 ///
 /// Agents with late heartbeats are included, because heartbeats and results wait for the same
 /// database.
-pub async fn lag(
+pub async fn max_result_lag(
     tx: &mut Tx,
     organisation_id: Option<OrganisationId>,
     now: Timestamp,
 ) -> Result<TimeDelta, StoreError> {
     const SQL: &str = "SELECT MIN(complete_through) AS through FROM agents
         WHERE ($1 OR organisation_id = $2) AND state = 'enrolled' AND lost_at IS NULL AND last_heartbeat_at > $3";
-    let (is_all, id) = (organisation_id.is_none(), organisation_id.unwrap_or_default());
-    let row = tx.fetch_optional(SQL, params![is_all, id, now - BEHIND_AT_MOST_MS]).await?;
-    let through: Option<Timestamp> = row.map_or(Ok(None), |row| row.get("through"))?;
-    Ok(through.map_or(TimeDelta::ZERO, |through| (now - through).max(TimeDelta::ZERO)))
+    let (all_organisations, id) = (organisation_id.is_none(), organisation_id.unwrap_or_default());
+    let row = tx.fetch_optional(SQL, params![all_organisations, id, now - MAX_LAG]).await?;
+    let watermark: Option<Timestamp> = row.map_or(Ok(None), |row| row.get("through"))?;
+    Ok(watermark.map_or(TimeDelta::ZERO, |watermark| (now - watermark).max(TimeDelta::ZERO)))
 }
 
 /// Monitors whose agents are all lagging by at least three check intervals and at least
 /// [`LAG_THRESHOLD_MS`].
 #[derive(Debug, Default)]
-pub struct Behind {
+pub struct LaggingMonitors {
     /// When each monitor started lagging, keyed by monitor ID.
     since: BTreeMap<MonitorId, Timestamp>,
 }
@@ -52,29 +52,29 @@ macro_rules! behind {
     };
 }
 
-impl Behind {
+impl LaggingMonitors {
     /// Finds the lagging monitors among `monitor_ids`, or among all monitors if it is `None`.
     ///
     /// This needs only one cheap query when no agent is lagging.
-    pub async fn read(
+    pub async fn load(
         tx: &mut Tx,
         organisation_id: OrganisationId,
-        among: Option<&[MonitorId]>,
+        monitor_ids: Option<&[MonitorId]>,
     ) -> Result<Self, StoreError> {
         let now = tx.now().await?;
-        if lag(tx, Some(organisation_id), now).await? <= BEHIND_AFTER_MS {
+        if max_result_lag(tx, Some(organisation_id), now).await? <= LAG_THRESHOLD {
             return Ok(Self::default());
         }
 
-        let mut values = params![organisation_id, now, BEHIND_AFTER_MS];
-        values.extend(among.map(|ids| ids.to_vec().into()));
-        let sql = match (among, tx.dialect()) {
+        let mut values = params![organisation_id, now, LAG_THRESHOLD];
+        values.extend(monitor_ids.map(|ids| ids.to_vec().into()));
+        let sql = match (monitor_ids, tx.dialect()) {
             (None, _) => behind!(""),
             (_, crate::Dialect::Postgres) => behind!(" AND a.monitor_id = ANY($4)"),
             _ => behind!(" AND a.monitor_id IN (SELECT unhex(value) FROM json_each($4))"),
         };
-        let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("since")?));
-        Ok(Self { since: tx.fetch_as(sql, values, read).await?.into_iter().collect() })
+        let parse_row = |row: &Row| Ok((row.get("monitor_id")?, row.get("since")?));
+        Ok(Self { since: tx.fetch_as(sql, values, parse_row).await?.into_iter().collect() })
     }
 
     pub fn is_empty(&self) -> bool {
@@ -87,7 +87,7 @@ impl Behind {
 
     /// Returns the verdict to display and its start time. A stored `up` becomes `unknown` if the
     /// monitor is lagging.
-    pub fn shown(
+    pub fn display_verdict(
         &self,
         monitor_id: MonitorId,
         (verdict, since): (Verdict, Timestamp),
@@ -101,30 +101,30 @@ impl Behind {
 
 /// Like [`load_verdicts()`], but adjusted for result lag so that the verdicts can be shown to
 /// users.
-pub async fn shown_verdicts(
+pub async fn load_display_verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
 ) -> Result<BTreeMap<MonitorId, MonitorState>, StoreError> {
-    let behind = Behind::read(tx, organisation_id, Some(monitor_ids)).await?;
-    let mut states = verdicts(tx, organisation_id, monitor_ids.to_vec()).await?;
+    let lagging = LaggingMonitors::load(tx, organisation_id, Some(monitor_ids)).await?;
+    let mut states = load_verdicts(tx, organisation_id, monitor_ids.to_vec()).await?;
     for (id, state) in &mut states {
-        (state.verdict, state.since) = behind.shown(*id, (state.verdict, state.since));
+        (state.verdict, state.since) = lagging.display_verdict(*id, (state.verdict, state.since));
     }
     Ok(states)
 }
 
 /// Prepares monitors for display by changing `up` to `unknown` where results are lagging.
-pub async fn show(
+pub async fn apply_display_verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitors: &mut [Monitor],
 ) -> Result<(), StoreError> {
     let ids: Vec<MonitorId> = monitors.iter().map(|monitor| monitor.id).collect();
-    let behind = Behind::read(tx, organisation_id, Some(&ids)).await?;
-    for monitor in monitors.iter_mut().filter(|it| it.verdict == Verdict::Up.as_str()) {
-        behind
-            .shown(monitor.id, (Verdict::Up, Timestamp::UNIX_EPOCH))
+    let lagging = LaggingMonitors::load(tx, organisation_id, Some(&ids)).await?;
+    for monitor in monitors.iter_mut().filter(|monitor| monitor.verdict == Verdict::Up.as_str()) {
+        lagging
+            .display_verdict(monitor.id, (Verdict::Up, Timestamp::UNIX_EPOCH))
             .0
             .as_str()
             .clone_into(&mut monitor.verdict);

@@ -33,17 +33,17 @@ pub async fn delayed_until(
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, Timestamp>, StoreError> {
-    let mut found = BTreeMap::new();
+    let mut by_monitor = BTreeMap::new();
     if monitor_ids.is_empty() {
-        return Ok(found);
+        return Ok(by_monitor);
     }
 
     let now = tx.now().await?;
-    let since = listening_since(&presence::listeners(tx, now).await?, now);
+    let since = listening_since(&presence::recent_gateway_periods(tx, now).await?, now);
     // If no gateway is running, results are treated as missing rather than delayed.
     if since < now {
-        let since = presence::undelayed_since(tx, since, now).await?;
-        found.extend(monitor_ids.iter().map(|id| (*id, since)));
+        let since = presence::heartbeats_reliable_since(tx, since, now).await?;
+        by_monitor.extend(monitor_ids.iter().map(|id| (*id, since)));
     }
 
     let sql = crate::among!(tx, "SELECT a.monitor_id, MAX(b.received_at) AS at FROM assignments a
@@ -59,9 +59,9 @@ pub async fn delayed_until(
     let lane = i64::from(i32::from(Lane::Backlog));
     let values = params![organisation_id, lane, LATE_RESULT_THRESHOLD, monitor_ids];
     for row in &tx.fetch_all(sql, values).await? {
-        let at = row.get::<Timestamp>("at")?.min(now);
-        let until = found.entry(row.get("monitor_id")?).or_insert(at);
-        *until = at.max(*until);
+        let received_at = row.get::<Timestamp>("at")?.min(now);
+        let until = by_monitor.entry(row.get("monitor_id")?).or_insert(received_at);
+        *until = received_at.max(*until);
     }
-    Ok(found)
+    Ok(by_monitor)
 }

@@ -15,7 +15,7 @@ use std::ops::RangeInclusive;
 /// Monitors with an `unknown` verdict are skipped while an agent in the region is uploading a
 /// backlog, because evaluating every success would stop it from catching up. [`due_for_evaluation`]
 /// covers skipped monitors that belong to other agents.
-pub async fn unsteady(
+pub async fn find_unsteady(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     region_id: RegionId,
@@ -53,12 +53,12 @@ pub async fn unsteady(
 /// the minimum `stale_after`.
 ///
 /// Unassigned monitors are excluded, because the planner handles them when their last agent is
-/// removed. Monitors that cannot change yet (see [`super::Outlook`]) are also excluded, unless one
+/// removed. Monitors that cannot change yet (see [`super::EvaluationHints`]) are also excluded, unless one
 /// of their agents is lagging.
 pub async fn due_for_evaluation(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    fresh: RangeInclusive<Timestamp>,
+    fresh_range: RangeInclusive<Timestamp>,
     (after, last): (MonitorId, MonitorId),
     limit: i64,
 ) -> Result<Vec<MonitorId>, StoreError> {
@@ -92,7 +92,7 @@ pub async fn due_for_evaluation(
                         AND m.monitor_id = a.monitor_id) <> 'unknown'
         ORDER BY 1 LIMIT $5";
 
-    let (since, until) = fresh.into_inner();
+    let (since, until) = fresh_range.into_inner();
     let now = tx.now().await?;
     let values =
         params![organisation_id, since, until, after, limit, now, now + MAX_EVALUATION_INTERVAL, last];
@@ -102,7 +102,7 @@ pub async fn due_for_evaluation(
 
 /// Returns the monitor ID that is `count` positions past `after`, or `None` if there are too few
 /// monitors.
-pub async fn nth_after(
+pub async fn nth_id_after(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     after: MonitorId,

@@ -19,28 +19,28 @@ mod worst;
 
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 
-pub use behind::{Behind, lag, show, shown_verdicts};
+pub use behind::{LaggingMonitors, max_result_lag, apply_display_verdicts, load_display_verdicts};
 pub use delays::{delayed_until, is_catching_up};
-pub use due::{due_for_evaluation, has_more_streaks_than, nth_after, unsteady};
+pub use due::{due_for_evaluation, has_more_streaks_than, nth_id_after, find_unsteady};
 pub use hyperverge_control_core::evaluation::{MonitorState, MonitorWithRegions};
-pub use lasting::{failing_in, repeat_rows, rows_in};
-pub use new_verdicts::{set_verdict, set_verdicts, unwatch};
-pub(crate) use overview::phases;
-pub use overview::{MonitorRegions, RegionItem, monitor_regions, overview};
-pub use recent::{Outlook, recent, reconsider, set_outlooks};
-pub use regions::{specs, watched};
-pub(crate) use rows::read_row;
-pub use rows::{delete_row, delete_rows, delete_rows_at, put_row, put_rows, rows};
-pub use stamps::{Stamp, stamps};
-pub use verdicts::{lock, lock_available, lock_with_outages, up_of, verdicts};
+pub use lasting::{find_failing_in_region, update_region_states, load_states_in_region};
+pub use new_verdicts::{set_verdict, set_verdicts, mark_unmonitored};
+pub(crate) use overview::phases_from_row;
+pub use overview::{MonitorRegions, RegionItem, load_overview, load_overviews};
+pub use recent::{EvaluationHints, load_recent_checks, request_evaluation, save_evaluation_hints};
+pub use regions::{load_specs, load_monitors};
+pub(crate) use rows::region_state_from_row;
+pub use rows::{delete_region_state, reset_region_states, delete_region_states, upsert_region_state, upsert_region_states, load_region_states};
+pub use stamps::{MonitorFingerprint, load_fingerprints};
+pub use verdicts::{lock, lock_available, lock_with_outages, find_up_monitors, load_verdicts};
 pub use worst::{Position, Rank, Ranking};
 
 /// Maximum number of rows written per statement.
-const ROWS: usize = 1_000;
+const WRITE_BATCH_SIZE: usize = 1_000;
 
 /// Identifies a monitor's state in one region.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
+pub struct RegionStateKey {
     pub monitor_id: MonitorId,
     pub region_id: RegionId,
 }

@@ -1,7 +1,7 @@
 //! Stores new monitor verdicts and appends them to verdict history.
 
-use super::{MonitorState, ROWS};
-use crate::{StoreError, Tx, json_text, listed_id, params, rows_text};
+use super::{MonitorState, WRITE_BATCH_SIZE};
+use crate::{StoreError, Tx, to_json_column, encode_json_uuid, params, encode_json_rows};
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -24,7 +24,7 @@ pub async fn set_verdicts(
 ) -> Result<(), StoreError> {
     // History may already extend past the new verdict's start time. In that case, write at the
     // latest entry and let recalculation correct the time.
-    let history = crate::listed!(tx, "$2", [monitor_id uuid, verdict text, since bigint],
+    let append_history = crate::listed!(tx, "$2", [monitor_id uuid, verdict text, since bigint],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT $1, l.monitor_id, COALESCE((SELECT MAX(v.since) FROM verdicts v
                 WHERE v.organisation_id = $1 AND v.monitor_id = l.monitor_id
@@ -32,7 +32,7 @@ pub async fn set_verdicts(
         FROM listed l CROSS JOIN monitor_states m
         WHERE m.organisation_id = $1 AND m.monitor_id = l.monitor_id AND m.verdict <> l.verdict
         ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict");
-    let sql = crate::listed!(tx, "$2",
+    let update_states = crate::listed!(tx, "$2",
         [monitor_id uuid, generation bigint, verdict text, scope text, since bigint, turns text,
          hold_until bigint, recovered_at bigint, recheck text],
         "UPDATE monitor_states SET generation = l.generation, verdict = l.verdict,
@@ -42,32 +42,32 @@ pub async fn set_verdicts(
             AND monitor_states.monitor_id = l.monitor_id",
         hint "monitor_states.monitor_id IN (SELECT monitor_id FROM listed)");
 
-    for some in states.chunks(ROWS) {
-        let mut rows = Vec::with_capacity(some.len());
-        for state in some {
+    for batch in states.chunks(WRITE_BATCH_SIZE) {
+        let mut rows = Vec::with_capacity(batch.len());
+        for state in batch {
             rows.push(json!({
-                "monitor_id": listed_id(state.monitor_id),
+                "monitor_id": encode_json_uuid(state.monitor_id),
                 "generation": state.generation,
                 "verdict": state.verdict.as_str(),
                 "scope": state.scope.map(Scope::as_str),
                 "since": state.since,
-                "turns": json_text("turns", &state.turns)?,
+                "turns": to_json_column("turns", &state.turns)?,
                 "hold_until": state.settle_until,
                 "recovered_at": state.recovered_at,
-                "recheck": json_text("recheck", &state.recheck)?,
+                "recheck": to_json_column("recheck", &state.recheck)?,
             }));
         }
 
-        let rows = rows_text(rows.into_iter());
+        let rows = encode_json_rows(rows.into_iter());
         let now = tx.now().await?;
-        tx.execute(history, params![organisation_id, &rows, now]).await?;
-        tx.execute(sql, params![organisation_id, rows]).await?;
+        tx.execute(append_history, params![organisation_id, &rows, now]).await?;
+        tx.execute(update_states, params![organisation_id, rows]).await?;
     }
     Ok(())
 }
 
 /// Records in verdict history that the given monitors are no longer checked, starting at `now`.
-pub async fn unwatch(
+pub async fn mark_unmonitored(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,

@@ -1,6 +1,6 @@
 //! Loads monitor verdicts and per-region states for display.
 
-use super::{MonitorWithRegions, shown_verdicts, watched};
+use super::{MonitorWithRegions, load_display_verdicts, load_monitors};
 use crate::params;
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{
@@ -42,7 +42,7 @@ pub struct RegionItem {
     pub message: Option<String>,
     /// The details behind `message`, if the agent sent any.
     pub failure: Option<Box<FailureDetails>>,
-    pub no_vote: Option<VoteExclusion>,
+    pub no_vote_reason: Option<VoteExclusion>,
     /// Timing breakdown of the latest check.
     pub phases: Option<Phases>,
     /// The wire-encoded `Details` of the latest check.
@@ -50,31 +50,31 @@ pub struct RegionItem {
 }
 
 /// Returns a monitor's verdict and region states, or `None` if the monitor does not exist.
-pub async fn monitor_regions(
+pub async fn load_overview(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     now: Timestamp,
 ) -> Result<Option<MonitorRegions>, StoreError> {
-    Ok(overview(tx, organisation_id, &[monitor_id], now).await?.pop())
+    Ok(load_overviews(tx, organisation_id, &[monitor_id], now).await?.pop())
 }
 
 /// Returns an overview of each existing monitor in `monitor_ids`, ordered by ID.
 ///
 /// The number of queries is constant, so callers should request a whole page at once.
-pub async fn overview(
+pub async fn load_overviews(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
     now: Timestamp,
 ) -> Result<Vec<MonitorRegions>, StoreError> {
-    let mut newest = newest_results(tx, organisation_id, monitor_ids).await?;
-    let mut states = shown_verdicts(tx, organisation_id, monitor_ids).await?;
-    let monitors = watched(tx, organisation_id, monitor_ids).await?;
+    let mut latest_results = load_latest_results(tx, organisation_id, monitor_ids).await?;
+    let mut states = load_display_verdicts(tx, organisation_id, monitor_ids).await?;
+    let monitors = load_monitors(tx, organisation_id, monitor_ids).await?;
 
-    let seen = monitors.into_iter().filter_map(|monitor| {
+    let overviews = monitors.into_iter().filter_map(|monitor| {
         let state = states.remove(&monitor.monitor_id)?;
-        let items = items(&monitor, &mut newest, now);
+        let items = build_region_items(&monitor, &mut latest_results, now);
         Some(MonitorRegions {
             monitor_id: monitor.monitor_id,
             spec: monitor.spec,
@@ -84,54 +84,54 @@ pub async fn overview(
             items,
         })
     });
-    Ok(seen.collect())
+    Ok(overviews.collect())
 }
 
-fn items(monitor: &MonitorWithRegions, newest: &mut NewestResults, now: Timestamp) -> Vec<RegionItem> {
-    let is_checked = monitor.regions.iter().any(|seat| seat.assignment.is_some());
+fn build_region_items(monitor: &MonitorWithRegions, latest_results: &mut LatestResults, now: Timestamp) -> Vec<RegionItem> {
+    let has_assignment = monitor.regions.iter().any(|entry| entry.assignment.is_some());
     let stale_after_ms = Thresholds::from_spec(&monitor.spec).stale_after;
 
     monitor
         .regions
         .iter()
-        .map(|seat| {
+        .map(|entry| {
             let RegionView { region, region_id, state, since, reason, message, failure } =
-                view(seat, stale_after_ms, now);
-            let last = region_id.and_then(|id| {
-                newest.remove(&(monitor.monitor_id, id, seat.assignment.as_ref()?.revision))
+                view(entry, stale_after_ms, now);
+            let latest = region_id.and_then(|id| {
+                latest_results.remove(&(monitor.monitor_id, id, entry.assignment.as_ref()?.revision))
             });
             RegionItem {
                 region,
                 state,
                 since,
-                last_result_at: last.as_ref().map(|last| last.started_us.to_millis()),
+                last_result_at: latest.as_ref().map(|result| result.started.to_millis()),
                 reason,
                 message,
                 failure, // Having no assignments is normal for a new or paused monitor, so only report
                 // revocations in that case.
-                no_vote: seat.vote_exclusion.filter(|why| is_checked || *why == VoteExclusion::Revoked),
-                phases: last.as_ref().map(|last| last.phases),
-                details: last.and_then(|last| last.details),
+                no_vote_reason: entry.vote_exclusion.filter(|cause| has_assignment || *cause == VoteExclusion::Revoked),
+                phases: latest.as_ref().map(|result| result.phases),
+                details: latest.and_then(|result| result.details),
             }
         })
         .collect()
 }
 
 /// The latest results, keyed by monitor ID, region ID and revision.
-type NewestResults = BTreeMap<(MonitorId, RegionId, i64), NewestResult>;
+type LatestResults = BTreeMap<(MonitorId, RegionId, i64), LatestResult>;
 
-struct NewestResult {
-    started_us: TimestampMicros,
+struct LatestResult {
+    started: TimestampMicros,
     phases: Phases,
     details: Option<Vec<u8>>,
 }
 
 /// Returns the latest result from each of the monitors' regions.
-async fn newest_results(
+async fn load_latest_results(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
-) -> Result<NewestResults, StoreError> {
+) -> Result<LatestResults, StoreError> {
     let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, c.revision,
             c.due_us + c.late_us AS started_us, c.details, c.resolve_us, c.connect_us, c.tls_us,
             c.processing_us, c.transfer_us
@@ -143,9 +143,9 @@ async fn newest_results(
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
     rows.iter()
         .map(|row| {
-            let result = NewestResult {
-                started_us: row.get("started_us")?,
-                phases: phases(row)?,
+            let result = LatestResult {
+                started: row.get("started_us")?,
+                phases: phases_from_row(row)?,
                 details: row.get("details")?,
             };
             Ok(((row.get("monitor_id")?, row.get("region_id")?, row.get("revision")?), result))
@@ -154,17 +154,17 @@ async fn newest_results(
 }
 
 /// Reads a check's timing breakdown from the five phase columns.
-pub(crate) fn phases(row: &Row) -> Result<Phases, StoreError> {
-    let phase = |column| Ok::<_, StoreError>(row.get::<Option<Micros>>(column)?.map(micros));
+pub(crate) fn phases_from_row(row: &Row) -> Result<Phases, StoreError> {
+    let read_phase = |column| Ok::<_, StoreError>(row.get::<Option<Micros>>(column)?.map(duration_from_micros));
     Ok(Phases {
-        resolve: phase("resolve_us")?,
-        connect: phase("connect_us")?,
-        tls: phase("tls_us")?,
-        processing: phase("processing_us")?,
-        transfer: phase("transfer_us")?,
+        resolve: read_phase("resolve_us")?,
+        connect: read_phase("connect_us")?,
+        tls: read_phase("tls_us")?,
+        processing: read_phase("processing_us")?,
+        transfer: read_phase("transfer_us")?,
     })
 }
 
-fn micros(us: Micros) -> Duration {
-    Duration::from_micros(us.as_micros().max(0).unsigned_abs())
+fn duration_from_micros(micros: Micros) -> Duration {
+    Duration::from_micros(micros.as_micros().max(0).unsigned_abs())
 }

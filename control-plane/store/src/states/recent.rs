@@ -2,7 +2,7 @@
 //! evaluation can be skipped.
 
 use crate::params;
-use crate::{StoreError, Tx, json_text, listed_id, rows_text};
+use crate::{StoreError, Tx, to_json_column, encode_json_uuid, encode_json_rows};
 use hyperverge_control_core::failure_rate::RecentChecks;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -10,7 +10,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Returns the recent checks of each given monitor that has had a recent failure.
-pub async fn recent(
+pub async fn load_recent_checks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: &[MonitorId],
@@ -23,7 +23,7 @@ pub async fn recent(
 
 /// State, other than the verdict, that is carried over to a monitor's next evaluation.
 #[derive(Debug, Clone)]
-pub struct Outlook {
+pub struct EvaluationHints {
     pub monitor_id: MonitorId,
     /// The updated recent checks, or `None` to leave them unchanged.
     pub recent: Option<RecentChecks>,
@@ -31,7 +31,7 @@ pub struct Outlook {
     pub unchanged_until: Timestamp,
 }
 
-impl Outlook {
+impl EvaluationHints {
     pub fn with_recent(monitor_id: MonitorId, recent: RecentChecks) -> Self {
         Self { monitor_id, recent: Some(recent), unchanged_until: Timestamp::UNIX_EPOCH }
     }
@@ -43,10 +43,10 @@ impl Outlook {
 
 /// Stores evaluation hints, skipping any that are unchanged. The caller must have locked the
 /// monitors.
-pub async fn set_outlooks(
+pub async fn save_evaluation_hints(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    outlooks: &[Outlook],
+    hints: &[EvaluationHints],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2", [id uuid, recent text, watched bigint, until_at bigint],
         "UPDATE monitor_states SET unchanged_until = l.until_at,
@@ -56,24 +56,24 @@ pub async fn set_outlooks(
             AND (l.watched IS NOT NULL OR unchanged_until <> l.until_at)",
         hint "monitor_id IN (SELECT id FROM listed)");
 
-    for some in outlooks.chunks(super::ROWS) {
-        let mut rows = Vec::with_capacity(some.len());
-        for Outlook { monitor_id, recent, unchanged_until } in some {
-            let remembered = recent.as_ref().filter(|it| **it != RecentChecks::default());
+    for batch in hints.chunks(super::WRITE_BATCH_SIZE) {
+        let mut rows = Vec::with_capacity(batch.len());
+        for EvaluationHints { monitor_id, recent, unchanged_until } in batch {
+            let non_empty = recent.as_ref().filter(|checks| **checks != RecentChecks::default());
             rows.push(json!({
-                "id": listed_id(*monitor_id),
-                "recent": remembered.map(|it| json_text("recent", it)).transpose()?,
-                "watched": recent.as_ref().map(|it| i64::from(it.is_tracking())),
+                "id": encode_json_uuid(*monitor_id),
+                "recent": non_empty.map(|checks| to_json_column("recent", checks)).transpose()?,
+                "watched": recent.as_ref().map(|checks| i64::from(checks.is_tracking())),
                 "until_at": unchanged_until,
             }));
         }
-        tx.execute(sql, params![organisation_id, rows_text(rows.into_iter())]).await?;
+        tx.execute(sql, params![organisation_id, encode_json_rows(rows.into_iter())]).await?;
     }
     Ok(())
 }
 
 /// Makes monitors due for evaluation again after one of their inputs has changed.
-pub async fn reconsider(
+pub async fn request_evaluation(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -90,7 +90,7 @@ pub async fn reconsider(
     }
 
     let locked = super::lock(tx, organisation_id, ids).await?;
-    let due: Vec<_> =
-        locked.iter().map(|it| Outlook::unchanged(it.monitor_id, Timestamp::UNIX_EPOCH)).collect();
-    set_outlooks(tx, organisation_id, &due).await
+    let hints: Vec<_> =
+        locked.iter().map(|state| EvaluationHints::unchanged(state.monitor_id, Timestamp::UNIX_EPOCH)).collect();
+    save_evaluation_hints(tx, organisation_id, &hints).await
 }

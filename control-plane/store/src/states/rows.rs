@@ -1,41 +1,41 @@
 //! Reads and writes `region_states`, which has a row for each region that is not steadily up.
 
-use super::{Place, ROWS, failure};
-use crate::{Row, StoreError, Tx, listed_id, params, rows_text};
+use super::{RegionStateKey, WRITE_BATCH_SIZE, failure};
+use crate::{Row, StoreError, Tx, encode_json_uuid, params, encode_json_rows};
 use hyperverge_control_core::correlation::{ConfirmationDedup, StateRow};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 
 /// Returns the given monitors' region states, ordered by monitor and region.
-pub async fn rows(
+pub async fn load_region_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<(MonitorId, RegionId, StateRow)>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM region_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id, region_id");
-    let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("region_id")?, read_row(row)?));
-    tx.fetch_as(sql, params![organisation_id, monitor_ids], read).await
+    let parse_row = |row: &Row| Ok((row.get("monitor_id")?, row.get("region_id")?, region_state_from_row(row)?));
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], parse_row).await
 }
 
 /// Inserts or replaces the state of a region that is not steadily up.
-pub async fn put_row(
+pub async fn upsert_region_state(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     region_id: RegionId,
     row: &StateRow,
 ) -> Result<(), StoreError> {
-    let place = Place { monitor_id, region_id };
-    put_rows(tx, organisation_id, &[(place, row.clone())]).await
+    let key = RegionStateKey { monitor_id, region_id };
+    upsert_region_states(tx, organisation_id, &[(key, row.clone())]).await
 }
 
 /// Batch version of [`upsert_region_state`]. Each key must appear at most once.
-pub async fn put_rows(
+pub async fn upsert_region_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    rows: &[(Place, StateRow)],
+    states: &[(RegionStateKey, StateRow)],
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
         [monitor_id uuid, region_id uuid, revision bigint, state text, since bigint,
@@ -60,11 +60,11 @@ pub async fn put_rows(
             observed_at = excluded.observed_at, reason = excluded.reason,
             message = excluded.message, failure = excluded.failure");
 
-    for some in rows.chunks(ROWS) {
-        let rows = some.iter().map(|(place, row)| {
+    for batch in states.chunks(WRITE_BATCH_SIZE) {
+        let rows = batch.iter().map(|(key, row)| {
             json!({
-                "monitor_id": listed_id(place.monitor_id),
-                "region_id": listed_id(place.region_id),
+                "monitor_id": encode_json_uuid(key.monitor_id),
+                "region_id": encode_json_uuid(key.region_id),
                 "revision": row.revision,
                 "state": row.state.as_str(),
                 "since": row.since.unwrap_or(Timestamp::UNIX_EPOCH),
@@ -74,7 +74,7 @@ pub async fn put_rows(
                 "newest_slot": row.latest_slot,
                 "newest_at": row.latest_check_at,
                 "broken_at": row.streak_broken_at,
-                "burst_id": row.confirmation.map(|marks| listed_id(marks.id)),
+                "burst_id": row.confirmation.map(|marks| encode_json_uuid(marks.id)),
                 "burst_index": row.confirmation.map(|marks| marks.highest_index),
                 "burst_below": row.confirmation.map(|marks| marks.bitmap.cast_signed()),
                 "observed_at": row.observed_at,
@@ -83,47 +83,47 @@ pub async fn put_rows(
                 "failure": failure::encode(row),
             })
         });
-        tx.execute(sql, params![organisation_id, rows_text(rows)]).await?;
+        tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await?;
     }
     Ok(())
 }
 
 /// Deletes the state of a region that is steadily up or no longer checks the monitor.
-pub async fn delete_row(
+pub async fn delete_region_state(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     region_id: RegionId,
 ) -> Result<bool, StoreError> {
-    let place = Place { monitor_id, region_id };
-    Ok(delete_rows_at(tx, organisation_id, &[place]).await? == 1)
+    let key = RegionStateKey { monitor_id, region_id };
+    Ok(delete_region_states(tx, organisation_id, &[key]).await? == 1)
 }
 
 /// Batch version of [`delete_region_state`]. Returns the number of rows deleted.
-pub async fn delete_rows_at(
+pub async fn delete_region_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    places: &[Place],
+    keys: &[RegionStateKey],
 ) -> Result<u64, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, region_id uuid],
         "DELETE FROM region_states WHERE organisation_id = $1
             AND (monitor_id, region_id) IN (SELECT l.monitor_id, l.region_id FROM listed l)");
 
     let mut deleted = 0;
-    for some in places.chunks(ROWS) {
-        let rows = some.iter().map(|place| {
+    for batch in keys.chunks(WRITE_BATCH_SIZE) {
+        let rows = batch.iter().map(|key| {
             json!({
-                "monitor_id": listed_id(place.monitor_id),
-                "region_id": listed_id(place.region_id),
+                "monitor_id": encode_json_uuid(key.monitor_id),
+                "region_id": encode_json_uuid(key.region_id),
             })
         });
-        deleted += tx.execute(sql, params![organisation_id, rows_text(rows)]).await?;
+        deleted += tx.execute(sql, params![organisation_id, encode_json_rows(rows)]).await?;
     }
     Ok(deleted)
 }
 
 /// Resets the given monitors by deleting all of their region states.
-pub async fn delete_rows(
+pub async fn reset_region_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -133,7 +133,7 @@ pub async fn delete_rows(
     tx.execute(sql, params![organisation_id, monitor_ids]).await
 }
 
-fn read_marks(row: &Row) -> Result<Option<ConfirmationDedup>, StoreError> {
+fn confirmation_from_row(row: &Row) -> Result<Option<ConfirmationDedup>, StoreError> {
     let id: Option<ConfirmationId> = row.get("burst_id")?;
     let index: Option<i64> = row.get("burst_index")?;
     let below: Option<i64> = row.get("burst_below")?;
@@ -144,8 +144,8 @@ fn read_marks(row: &Row) -> Result<Option<ConfirmationDedup>, StoreError> {
     }))
 }
 
-pub(crate) fn read_row(row: &Row) -> Result<StateRow, StoreError> {
-    let count = |column| -> Result<u32, StoreError> {
+pub(crate) fn region_state_from_row(row: &Row) -> Result<StateRow, StoreError> {
+    let read_count = |column| -> Result<u32, StoreError> {
         Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
     };
     let since: Timestamp = row.get("since")?;
@@ -153,16 +153,16 @@ pub(crate) fn read_row(row: &Row) -> Result<StateRow, StoreError> {
     let message: Option<String> = row.get("message")?;
     Ok(StateRow {
         revision: row.get("revision")?,
-        state: row.word("state")?,
+        state: row.parse("state")?,
         // The column is not nullable, so 0 represents an unknown start time.
         since: (since > Timestamp::UNIX_EPOCH).then_some(since),
-        failures: count("failures")?,
-        successes: count("successes")?,
+        failures: read_count("failures")?,
+        successes: read_count("successes")?,
         streak_started_at: row.get("streak_began")?,
         latest_slot: row.get("newest_slot")?,
         latest_check_at: row.get("newest_at")?,
         streak_broken_at: row.get("broken_at")?,
-        confirmation: read_marks(row)?,
+        confirmation: confirmation_from_row(row)?,
         observed_at: row.get("observed_at")?,
         reason: row.get("reason")?,
         failure: failure::decode(row.get("failure")?, message.as_deref()),

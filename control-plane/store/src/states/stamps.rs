@@ -1,8 +1,8 @@
 //! Cheaply detects which monitors have changed.
 
-use super::Behind;
+use super::LaggingMonitors;
 use crate::params;
-use crate::{StoreError, Tx, gather, gathered};
+use crate::{StoreError, Tx, fetch_json_rows, gathered};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 /// A value that changes whenever a monitor is edited or its verdict changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Stamp {
+pub struct MonitorFingerprint {
     revision: i64,
     /// The displayed verdict, adjusted for result lag.
     verdict: Verdict,
@@ -19,26 +19,26 @@ pub struct Stamp {
 }
 
 /// Returns the fingerprint of every monitor, keyed by monitor ID.
-pub async fn stamps(
+pub async fn load_fingerprints(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-) -> Result<BTreeMap<MonitorId, Stamp>, StoreError> {
+) -> Result<BTreeMap<MonitorId, MonitorFingerprint>, StoreError> {
     // Use two queries instead of a join, so that the query plan doesn't depend on table statistics.
-    let monitors = gathered!(tx, "revision", bytes [], uuids ["id"],
+    let select_revisions = gathered!(tx, "revision", bytes [], uuids ["id"],
         "FROM monitors WHERE organisation_id = $1");
-    let verdicts = gathered!(tx, "verdict, scope, since", bytes [], uuids ["monitor_id"],
+    let select_verdicts = gathered!(tx, "verdict, scope, since", bytes [], uuids ["monitor_id"],
         "FROM monitor_states WHERE organisation_id = $1");
 
-    let monitors: Vec<(i64, MonitorId)> = gather(tx, monitors, params![organisation_id]).await?;
-    let monitors: BTreeMap<MonitorId, i64> =
-        monitors.into_iter().map(|(revision, id)| (id, revision)).collect();
+    let revision_rows: Vec<(i64, MonitorId)> = fetch_json_rows(tx, select_revisions, params![organisation_id]).await?;
+    let revisions: BTreeMap<MonitorId, i64> =
+        revision_rows.into_iter().map(|(revision, id)| (id, revision)).collect();
 
-    let behind = Behind::read(tx, organisation_id, None).await?;
-    let stamp = |(verdict, scope, since, id): (Verdict, Option<Scope>, Timestamp, MonitorId)| {
-        let revision = *monitors.get(&id)?;
-        let (verdict, since) = behind.shown(id, (verdict, since));
-        Some((id, Stamp { revision, verdict, scope, since }))
+    let lagging = LaggingMonitors::load(tx, organisation_id, None).await?;
+    let to_fingerprint = |(verdict, scope, since, id): (Verdict, Option<Scope>, Timestamp, MonitorId)| {
+        let revision = *revisions.get(&id)?;
+        let (verdict, since) = lagging.display_verdict(id, (verdict, since));
+        Some((id, MonitorFingerprint { revision, verdict, scope, since }))
     };
-    let verdicts = gather(tx, verdicts, params![organisation_id]).await?;
-    Ok(verdicts.into_iter().filter_map(stamp).collect())
+    let verdicts = fetch_json_rows(tx, select_verdicts, params![organisation_id]).await?;
+    Ok(verdicts.into_iter().filter_map(to_fingerprint).collect())
 }

@@ -32,7 +32,7 @@ pub async fn lock(
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<MonitorState>, StoreError> {
     let sql = select!(tx, " FOR UPDATE");
-    tx.fetch_as(sql, params![organisation_id, monitor_ids], read_monitor).await
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], monitor_state_from_row).await
 }
 
 /// Like [`lock`], but skips monitors that are locked by another transaction.
@@ -44,7 +44,7 @@ pub async fn lock_available(
     monitor_ids: Vec<MonitorId>,
 ) -> Result<Vec<MonitorState>, StoreError> {
     let sql = select!(tx, " FOR UPDATE SKIP LOCKED");
-    tx.fetch_as(sql, params![organisation_id, monitor_ids], read_monitor).await
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], monitor_state_from_row).await
 }
 
 /// Like [`lock`], but also returns each monitor's ongoing outage if it needs no re-evaluation at
@@ -55,28 +55,28 @@ pub async fn lock_with_outages(
     monitor_ids: Vec<MonitorId>,
     now: Timestamp,
 ) -> Result<Vec<(MonitorState, Option<OngoingOutage>)>, StoreError> {
-    let plain = crate::among!(tx, "SELECT * FROM monitor_states
+    let select = crate::among!(tx, "SELECT * FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id");
-    let locking = crate::among!(tx, "SELECT * FROM monitor_states
+    let select_for_update = crate::among!(tx, "SELECT * FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id FOR UPDATE");
-    let sql = tx.for_update(plain, locking);
-    let read = |row: &Row| Ok((read_monitor(row)?, lasting::read(row, now)?));
-    tx.fetch_as(sql, params![organisation_id, monitor_ids], read).await
+    let sql = tx.for_update(select, select_for_update);
+    let parse_row = |row: &Row| Ok((monitor_state_from_row(row)?, lasting::outage_from_row(row, now)?));
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], parse_row).await
 }
 
 /// Returns the stored verdicts of the given monitors, keyed by monitor ID.
-pub async fn verdicts(
+pub async fn load_verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, MonitorState>, StoreError> {
     let sql = select!(tx, "");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter().map(|row| read_monitor(row).map(|state| (state.monitor_id, state))).collect()
+    rows.iter().map(|row| monitor_state_from_row(row).map(|state| (state.monitor_id, state))).collect()
 }
 
 /// Returns the sorted IDs of the given monitors whose stored verdict is `up`.
-pub async fn up_of(
+pub async fn find_up_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
@@ -88,11 +88,11 @@ pub async fn up_of(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-fn read_monitor(row: &Row) -> Result<MonitorState, StoreError> {
+fn monitor_state_from_row(row: &Row) -> Result<MonitorState, StoreError> {
     Ok(from_row!(row => MonitorState {
         get: monitor_id, generation, since, recovered_at;
-        word: verdict;
-        optional_word: scope;
+        parse: verdict;
+        parse_optional: scope;
         json: turns, recheck;
         .. settle_until: row.get("hold_until")?,
     }))

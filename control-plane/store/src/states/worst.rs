@@ -1,6 +1,6 @@
 //! Counts and sorts monitors for the dashboard in SQL, so that only one page needs to be fetched.
 
-use super::Behind;
+use super::LaggingMonitors;
 use crate::{Dialect, Row, StoreError, Tx, Value, params};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 
@@ -28,7 +28,7 @@ pub type Position = (i64, i64, MonitorId);
 pub struct Ranking {
     organisation_id: OrganisationId,
     paused: Vec<MonitorId>,
-    behind: Vec<MonitorId>,
+    lagging: Vec<MonitorId>,
 }
 
 /// Builds a query over ranked monitors. It avoids joins so that the plan doesn't depend on table
@@ -59,11 +59,11 @@ macro_rules! ranked {
 }
 
 impl Ranking {
-    pub async fn read(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Self, StoreError> {
-        const PAUSED: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND NOT enabled";
-        let paused = tx.fetch_as(PAUSED, params![organisation_id], |row| row.get("id")).await?;
-        let behind = Behind::read(tx, organisation_id, None).await?.monitor_ids();
-        Ok(Self { organisation_id, paused, behind })
+    pub async fn load(tx: &mut Tx, organisation_id: OrganisationId) -> Result<Self, StoreError> {
+        const SELECT_PAUSED: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND NOT enabled";
+        let paused = tx.fetch_as(SELECT_PAUSED, params![organisation_id], |row| row.get("id")).await?;
+        let lagging = LaggingMonitors::load(tx, organisation_id, None).await?.monitor_ids();
+        Ok(Self { organisation_id, paused, lagging })
     }
 
     /// Returns the number of monitors with each rank, omitting ranks with no monitors.
@@ -72,12 +72,12 @@ impl Ranking {
             tx,
             "SELECT CAST(place AS BIGINT) AS rank, COUNT(*) AS n FROM ranked GROUP BY place"
         );
-        let read = |row: &Row| Ok((row.get::<i64>("rank")?, row.get("n")?));
-        let counts = tx.fetch_as(sql, self.values(), read).await?;
-        let count = |rank: &Rank| {
-            counts.iter().find(|(it, _)| *it == *rank as i64).map(|(_, n)| (*rank, *n))
+        let parse_row = |row: &Row| Ok((row.get::<i64>("rank")?, row.get("n")?));
+        let counts = tx.fetch_as(sql, self.base_params(), parse_row).await?;
+        let count_for_rank = |rank: &Rank| {
+            counts.iter().find(|(code, _)| *code == *rank as i64).map(|(_, n)| (*rank, *n))
         };
-        Ok(RANKS.iter().filter_map(count).collect())
+        Ok(RANKS.iter().filter_map(count_for_rank).collect())
     }
 
     /// Returns the sort keys of up to `limit` monitors, starting after the position `after`.
@@ -94,13 +94,13 @@ impl Ranking {
             WHERE $4 < 0 OR (rank, age, monitor_id) > ($4, $5, $6) ORDER BY rank, age, monitor_id LIMIT $7"
         );
         let (rank, age, id) = after.unwrap_or((-1, 0, MonitorId::nil()));
-        let mut values = self.values();
+        let mut values = self.base_params();
         values.extend(params![rank, age, id, limit]);
-        let read = |row: &Row| Ok((row.get("rank")?, row.get("age")?, row.get("monitor_id")?));
-        tx.fetch_as(sql, values, read).await
+        let parse_row = |row: &Row| Ok((row.get("rank")?, row.get("age")?, row.get("monitor_id")?));
+        tx.fetch_as(sql, values, parse_row).await
     }
 
-    fn values(&self) -> Vec<Value> {
-        params![self.organisation_id, self.paused.clone(), self.behind.clone()]
+    fn base_params(&self) -> Vec<Value> {
+        params![self.organisation_id, self.paused.clone(), self.lagging.clone()]
     }
 }

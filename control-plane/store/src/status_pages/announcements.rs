@@ -2,9 +2,9 @@
 //!
 //! Lock the page before changing its announcements.
 
-use super::{StoredPage, read_owned};
+use super::{StoredPage, page_with_organisation_from_row};
 use crate::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
-use crate::{Row, StoreError, Tx, Value, json_text, limits, params};
+use crate::{Row, StoreError, Tx, Value, to_json_column, limits, params};
 use hyperverge_control_core::ids::{OrganisationId, StatusPostId};
 use hyperverge_control_core::status_page::PageKey;
 use hyperverge_control_core::status_page::announcement::Occurrence;
@@ -13,63 +13,63 @@ use std::ops::Range;
 
 /// Returns the pages that announce maintenance or have existing announcements, with their
 /// organisation IDs.
-pub async fn pages(tx: &mut Tx) -> Result<Vec<(OrganisationId, StoredPage)>, StoreError> {
+pub async fn list_pages(tx: &mut Tx) -> Result<Vec<(OrganisationId, StoredPage)>, StoreError> {
     const SQL: &str = "SELECT * FROM status_pages p WHERE maintenance <> 'hidden'
         OR EXISTS (SELECT 1 FROM status_announcements a
             WHERE a.organisation_id = p.organisation_id AND a.page_id = p.id)";
-    tx.fetch_all(SQL, params![]).await?.iter().map(read_owned).collect()
+    tx.fetch_all(SQL, params![]).await?.iter().map(page_with_organisation_from_row).collect()
 }
 
 /// Returns the recurring maintenance windows that have not ended by `now`, oldest first.
-pub async fn windows(
+pub async fn list_recurring_windows(
     tx: &mut Tx,
     organisation: OrganisationId,
     now: Timestamp,
 ) -> Result<Vec<StoredSuppression>, StoreError> {
     const SQL: &str = "SELECT * FROM suppressions
         WHERE organisation_id = $1 AND repeats IS NOT NULL AND ends_at > $2 ORDER BY id LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation, now, limits::MAINTENANCE_WINDOWS]).await?;
+    let rows = tx.fetch_all(SQL, params![organisation, now, limits::MAX_MAINTENANCE_WINDOWS]).await?;
     rows.iter().map(MAINTENANCE_WINDOWS.read).collect()
 }
 
 /// Returns the maintenance occurrences announced on a page.
-pub async fn of_page(tx: &mut Tx, page: PageKey) -> Result<Vec<Occurrence>, StoreError> {
+pub async fn list_for_page(tx: &mut Tx, page: PageKey) -> Result<Vec<Occurrence>, StoreError> {
     const SQL: &str = "SELECT * FROM status_announcements
         WHERE organisation_id = $1 AND page_id = $2 ORDER BY starts_at, ends_at";
-    let read = |row: &Row| {
+    let parse_row = |row: &Row| {
         let time = row.get("starts_at")?..row.get("ends_at")?;
         Ok(Occurrence { time, title: row.get("title")?, components: row.json("parts")? })
     };
-    tx.fetch_all(SQL, params![page.organisation_id, page.page_id]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![page.organisation_id, page.page_id]).await?.iter().map(parse_row).collect()
 }
 
 /// Records that a maintenance occurrence is announced by the given post.
-pub async fn add(
+pub async fn insert(
     tx: &mut Tx,
     page: PageKey,
-    one: &Occurrence,
-    post: StatusPostId,
+    occurrence: &Occurrence,
+    post_id: StatusPostId,
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "INSERT INTO status_announcements (organisation_id, page_id, starts_at, ends_at,
             title, parts, post_id)
         VALUES ($1, $2, $3, $4, $5, $6, $7)";
-    let mut values = key(page, &one.time);
-    values.extend(params![&one.title, json_text("parts", &one.components)?, post]);
+    let mut values = key_params(page, &occurrence.time);
+    values.extend(params![&occurrence.title, to_json_column("parts", &occurrence.components)?, post_id]);
     tx.execute(SQL, values).await.map(drop)
 }
 
 /// Updates an announcement's title and components, and returns its post ID.
-pub async fn revise(
+pub async fn update(
     tx: &mut Tx,
     page: PageKey,
-    one: &Occurrence,
+    occurrence: &Occurrence,
 ) -> Result<Option<StatusPostId>, StoreError> {
     const SQL: &str = "UPDATE status_announcements SET title = $5, parts = $6
         WHERE organisation_id = $1 AND page_id = $2 AND starts_at = $3 AND ends_at = $4
         RETURNING post_id";
-    let mut values = key(page, &one.time);
-    values.extend(params![&one.title, json_text("parts", &one.components)?]);
+    let mut values = key_params(page, &occurrence.time);
+    values.extend(params![&occurrence.title, to_json_column("parts", &occurrence.components)?]);
     tx.fetch_optional(SQL, values).await?.map(|row| row.get("post_id")).transpose()
 }
 
@@ -82,9 +82,9 @@ pub async fn remove(
     const SQL: &str = "DELETE FROM status_announcements
         WHERE organisation_id = $1 AND page_id = $2 AND starts_at = $3 AND ends_at = $4
         RETURNING post_id";
-    tx.fetch_optional(SQL, key(page, time)).await?.map(|row| row.get("post_id")).transpose()
+    tx.fetch_optional(SQL, key_params(page, time)).await?.map(|row| row.get("post_id")).transpose()
 }
 
-fn key(page: PageKey, time: &Range<Timestamp>) -> Vec<Value> {
+fn key_params(page: PageKey, time: &Range<Timestamp>) -> Vec<Value> {
     params![page.organisation_id, page.page_id, time.start, time.end]
 }

@@ -3,7 +3,7 @@
 pub mod announcements;
 pub mod former_names;
 
-use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
+use super::{Record, Row, StoreError, Table, Tx, Value, to_json_column};
 use crate::{limits, params};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId, StatusPageId, StatusPostId};
 use hyperverge_control_core::status_page::{Post, StatusPage};
@@ -49,7 +49,7 @@ pub const STATUS_PAGES: Table<StoredPage> = Table {
             created_at = $8, updated_at = $9, host = $10, networks = $11, appearance = $12,
             password = $13, published_with_password = $14, response_times = $15, maintenance = $16
         WHERE organisation_id = $1 AND id = $2",
-    read: read_page,
+    read: page_from_row,
 };
 
 pub const STATUS_POSTS: Table<StoredPost> = Table {
@@ -67,40 +67,40 @@ pub const STATUS_POSTS: Table<StoredPost> = Table {
             ends_at = $8, updates = $9, revision = $10, created_at = $11, updated_at = $12,
             incident_id = $13, from_window = $14
         WHERE organisation_id = $1 AND id = $2",
-    read: read_post,
+    read: post_from_row,
 };
 
 /// Looks up a page by the name in its URL, and returns it with its organisation ID.
-pub async fn by_name(
+pub async fn find_by_name(
     tx: &mut Tx,
     name: &str,
 ) -> Result<Option<(OrganisationId, StoredPage)>, StoreError> {
     const SQL: &str = "SELECT * FROM status_pages WHERE name = $1";
     let row = tx.fetch_optional(SQL, params![name]).await?;
-    row.as_ref().map(read_owned).transpose()
+    row.as_ref().map(page_with_organisation_from_row).transpose()
 }
 
 /// Looks up a published page by its current or former name, and returns it with its organisation
 /// ID.
-pub async fn at_address(
+pub async fn find_published(
     tx: &mut Tx,
     name: &str,
 ) -> Result<Option<(OrganisationId, StoredPage)>, StoreError> {
-    let found = match by_name(tx, name).await? {
-        Some(found) => Some(found),
-        None => former_names::page(tx, name).await?,
+    let page = match find_by_name(tx, name).await? {
+        Some(current) => Some(current),
+        None => former_names::find_page(tx, name).await?,
     };
-    Ok(found.filter(|(_, stored)| stored.page.published))
+    Ok(page.filter(|(_, stored)| stored.page.published))
 }
 
 /// Returns the ID of the page that uses `host` as its custom domain.
-pub async fn at_host(tx: &mut Tx, host: &str) -> Result<Option<StatusPageId>, StoreError> {
+pub async fn find_id_by_host(tx: &mut Tx, host: &str) -> Result<Option<StatusPageId>, StoreError> {
     const SQL: &str = "SELECT id FROM status_pages WHERE host = $1";
     tx.fetch_optional(SQL, params![host]).await?.map(|row| row.get("id")).transpose()
 }
 
 /// Returns the names of all published pages.
-pub async fn published(tx: &mut Tx) -> Result<Vec<String>, StoreError> {
+pub async fn list_published_names(tx: &mut Tx) -> Result<Vec<String>, StoreError> {
     const SQL: &str =
         "SELECT name FROM status_pages WHERE published OR published_with_password ORDER BY name";
     let rows = tx.fetch_all(SQL, params![]).await?;
@@ -110,7 +110,7 @@ pub async fn published(tx: &mut Tx) -> Result<Vec<String>, StoreError> {
 /// Maps each custom domain to its page's current name, followed by any former names.
 ///
 /// Unpublished pages are included, because a custom domain must not serve anything else.
-pub async fn hosts(tx: &mut Tx) -> Result<BTreeMap<String, Vec<String>>, StoreError> {
+pub async fn names_by_host(tx: &mut Tx) -> Result<BTreeMap<String, Vec<String>>, StoreError> {
     const SQL: &str = "SELECT p.name, p.host, f.name AS former FROM status_pages p
         LEFT JOIN former_page_names f ON f.organisation_id = p.organisation_id AND f.page_id = p.id
             AND NOT EXISTS (SELECT 1 FROM status_pages o WHERE o.name = f.name)
@@ -125,7 +125,7 @@ pub async fn hosts(tx: &mut Tx) -> Result<BTreeMap<String, Vec<String>>, StoreEr
 }
 
 /// Returns a page's latest posts that started at or after `since`.
-pub async fn posts(
+pub async fn list_posts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     page_id: StatusPageId,
@@ -134,9 +134,9 @@ pub async fn posts(
     const SQL: &str = "SELECT * FROM status_posts
         WHERE organisation_id = $1 AND page_id = $2 AND starts_at >= $3
         ORDER BY starts_at DESC LIMIT $4";
-    let values = params![organisation_id, page_id, since, limits::SHOWN_POSTS];
+    let values = params![organisation_id, page_id, since, limits::MAX_DISPLAYED_POSTS];
     let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter().map(|row| read_post(row).map(|stored| stored.post)).collect()
+    rows.iter().map(|row| post_from_row(row).map(|stored| stored.post)).collect()
 }
 
 /// Updates a page's posts after its components are renamed.
@@ -144,26 +144,26 @@ pub async fn rename_parts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     page_id: StatusPageId,
-    renamed: &BTreeMap<&str, &str>,
+    renames: &BTreeMap<&str, &str>,
 ) -> Result<(), StoreError> {
-    const PLAIN: &str = "SELECT id, parts FROM status_posts
+    const SELECT: &str = "SELECT id, parts FROM status_posts
         WHERE organisation_id = $1 AND page_id = $2";
-    const LOCKING: &str = "SELECT id, parts FROM status_posts
+    const SELECT_FOR_UPDATE: &str = "SELECT id, parts FROM status_posts
         WHERE organisation_id = $1 AND page_id = $2 FOR UPDATE";
     const UPDATE: &str = "UPDATE status_posts SET parts = $3, revision = revision + 1
         WHERE organisation_id = $1 AND id = $2";
 
-    if renamed.is_empty() {
+    if renames.is_empty() {
         return Ok(());
     }
 
-    let sql = tx.for_update(PLAIN, LOCKING);
+    let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     for row in &tx.fetch_all(sql, params![organisation_id, page_id]).await? {
-        let (id, before): (StatusPostId, Vec<String>) = (row.get("id")?, row.json("parts")?);
+        let (id, old_parts): (StatusPostId, Vec<String>) = (row.get("id")?, row.json("parts")?);
         let parts: Vec<&str> =
-            before.iter().map(|name| renamed.get(name.as_str()).copied().unwrap_or(name)).collect();
-        if parts != before {
-            tx.execute(UPDATE, params![organisation_id, id, json_text("parts", &parts)?]).await?;
+            old_parts.iter().map(|name| renames.get(name.as_str()).copied().unwrap_or(name)).collect();
+        if parts != old_parts {
+            tx.execute(UPDATE, params![organisation_id, id, to_json_column("parts", &parts)?]).await?;
         }
     }
     Ok(())
@@ -204,11 +204,11 @@ pub async fn delete(
     Ok(())
 }
 
-fn read_owned(row: &Row) -> Result<(OrganisationId, StoredPage), StoreError> {
-    Ok((row.get("organisation_id")?, read_page(row)?))
+fn page_with_organisation_from_row(row: &Row) -> Result<(OrganisationId, StoredPage), StoreError> {
+    Ok((row.get("organisation_id")?, page_from_row(row)?))
 }
 
-fn read_page(row: &Row) -> Result<StoredPage, StoreError> {
+fn page_from_row(row: &Row) -> Result<StoredPage, StoreError> {
     let is_protected = row.get::<Option<String>>("password")?.is_some();
     let page = StatusPage {
         name: row.get("name")?,
@@ -219,7 +219,7 @@ fn read_page(row: &Row) -> Result<StoredPage, StoreError> {
         password: is_protected.then(|| row.json("password")).transpose()?,
         appearance: row.json("appearance")?,
         response_times: row.json("response_times")?,
-        maintenance: row.word("maintenance")?,
+        maintenance: row.parse("maintenance")?,
         ..StatusPage::default()
     };
 
@@ -232,13 +232,13 @@ fn read_page(row: &Row) -> Result<StoredPage, StoreError> {
     })
 }
 
-fn read_post(row: &Row) -> Result<StoredPost, StoreError> {
+fn post_from_row(row: &Row) -> Result<StoredPost, StoreError> {
     Ok(StoredPost {
         page_id: row.get("page_id")?,
         incident_id: row.get("incident_id")?,
         post: Post {
             id: row.get("id")?,
-            kind: row.word("kind")?,
+            kind: row.parse("kind")?,
             title: row.get("title")?,
             components: row.json("parts")?,
             starts_at: row.get("starts_at")?,
@@ -264,28 +264,28 @@ impl Record for StoredPage {
         self.revision
     }
 
-    fn revise(&mut self, now: Timestamp) {
+    fn bump_revision(&mut self, now: Timestamp) {
         self.revision += 1;
         self.updated_at = now;
     }
 
-    fn values(&self) -> Result<Vec<Value>, StoreError> {
+    fn column_values(&self) -> Result<Vec<Value>, StoreError> {
         let page = &self.page;
         Ok(params![
             self.id,
             &page.name,
             &page.title,
             page.published && page.password.is_none(),
-            json_text("parts", &page.sections())?,
+            to_json_column("parts", &page.sections())?,
             self.revision,
             self.created_at,
             self.updated_at,
             page.host.clone(),
-            json_text("networks", &page.networks)?,
-            json_text("appearance", &page.appearance)?,
-            page.password.as_ref().map(|it| json_text("password", it)).transpose()?,
+            to_json_column("networks", &page.networks)?,
+            to_json_column("appearance", &page.appearance)?,
+            page.password.as_ref().map(|password| to_json_column("password", password)).transpose()?,
             page.published && page.password.is_some(),
-            json_text("response_times", &page.response_times)?,
+            to_json_column("response_times", &page.response_times)?,
             page.maintenance.as_str()
         ])
     }
@@ -302,22 +302,22 @@ impl Record for StoredPost {
         self.revision
     }
 
-    fn revise(&mut self, now: Timestamp) {
+    fn bump_revision(&mut self, now: Timestamp) {
         self.revision += 1;
         self.updated_at = now;
     }
 
-    fn values(&self) -> Result<Vec<Value>, StoreError> {
+    fn column_values(&self) -> Result<Vec<Value>, StoreError> {
         let post = &self.post;
         Ok(params![
             post.id,
             self.page_id,
             post.kind.as_str(),
             &post.title,
-            json_text("parts", &post.components)?,
+            to_json_column("parts", &post.components)?,
             post.starts_at,
             post.ends_at,
-            json_text("updates", &post.updates)?,
+            to_json_column("updates", &post.updates)?,
             self.revision,
             self.created_at,
             self.updated_at,

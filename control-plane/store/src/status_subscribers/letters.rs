@@ -1,6 +1,6 @@
 //! The queue of messages waiting to be sent to status page subscribers.
 
-use super::{Subscriber, read};
+use super::{Subscriber, subscriber_from_row};
 use crate::params;
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_base::keys::Keys;
@@ -11,11 +11,11 @@ use std::collections::BTreeMap;
 
 /// A status post update that is queued for one subscriber.
 #[derive(Debug, Clone)]
-pub struct Letter {
+pub struct QueuedUpdate {
     pub subscriber: Subscriber,
     pub post_id: StatusPostId,
     /// When the update was posted.
-    pub said_at: Timestamp,
+    pub posted_at: Timestamp,
     /// Number of delivery attempts started.
     pub attempts: u32,
 }
@@ -40,11 +40,11 @@ impl Queue {
 }
 
 /// Queues a post update for every subscriber to the page.
-pub async fn tell(
+pub async fn enqueue_update(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     (page_id, post_id): (StatusPageId, StatusPostId),
-    said_at: Timestamp,
+    posted_at: Timestamp,
     now: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str =
@@ -53,22 +53,22 @@ pub async fn tell(
         SELECT organisation_id, id, page_id, kind, is_failing, $3, $4, 0, $5 FROM status_subscribers
         WHERE organisation_id = $1 AND page_id = $2
         ON CONFLICT DO NOTHING";
-    let values = params![organisation_id, page_id, post_id, said_at, now];
+    let values = params![organisation_id, page_id, post_id, posted_at, now];
     tx.execute(SQL, values).await.map(drop)
 }
 
 /// Returns the pages with due messages in `queue`, most overdue first.
-pub async fn due(tx: &mut Tx, queue: Queue, now: Timestamp) -> Result<Vec<PageKey>, StoreError> {
+pub async fn list_due_pages(tx: &mut Tx, queue: Queue, now: Timestamp) -> Result<Vec<PageKey>, StoreError> {
     const SQL: &str = "SELECT organisation_id, id FROM (
             SELECT p.organisation_id, p.id, (SELECT MIN(l.next_at) FROM status_letters l
                 WHERE l.page_id = p.id AND l.kind = $1 AND l.is_failing = $2) AS next_at
             FROM status_pages p) pages
         WHERE next_at <= $3 ORDER BY next_at";
     let rows = tx.fetch_all(SQL, params![queue.kind.as_str(), queue.is_failing, now]).await?;
-    let key = |row: &Row| {
+    let parse_key = |row: &Row| {
         Ok(PageKey { organisation_id: row.get("organisation_id")?, page_id: row.get("id")? })
     };
-    rows.iter().map(key).collect()
+    rows.iter().map(parse_key).collect()
 }
 
 macro_rules! claim_sql {
@@ -96,54 +96,54 @@ pub async fn claim(
     tx: &mut Tx,
     keys: &Keys,
     (queue, page): (Queue, PageKey),
-    (now, until): (Timestamp, Timestamp),
+    (now, lease_until): (Timestamp, Timestamp),
     limit: i64,
-) -> Result<Vec<Letter>, StoreError> {
+) -> Result<Vec<QueuedUpdate>, StoreError> {
     let sql = tx.for_update(claim_sql!(""), claim_sql!(" FOR UPDATE OF l SKIP LOCKED"));
-    let values = params![now, until, limit, page.page_id, queue.kind.as_str(), queue.is_failing];
-    let taken = tx.fetch_all(sql, values).await?;
+    let values = params![now, lease_until, limit, page.page_id, queue.kind.as_str(), queue.is_failing];
+    let claimed = tx.fetch_all(sql, values).await?;
 
     let ids: Vec<SubscriberId> =
-        taken.iter().map(|row| row.get("subscriber_id")).collect::<Result<_, _>>()?;
+        claimed.iter().map(|row| row.get("subscriber_id")).collect::<Result<_, _>>()?;
     let sql = crate::among!(tx, "SELECT * FROM status_subscribers
         WHERE organisation_id = $1 AND id ", uuids "$2", "");
     let mut subscribers = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![page.organisation_id, ids]).await? {
-        let subscriber = read(keys, row)?;
+        let subscriber = subscriber_from_row(keys, row)?;
         subscribers.insert(subscriber.id, subscriber);
     }
 
-    let mut letters = Vec::with_capacity(taken.len());
-    for row in &taken {
+    let mut messages = Vec::with_capacity(claimed.len());
+    for row in &claimed {
         let Some(subscriber) = subscribers.get(&row.get("subscriber_id")?) else { continue };
-        letters.push(Letter {
+        messages.push(QueuedUpdate {
             subscriber: subscriber.clone(),
             post_id: row.get("post_id")?,
-            said_at: row.get("said_at")?,
+            posted_at: row.get("said_at")?,
             attempts: u32::try_from(row.get::<i64>("attempts")?).unwrap_or(u32::MAX),
         });
     }
-    Ok(letters)
+    Ok(messages)
 }
 
 /// Reschedules a message for `retry_at`, or deletes it if `retry_at` is `None`.
-pub async fn settle(
+pub async fn finish_attempt(
     tx: &mut Tx,
-    letter: &Letter,
-    again: Option<Timestamp>,
+    message: &QueuedUpdate,
+    retry_at: Option<Timestamp>,
 ) -> Result<(), StoreError> {
-    const LATER: &str = "UPDATE status_letters SET next_at = $4, is_failing = TRUE
+    const RESCHEDULE: &str = "UPDATE status_letters SET next_at = $4, is_failing = TRUE
         WHERE subscriber_id = $1 AND post_id = $2 AND said_at = $3";
-    const ENDED: &str = "DELETE FROM status_letters
+    const DELETE: &str = "DELETE FROM status_letters
         WHERE subscriber_id = $1 AND post_id = $2 AND said_at = $3";
 
-    let mut values = params![letter.subscriber.id, letter.post_id, letter.said_at];
-    let sql = match again {
+    let mut values = params![message.subscriber.id, message.post_id, message.posted_at];
+    let sql = match retry_at {
         Some(at) => {
             values.push(at.into());
-            LATER
+            RESCHEDULE
         }
-        None => ENDED,
+        None => DELETE,
     };
     tx.execute(sql, values).await.map(drop)
 }
@@ -155,15 +155,15 @@ pub async fn set_failing(
     subscriber: &Subscriber,
     is_failing: bool,
 ) -> Result<bool, StoreError> {
-    const SUBSCRIBER: &str = "UPDATE status_subscribers SET is_failing = $3
+    const UPDATE_SUBSCRIBER: &str = "UPDATE status_subscribers SET is_failing = $3
         WHERE organisation_id = $1 AND id = $2 AND is_failing <> $3";
-    const LETTERS: &str = "UPDATE status_letters SET is_failing = $3
+    const UPDATE_MESSAGES: &str = "UPDATE status_letters SET is_failing = $3
         WHERE organisation_id = $1 AND subscriber_id = $2";
 
     let values = params![subscriber.organisation_id, subscriber.id, is_failing];
-    let is_moved = tx.execute(SUBSCRIBER, values.clone()).await? > 0;
-    if is_moved {
-        tx.execute(LETTERS, values).await?;
+    let has_changed = tx.execute(UPDATE_SUBSCRIBER, values.clone()).await? > 0;
+    if has_changed {
+        tx.execute(UPDATE_MESSAGES, values).await?;
     }
-    Ok(is_moved)
+    Ok(has_changed)
 }

@@ -3,7 +3,7 @@
 
 mod letters;
 
-pub use letters::{Letter, Queue, claim, due, set_failing, settle, tell};
+pub use letters::{QueuedUpdate, Queue, claim, list_due_pages, set_failing, finish_attempt, enqueue_update};
 
 use super::{Row, StoreError, Tx, Value};
 use crate::{from_row, params};
@@ -25,12 +25,12 @@ pub struct Subscriber {
 }
 
 /// Adds a subscriber, unless the address has already subscribed.
-pub async fn add(tx: &mut Tx, keys: &Keys, new: &Subscriber) -> Result<(), StoreError> {
+pub async fn add(tx: &mut Tx, keys: &Keys, subscriber: &Subscriber) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO status_subscribers (organisation_id, id, address_hash,
             sealed_address, page_id, kind, created_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING";
-    let mut values = sealed(keys, new);
-    values.extend(params![new.page_id, new.kind.as_str(), new.created_at]);
+    let mut values = encrypted_address_params(keys, subscriber);
+    values.extend(params![subscriber.page_id, subscriber.kind.as_str(), subscriber.created_at]);
     tx.execute(SQL, values).await.map(drop)
 }
 
@@ -39,31 +39,31 @@ pub async fn add(tx: &mut Tx, keys: &Keys, new: &Subscriber) -> Result<(), Store
 ///
 /// Returns the number of rows updated, and the organisation and subscriber IDs for which no address
 /// was returned.
-pub async fn seal_all(
+pub async fn reencrypt_all(
     tx: &mut Tx,
-    new: &Keys,
-    address: impl Fn(&Row) -> Option<String>,
+    new_keys: &Keys,
+    read_address: impl Fn(&Row) -> Option<String>,
 ) -> Result<(u64, Vec<(OrganisationId, SubscriberId)>), StoreError> {
-    const READ: &str = "SELECT * FROM status_subscribers WHERE (organisation_id, id) > ($1, $2)
+    const SELECT: &str = "SELECT * FROM status_subscribers WHERE (organisation_id, id) > ($1, $2)
         ORDER BY organisation_id, id LIMIT 500";
-    const WRITE: &str = "UPDATE status_subscribers SET address_hash = $3, sealed_address = $4
+    const UPDATE: &str = "UPDATE status_subscribers SET address_hash = $3, sealed_address = $4
         WHERE organisation_id = $1 AND id = $2";
 
-    let (mut after, mut changed, mut others) =
+    let (mut cursor, mut changed, mut skipped) =
         ((OrganisationId::nil(), SubscriberId::nil()), 0, Vec::new());
     loop {
-        let rows = tx.fetch_all(READ, params![after.0, after.1]).await?;
+        let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1]).await?;
         for row in &rows {
-            after = (row.get("organisation_id")?, row.get("id")?);
-            match address(row) {
+            cursor = (row.get("organisation_id")?, row.get("id")?);
+            match read_address(row) {
                 Some(address) => {
-                    changed += tx.execute(WRITE, sealed(new, &with(row, address)?)).await?;
+                    changed += tx.execute(UPDATE, encrypted_address_params(new_keys, &subscriber_with_address(row, address)?)).await?;
                 }
-                None => others.push(after),
+                None => skipped.push(cursor),
             }
         }
         if rows.is_empty() {
-            return Ok((changed, others));
+            return Ok((changed, skipped));
         }
     }
 }
@@ -82,7 +82,7 @@ pub async fn count(
 
 /// Returns up to `limit` subscribers with their status page names, oldest first, starting after the
 /// ID `after`.
-pub async fn page(
+pub async fn list_page(
     tx: &mut Tx,
     keys: &Keys,
     organisation_id: OrganisationId,
@@ -94,7 +94,7 @@ pub async fn page(
         WHERE s.organisation_id = $1 AND s.id > $2 ORDER BY s.id LIMIT $3";
     let values = params![organisation_id, after.unwrap_or(SubscriberId::nil()), limit];
     let rows = tx.fetch_all(SQL, values).await?;
-    rows.iter().map(|row| Ok((read(keys, row)?, row.get("page")?))).collect()
+    rows.iter().map(|row| Ok((subscriber_from_row(keys, row)?, row.get("page")?))).collect()
 }
 
 /// Deletes a subscriber and their pending messages. Returns whether the subscriber existed.
@@ -103,44 +103,44 @@ pub async fn remove(
     organisation_id: OrganisationId,
     id: SubscriberId,
 ) -> Result<bool, StoreError> {
-    const LETTERS: &str =
+    const DELETE_MESSAGES: &str =
         "DELETE FROM status_letters WHERE organisation_id = $1 AND subscriber_id = $2";
-    const SUBSCRIBER: &str =
+    const DELETE_SUBSCRIBER: &str =
         "DELETE FROM status_subscribers WHERE organisation_id = $1 AND id = $2";
-    tx.execute(LETTERS, params![organisation_id, id]).await?;
-    Ok(tx.execute(SUBSCRIBER, params![organisation_id, id]).await? == 1)
+    tx.execute(DELETE_MESSAGES, params![organisation_id, id]).await?;
+    Ok(tx.execute(DELETE_SUBSCRIBER, params![organisation_id, id]).await? == 1)
 }
 
 /// Decrypts the address in a subscriber row, returning `None` on failure.
-pub fn address(keys: &Keys, row: &Row) -> Option<String> {
-    let place = sealed_address_place(row.get("organisation_id").ok()?, row.get("id").ok()?);
-    let sealed: Vec<u8> = row.get("sealed_address").ok()?;
-    String::from_utf8(keys.open_sealed(place.as_bytes(), &sealed).ok()?).ok()
+pub fn decrypt_address(keys: &Keys, row: &Row) -> Option<String> {
+    let context = address_encryption_context(row.get("organisation_id").ok()?, row.get("id").ok()?);
+    let encrypted: Vec<u8> = row.get("sealed_address").ok()?;
+    String::from_utf8(keys.decrypt(context.as_bytes(), &encrypted).ok()?).ok()
 }
 
 /// Returns the values for the `organisation_id`, `id`, `address_hash` and `sealed_address` columns.
-fn sealed(keys: &Keys, subscriber: &Subscriber) -> Vec<Value> {
+fn encrypted_address_params(keys: &Keys, subscriber: &Subscriber) -> Vec<Value> {
     let Subscriber { organisation_id, id, page_id, address, .. } = subscriber;
-    let hash = keys.hash(format!("subscribers/{page_id}").as_bytes(), address.as_bytes());
-    let place = sealed_address_place(*organisation_id, *id);
-    params![organisation_id, id, hex::encode(hash), keys.seal(place.as_bytes(), address.as_bytes())]
+    let hash = keys.keyed_hash(format!("subscribers/{page_id}").as_bytes(), address.as_bytes());
+    let context = address_encryption_context(*organisation_id, *id);
+    params![organisation_id, id, hex::encode(hash), keys.encrypt(context.as_bytes(), address.as_bytes())]
 }
 
 /// Returns the encryption context that binds an encrypted address to its subscriber.
-fn sealed_address_place(organisation_id: OrganisationId, id: SubscriberId) -> String {
+fn address_encryption_context(organisation_id: OrganisationId, id: SubscriberId) -> String {
     format!("subscriber/{organisation_id}/{id}")
 }
 
 /// Parses a subscriber row. An address that cannot be decrypted becomes a placeholder, so that
 /// other subscribers can still be listed and notified.
-fn read(keys: &Keys, row: &Row) -> Result<Subscriber, StoreError> {
-    with(row, address(keys, row).unwrap_or_else(|| MARKER.to_owned()))
+fn subscriber_from_row(keys: &Keys, row: &Row) -> Result<Subscriber, StoreError> {
+    subscriber_with_address(row, decrypt_address(keys, row).unwrap_or_else(|| MARKER.to_owned()))
 }
 
-fn with(row: &Row, address: String) -> Result<Subscriber, StoreError> {
+fn subscriber_with_address(row: &Row, address: String) -> Result<Subscriber, StoreError> {
     Ok(from_row!(row => Subscriber {
         get: organisation_id, id, page_id, created_at;
-        word: kind;
+        parse: kind;
         .. address: address,
     }))
 }

@@ -4,11 +4,11 @@
 mod orders;
 mod sources;
 
-pub use orders::{UnsignedTrace, answer, open_orders, put_envelope, unsigned};
-pub use sources::{FailingMonitor, TraceSource, failing, open_incidents, sources};
+pub use orders::{UnsignedTrace, record_result, list_open_orders, store_envelope, list_unsigned};
+pub use sources::{FailingMonitor, TraceSource, list_failing_monitors, open_incidents, load_sources};
 
 use super::{Row, StoreError, Tx};
-use crate::limits::{TRACE_QUEUE_MS, TRACE_SHARED_MS};
+use crate::limits::{TRACE_QUEUE_TIMEOUT, TRACE_REUSE_WINDOW};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{IncidentId, OrganisationId, TraceId};
 use hyperverge_control_core::time::Timestamp;
@@ -39,8 +39,8 @@ impl Trace {
             region: source.region.clone(),
             address: source.address.clone(),
             asked_at: now,
-            answered_at: source.obstacle().map(|_| now),
-            path: source.obstacle().map_or_else(NetworkPath::pending, NetworkPath::not_traced),
+            answered_at: source.unavailable_reason().map(|_| now),
+            path: source.unavailable_reason().map_or_else(NetworkPath::pending, NetworkPath::not_traced),
         }
     }
 }
@@ -58,7 +58,7 @@ pub async fn insert(
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
 
     let Trace { id, agent_id, region, address, asked_at, answered_at, path } = trace.clone();
-    let answer = answered_at.map(|_| path.to_wire().encode_to_vec());
+    let encoded_path = answered_at.map(|_| path.to_wire().encode_to_vec());
     let values = params![
         organisation_id,
         id,
@@ -68,7 +68,7 @@ pub async fn insert(
         request_id,
         asked_at,
         expires_at,
-        answer,
+        encoded_path,
         answered_at
     ];
     tx.execute(SQL, values).await.map(drop)
@@ -77,7 +77,7 @@ pub async fn insert(
 /// Links `trace` to an incident, using `number` as its sequence number within the region.
 ///
 /// Returns `false` if another scheduler has already used that number.
-pub async fn attach(
+pub async fn attach_to_incident(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_id: IncidentId,
@@ -93,7 +93,7 @@ pub async fn attach(
 }
 
 /// Returns each incident's traces, ordered by region and then oldest first.
-pub async fn of_incidents(
+pub async fn list_for_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident_ids: Vec<IncidentId>,
@@ -102,28 +102,28 @@ pub async fn of_incidents(
     let sql = crate::among!(tx, "SELECT i.incident_id, t.* FROM incident_traces i
         JOIN traces t ON t.organisation_id = i.organisation_id AND t.id = i.trace_id
         WHERE i.organisation_id = $1 AND i.incident_id ", uuids "$2", " ORDER BY i.region, i.number");
-    let mut found: BTreeMap<IncidentId, Vec<Trace>> = BTreeMap::new();
+    let mut by_incident: BTreeMap<IncidentId, Vec<Trace>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, incident_ids]).await? {
-        found.entry(row.get("incident_id")?).or_default().push(read(row, now)?);
+        by_incident.entry(row.get("incident_id")?).or_default().push(trace_from_row(row, now)?);
     }
-    Ok(found)
+    Ok(by_incident)
 }
 
 /// Returns the traces started by a user's request, ordered by region.
-pub async fn of_request(
+pub async fn list_for_request(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    (request_id, asked_at): (TraceId, Timestamp),
+    (request_id, requested_at): (TraceId, Timestamp),
     now: Timestamp,
 ) -> Result<Vec<Trace>, StoreError> {
     const SQL: &str = "SELECT * FROM traces
         WHERE organisation_id = $1 AND asked_at = $2 AND request_id = $3 ORDER BY region";
-    let rows = tx.fetch_all(SQL, params![organisation_id, asked_at, request_id]).await?;
-    rows.iter().map(|row| read(row, now)).collect()
+    let rows = tx.fetch_all(SQL, params![organisation_id, requested_at, request_id]).await?;
+    rows.iter().map(|row| trace_from_row(row, now)).collect()
 }
 
 /// Returns the number of traceroute requests that users made after `since`.
-pub async fn requests(
+pub async fn count_requests(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     since: Timestamp,
@@ -135,23 +135,23 @@ pub async fn requests(
 }
 
 /// Returns the traces that are in progress or have just finished.
-pub async fn recent(
+pub async fn list_recent(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<Vec<Trace>, StoreError> {
     const SQL: &str = "SELECT * FROM traces WHERE organisation_id = $1 AND asked_at > $2
         AND (answered_at > $3 OR answer IS NULL AND expires_at > $4)";
-    let values = params![organisation_id, now - TRACE_QUEUE_MS, now - TRACE_SHARED_MS, now];
-    tx.fetch_all(SQL, values).await?.iter().map(|row| read(row, now)).collect()
+    let values = params![organisation_id, now - TRACE_QUEUE_TIMEOUT, now - TRACE_REUSE_WINDOW, now];
+    tx.fetch_all(SQL, values).await?.iter().map(|row| trace_from_row(row, now)).collect()
 }
 
 /// Returns `true` if none of the traces are pending.
-pub fn have_ended(traces: &[Trace]) -> bool {
+pub fn all_finished(traces: &[Trace]) -> bool {
     traces.iter().all(|trace| trace.path.outcome != TraceOutcome::Pending)
 }
 
-fn read(row: &Row, now: Timestamp) -> Result<Trace, StoreError> {
+fn trace_from_row(row: &Row, now: Timestamp) -> Result<Trace, StoreError> {
     let is_signed = row.get::<Option<Vec<u8>>>("envelope")?.is_some();
     let path = match row.get::<Option<Vec<u8>>>("answer")? {
         Some(bytes) => NetworkPath::from_wire(&TraceAnswer::decode(bytes.as_slice()).unwrap_or_default()),

@@ -1,7 +1,7 @@
 //! Queues traceroute orders for agents and stores the results.
 
 use crate::confirmations::{OpenOrder, OrderKind};
-use crate::limits::{AGENT_INCIDENT_TRACES, AGENT_TRACES};
+use crate::limits::{MAX_AGENT_INCIDENT_TRACES, MAX_AGENT_TRACES};
 use crate::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::ids::{OrganisationId, TraceId};
@@ -20,7 +20,7 @@ pub struct UnsignedTrace {
 
 /// Returns the unexpired orders that need signing across all organisations, up to each agent's
 /// concurrency limit. User requests take priority.
-pub async fn unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTrace>, StoreError> {
+pub async fn list_unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTrace>, StoreError> {
     const SQL: &str = "SELECT organisation_id, id, agent_id, address FROM (
             SELECT organisation_id, id, agent_id, address, request_id, envelope,
                 ROW_NUMBER() OVER (PARTITION BY agent_id
@@ -28,7 +28,7 @@ pub async fn unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTrace>,
             FROM traces WHERE answer IS NULL AND expires_at > $1) q
         WHERE envelope IS NULL AND (place <= $2 OR request_id IS NOT NULL AND place <= $3)
         ORDER BY id";
-    let rows = tx.fetch_all(SQL, params![now, AGENT_INCIDENT_TRACES, AGENT_TRACES]).await?;
+    let rows = tx.fetch_all(SQL, params![now, MAX_AGENT_INCIDENT_TRACES, MAX_AGENT_TRACES]).await?;
     rows.iter()
         .map(|row| {
             Ok(from_row!(row => UnsignedTrace { get: organisation_id, id, agent_id, address; }))
@@ -37,7 +37,7 @@ pub async fn unsigned(tx: &mut Tx, now: Timestamp) -> Result<Vec<UnsignedTrace>,
 }
 
 /// Stores an order's signed envelope, unless another scheduler has already done so.
-pub async fn put_envelope(
+pub async fn store_envelope(
     tx: &mut Tx,
     order: &UnsignedTrace,
     envelope: &[u8],
@@ -49,7 +49,7 @@ pub async fn put_envelope(
 }
 
 /// Returns the signed orders that the given agents have not yet completed.
-pub async fn open_orders(
+pub async fn list_open_orders(
     tx: &mut Tx,
     agent_ids: Vec<String>,
     now: Timestamp,
@@ -65,7 +65,7 @@ pub async fn open_orders(
 }
 
 /// Stores a traceroute result. Duplicate and unsolicited results are ignored.
-pub async fn answer(
+pub async fn record_result(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
@@ -74,6 +74,6 @@ pub async fn answer(
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE traces SET answer = $4, answered_at = $5, envelope = NULL
         WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND envelope IS NOT NULL";
-    let (answer, now) = (path.to_wire().encode_to_vec(), tx.now().await?);
-    tx.execute(SQL, params![organisation_id, id, agent_id, answer, now]).await.map(drop)
+    let (encoded_path, now) = (path.to_wire().encode_to_vec(), tx.now().await?);
+    tx.execute(SQL, params![organisation_id, id, agent_id, encoded_path, now]).await.map(drop)
 }

@@ -30,15 +30,15 @@ pub struct TraceSource {
     /// Whether the latest check failed to connect.
     pub is_failing: bool,
     pub is_online: bool,
-    pub is_able: bool,
+    pub supports_tracing: bool,
 }
 
 impl TraceSource {
     /// Returns why a traceroute cannot be run from this region, or `None` if it can.
-    pub fn obstacle(&self) -> Option<&'static str> {
+    pub fn unavailable_reason(&self) -> Option<&'static str> {
         match self {
             Self { is_online: false, .. } => Some("the agent is offline"),
-            Self { is_able: false, .. } => Some("the agent is too old for traces: upgrade it"),
+            Self { supports_tracing: false, .. } => Some("the agent is too old for traces: upgrade it"),
             Self { address: None, .. } => Some("the newest check tried no address"),
             _ => None,
         }
@@ -46,7 +46,7 @@ impl TraceSource {
 }
 
 /// Returns the monitors with connection failures, across all organisations.
-pub async fn failing(tx: &mut Tx, limit: i64) -> Result<Vec<FailingMonitor>, StoreError> {
+pub async fn list_failing_monitors(tx: &mut Tx, limit: i64) -> Result<Vec<FailingMonitor>, StoreError> {
     let sql = crate::among!(tx, "SELECT organisation_id, monitor_id, COUNT(*) AS regions,
             MAX(since) AS since
         FROM region_states WHERE failures > 0 AND state = 'down' AND reason ", texts "$1",
@@ -62,26 +62,26 @@ pub async fn failing(tx: &mut Tx, limit: i64) -> Result<Vec<FailingMonitor>, Sto
 
 /// Returns a trace source for each region that has checked a monitor's current revision, keyed by
 /// monitor ID.
-pub async fn sources(
+pub async fn load_sources(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<BTreeMap<MonitorId, Vec<TraceSource>>, StoreError> {
-    let agents = assignments::fleet(tx, organisation_id).await?.agents;
-    let mut found: BTreeMap<MonitorId, Vec<TraceSource>> = BTreeMap::new();
-    for ((monitor_id, _), check) in results::current(tx, organisation_id, monitor_ids).await? {
+    let agents = assignments::load_fleet(tx, organisation_id).await?.agents;
+    let mut by_monitor: BTreeMap<MonitorId, Vec<TraceSource>> = BTreeMap::new();
+    for ((monitor_id, _), check) in results::load_current(tx, organisation_id, monitor_ids).await? {
         let agent = agents.iter().find(|agent| agent.id == check.assigned_agent);
         let capabilities = agent.iter().flat_map(|agent| &agent.capabilities);
-        found.entry(monitor_id).or_default().push(TraceSource {
+        by_monitor.entry(monitor_id).or_default().push(TraceSource {
             region: check.region,
             agent_id: check.assigned_agent,
             address: check.address.filter(|address| address.parse::<SocketAddr>().is_ok()),
             is_failing: is_connect_failure(check.reason.as_deref()),
             is_online: agent.is_some_and(|agent| agent.is_online()),
-            is_able: capabilities.into_iter().any(|word| word == TRACE_CAPABILITY),
+            supports_tracing: capabilities.into_iter().any(|capability| capability == TRACE_CAPABILITY),
         });
     }
-    Ok(found)
+    Ok(by_monitor)
 }
 
 /// Maps the ID of each of the monitors' open incidents to its monitor ID, excluding certificate
@@ -96,6 +96,6 @@ pub async fn open_incidents(
             AND track <> 'certificate' AND subject_id ", texts "$2", "");
     let subjects: Vec<String> = monitor_ids.iter().map(MonitorId::to_string).collect();
     let rows = tx.fetch_all(sql, params![organisation_id, subjects]).await?;
-    let monitor = |subject: String| subject.parse().unwrap_or_default();
-    rows.iter().map(|row| Ok((row.get("id")?, monitor(row.get("subject_id")?)))).collect()
+    let parse_monitor_id = |subject: String| subject.parse().unwrap_or_default();
+    rows.iter().map(|row| Ok((row.get("id")?, parse_monitor_id(row.get("subject_id")?)))).collect()
 }

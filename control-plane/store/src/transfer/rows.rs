@@ -34,39 +34,39 @@ pub struct Checksum {
 impl Checksum {
     pub(super) fn add(&mut self, row: &[u8]) {
         let hash = Sha256::digest(row);
-        self.sum = self.sum.wrapping_add(u128::from_be_bytes(std::array::from_fn(|at| hash[at])));
+        self.sum = self.sum.wrapping_add(u128::from_be_bytes(std::array::from_fn(|index| hash[index])));
         self.rows += 1;
     }
 }
 
-pub(super) fn of_sqlite(table: &TableSchema, row: &SqliteRow) -> sqlx::Result<Vec<u8>> {
+pub(super) fn encode_sqlite_row(table: &TableSchema, row: &SqliteRow) -> sqlx::Result<Vec<u8>> {
     let mut out = (row.len() as u16).to_be_bytes().to_vec();
-    for (at, (_, kind, _)) in table.columns.iter().enumerate() {
-        let mut put = |bytes: &[u8]| field(&mut out, Some(bytes));
+    for (index, (_, kind, _)) in table.columns.iter().enumerate() {
+        let mut write = |bytes: &[u8]| write_field(&mut out, Some(bytes));
         match kind {
-            _ if row.try_get_raw(at)?.is_null() => field(&mut out, None),
-            ColumnType::Bigint => put(&row.try_get::<i64, _>(at)?.to_be_bytes()),
-            ColumnType::Double => put(&row.try_get::<f64, _>(at)?.to_be_bytes()),
-            ColumnType::Boolean => put(&[row.try_get::<bool, _>(at)?.into()]),
+            _ if row.try_get_raw(index)?.is_null() => write_field(&mut out, None),
+            ColumnType::Bigint => write(&row.try_get::<i64, _>(index)?.to_be_bytes()),
+            ColumnType::Double => write(&row.try_get::<f64, _>(index)?.to_be_bytes()),
+            ColumnType::Boolean => write(&[row.try_get::<bool, _>(index)?.into()]),
             // Replace NUL characters, which PostgreSQL cannot store.
             ColumnType::Text => {
-                put(row.try_get::<&str, _>(at)?.replace('\0', "\u{fffd}").as_bytes())
+                write(row.try_get::<&str, _>(index)?.replace('\0', "\u{fffd}").as_bytes())
             }
-            ColumnType::Bytes => put(row.try_get::<&[u8], _>(at)?),
+            ColumnType::Bytes => write(row.try_get::<&[u8], _>(index)?),
         }
     }
     Ok(out)
 }
 
-pub(super) fn of_postgres(row: &PgRow) -> sqlx::Result<Vec<u8>> {
+pub(super) fn encode_postgres_row(row: &PgRow) -> sqlx::Result<Vec<u8>> {
     let mut out = (row.len() as u16).to_be_bytes().to_vec();
-    for at in 0..row.len() {
-        field(&mut out, row.try_get_raw(at)?.as_bytes().ok());
+    for index in 0..row.len() {
+        write_field(&mut out, row.try_get_raw(index)?.as_bytes().ok());
     }
     Ok(out)
 }
 
-fn field(out: &mut Vec<u8>, value: Option<&[u8]>) {
+fn write_field(out: &mut Vec<u8>, value: Option<&[u8]>) {
     // The length fits in an `i32`, because both databases limit values to 1 GiB.
     out.extend(value.map_or(-1, |bytes| bytes.len() as i32).to_be_bytes());
     out.extend_from_slice(value.unwrap_or_default());

@@ -16,7 +16,7 @@ pub struct TableSchema {
 impl TableSchema {
     /// Returns the comma-separated, quoted column names, each preceded by `prefix`.
     pub(super) fn column_list(&self, prefix: &str) -> String {
-        let names = self.columns.iter().map(|(name, ..)| format!("{prefix}{}", quoted(name)));
+        let names = self.columns.iter().map(|(name, ..)| format!("{prefix}{}", quote_identifier(name)));
         names.collect::<Vec<_>>().join(", ")
     }
 
@@ -24,19 +24,19 @@ impl TableSchema {
     ///
     /// Columns are qualified with a table alias, because SQLite would otherwise treat a missing
     /// column as a string literal.
-    pub(super) fn select(&self) -> AssertSqlSafe<String> {
-        AssertSqlSafe(format!("SELECT {} FROM {} t", self.column_list("t."), quoted(&self.name)))
+    pub(super) fn select_all_sql(&self) -> AssertSqlSafe<String> {
+        AssertSqlSafe(format!("SELECT {} FROM {} t", self.column_list("t."), quote_identifier(&self.name)))
     }
 }
 
-pub(super) fn quoted(name: &str) -> String {
+pub(super) fn quote_identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
 /// Loads the schemas of the named tables, ordered so that each table follows the tables that it
 /// references.
-pub(super) async fn tables(
-    server: &mut PgConnection,
+pub(super) async fn load_tables(
+    conn: &mut PgConnection,
     names: &[String],
 ) -> sqlx::Result<Vec<TableSchema>> {
     const SQL: &str = "WITH RECURSIVE chains (id, depth) AS (
@@ -53,13 +53,13 @@ pub(super) async fn tables(
         ORDER BY c.depth, t.relname, a.attnum";
 
     let rows: Vec<(String, String, String, bool)> =
-        sqlx::query_as(SQL).bind(names).fetch_all(server).await?;
+        sqlx::query_as(SQL).bind(names).fetch_all(conn).await?;
 
     let mut tables = Vec::new();
     for rows in rows.chunk_by(|a, b| a.0 == b.0) {
-        let columns = rows.iter().map(|(_, name, kind, is_numbered)| {
-            let unknown = |_| sqlx::Error::TypeNotFound { type_name: kind.clone() };
-            Ok((name.clone(), kind.parse().map_err(unknown)?, *is_numbered))
+        let columns = rows.iter().map(|(_, name, kind, has_sequence)| {
+            let unknown_type_error = |_| sqlx::Error::TypeNotFound { type_name: kind.clone() };
+            Ok((name.clone(), kind.parse().map_err(unknown_type_error)?, *has_sequence))
         });
         let columns = columns.collect::<sqlx::Result<_>>()?;
         tables.push(TableSchema { name: rows[0].0.clone(), columns });

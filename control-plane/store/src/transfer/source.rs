@@ -1,6 +1,6 @@
 //! Read-only access to the SQLite database being copied.
 
-use super::schema::quoted;
+use super::schema::quote_identifier;
 use super::{Checksum, TableSchema, rows};
 use crate::migrator;
 use futures_util::{Stream, StreamExt, TryStreamExt};
@@ -17,7 +17,7 @@ impl Source {
     }
 
     /// Returns `true` if the database's applied migrations exactly match this binary's.
-    pub async fn is_of_this_version(&mut self) -> sqlx::Result<bool> {
+    pub async fn has_current_schema(&mut self) -> sqlx::Result<bool> {
         const SQL: &str = "SELECT version FROM _sqlx_migrations ORDER BY version";
         let applied: Vec<i64> = sqlx::query_scalar(SQL).fetch_all(&mut self.0).await?;
         Ok(migrator::sqlite().iter().map(|migration| migration.version).eq(applied))
@@ -35,22 +35,22 @@ impl Source {
     }
 
     pub async fn count(&mut self, table: &TableSchema) -> sqlx::Result<u64> {
-        let sql = AssertSqlSafe(format!("SELECT COUNT(*) FROM {}", quoted(&table.name)));
+        let sql = AssertSqlSafe(format!("SELECT COUNT(*) FROM {}", quote_identifier(&table.name)));
         sqlx::query_scalar(sql).fetch_one(&mut self.0).await
     }
 
     pub async fn checksum(&mut self, table: &TableSchema) -> sqlx::Result<Checksum> {
-        let (mut rows, mut checksum) = (self.rows(table), Checksum::default());
+        let (mut rows, mut checksum) = (self.encoded_rows(table), Checksum::default());
         while let Some(row) = rows.try_next().await? {
             checksum.add(&row);
         }
         Ok(checksum)
     }
 
-    pub(super) fn rows(
+    pub(super) fn encoded_rows(
         &mut self,
         table: &TableSchema,
     ) -> impl Stream<Item = sqlx::Result<Vec<u8>>> + Unpin {
-        sqlx::query(table.select()).fetch(&mut self.0).map(|row| rows::of_sqlite(table, &row?))
+        sqlx::query(table.select_all_sql()).fetch(&mut self.0).map(|row| rows::encode_sqlite_row(table, &row?))
     }
 }

@@ -3,7 +3,7 @@
 //! An `unfinished_copy` table exists until the copy has been verified, which prevents control
 //! planes from starting.
 
-use super::schema::{self, quoted};
+use super::schema::{self, quote_identifier};
 use super::{Checksum, Source, TableSchema, rows};
 use crate::limits::COPY_MESSAGE_BYTES;
 use crate::postgres::migrations;
@@ -16,54 +16,54 @@ use sqlx::{AssertSqlSafe, ConnectOptions, Connection, PgConnection};
 #[derive(Debug)]
 pub struct Target {
     options: PgConnectOptions,
-    server: PgConnection,
+    conn: PgConnection,
 }
 
 impl Target {
     /// Connects to the database without modifying it.
     pub async fn connect(urls: &str) -> Result<Self, StoreError> {
-        let servers = postgres_urls::servers(urls).map_err(StoreError::Open)?;
+        let servers = postgres_urls::parse_servers(urls).map_err(StoreError::Open)?;
         let options = writable_postgres(&servers).await;
-        let options = options.map_err(|why| StoreError::NoServer(why.to_string()))?;
-        let mut server = options.connect().await?;
-        sqlx::raw_sql("SET statement_timeout = 0").execute(&mut server).await?;
-        Ok(Self { options, server })
+        let options = options.map_err(|message| StoreError::NoWritableServer(message.to_string()))?;
+        let mut conn = options.connect().await?;
+        sqlx::raw_sql("SET statement_timeout = 0").execute(&mut conn).await?;
+        Ok(Self { options, conn })
     }
 
     /// Returns `true` if the database already contains a usable installation.
     pub async fn is_installed(&mut self) -> sqlx::Result<bool> {
-        const TABLES: &str = "SELECT to_regclass('organisations') IS NOT NULL
+        const HAS_COMPLETE_SCHEMA: &str = "SELECT to_regclass('organisations') IS NOT NULL
             AND to_regclass('unfinished_copy') IS NULL";
-        const ROWS: &str = "SELECT EXISTS (SELECT 1 FROM organisations)";
-        Ok(sqlx::query_scalar(TABLES).fetch_one(&mut self.server).await?
-            && sqlx::query_scalar(ROWS).fetch_one(&mut self.server).await?)
+        const HAS_ORGANISATIONS: &str = "SELECT EXISTS (SELECT 1 FROM organisations)";
+        Ok(sqlx::query_scalar(HAS_COMPLETE_SCHEMA).fetch_one(&mut self.conn).await?
+            && sqlx::query_scalar(HAS_ORGANISATIONS).fetch_one(&mut self.conn).await?)
     }
 
     /// Returns the database's encoding and whether the current user may create tables.
     pub async fn properties(&mut self) -> sqlx::Result<(String, bool)> {
         const SQL: &str = "SELECT current_setting('server_encoding'),
             COALESCE(has_schema_privilege(current_schema(), 'CREATE'), FALSE)";
-        sqlx::query_as(SQL).fetch_one(&mut self.server).await
+        sqlx::query_as(SQL).fetch_one(&mut self.conn).await
     }
 
     /// Runs the migrations and marks the database as an unfinished copy.
-    pub async fn begin(&mut self) -> Result<(), StoreError> {
+    pub async fn start_copy(&mut self) -> Result<(), StoreError> {
         const SQL: &str = "CREATE TABLE IF NOT EXISTS unfinished_copy ()";
         migrations::run(&self.options).await?;
-        sqlx::raw_sql(SQL).execute(&mut self.server).await?;
+        sqlx::raw_sql(SQL).execute(&mut self.conn).await?;
         Ok(())
     }
 
     /// Returns the schemas of the named tables that exist, in dependency order.
     pub async fn tables(&mut self, names: &[String]) -> sqlx::Result<Vec<TableSchema>> {
-        schema::tables(&mut self.server, names).await
+        schema::load_tables(&mut self.conn, names).await
     }
 
     pub async fn checksum(&mut self, table: &TableSchema) -> sqlx::Result<Checksum> {
         let mut checksum = Checksum::default();
-        let mut stored = sqlx::query(table.select()).fetch(&mut self.server);
+        let mut stored = sqlx::query(table.select_all_sql()).fetch(&mut self.conn);
         while let Some(row) = stored.try_next().await? {
-            checksum.add(&rows::of_postgres(&row)?);
+            checksum.add(&rows::encode_postgres_row(&row)?);
         }
         Ok(checksum)
     }
@@ -72,53 +72,53 @@ impl Target {
     ///
     /// Calls `on_progress` with the number of rows copied so far. Returns the checksum of the
     /// source rows.
-    pub async fn copy(
+    pub async fn copy_table(
         &mut self,
         source: &mut Source,
         table: &TableSchema,
-        mut progress: impl FnMut(u64),
+        mut on_progress: impl FnMut(u64),
     ) -> sqlx::Result<Checksum> {
-        let (name, columns) = (quoted(&table.name), table.column_list(""));
-        let mut tx = self.server.begin().await?;
+        let (name, columns) = (quote_identifier(&table.name), table.column_list(""));
+        let mut tx = self.conn.begin().await?;
         sqlx::raw_sql(AssertSqlSafe(format!("TRUNCATE {name} CASCADE"))).execute(&mut *tx).await?;
 
         let statement = format!("COPY {name} ({columns}) FROM STDIN (FORMAT binary)");
         let mut copy = tx.copy_in_raw(&statement).await?;
-        let (mut message, mut checksum) = (rows::HEADER.to_vec(), Checksum::default());
-        let mut read = source.rows(table);
-        while let Some(row) = read.try_next().await? {
+        let (mut buffer, mut checksum) = (rows::HEADER.to_vec(), Checksum::default());
+        let mut source_rows = source.encoded_rows(table);
+        while let Some(row) = source_rows.try_next().await? {
             checksum.add(&row);
-            message.extend(row);
-            if message.len() >= COPY_MESSAGE_BYTES {
-                copy.send(std::mem::take(&mut message)).await?;
-                progress(checksum.rows);
+            buffer.extend(row);
+            if buffer.len() >= COPY_MESSAGE_BYTES {
+                copy.send(std::mem::take(&mut buffer)).await?;
+                on_progress(checksum.rows);
             }
         }
 
-        message.extend(rows::TRAILER);
-        copy.send(message).await?;
+        buffer.extend(rows::TRAILER);
+        copy.send(buffer).await?;
         copy.finish().await?;
         tx.commit().await?;
         Ok(checksum)
     }
 
     /// Advances the table's sequences past the copied values, and updates planner statistics.
-    pub async fn prepare(&mut self, table: &TableSchema) -> sqlx::Result<()> {
-        let name = quoted(&table.name);
-        for (column, ..) in table.columns.iter().filter(|(.., is_numbered)| *is_numbered) {
+    pub async fn finalise_table(&mut self, table: &TableSchema) -> sqlx::Result<()> {
+        let name = quote_identifier(&table.name);
+        for (column, ..) in table.columns.iter().filter(|(.., has_sequence)| *has_sequence) {
             let sql = AssertSqlSafe(format!(
                 "SELECT setval(pg_get_serial_sequence($1, $2), MAX({})) FROM {name}",
-                quoted(column)
+                quote_identifier(column)
             ));
-            sqlx::query(sql).bind(&name).bind(column).execute(&mut self.server).await?;
+            sqlx::query(sql).bind(&name).bind(column).execute(&mut self.conn).await?;
         }
         let analyse = AssertSqlSafe(format!("ANALYZE {name}"));
-        sqlx::raw_sql(analyse).execute(&mut self.server).await.map(drop)
+        sqlx::raw_sql(analyse).execute(&mut self.conn).await.map(drop)
     }
 
     /// Marks the copy as complete, so that control planes can use the database.
     pub async fn finish(mut self) -> sqlx::Result<()> {
-        sqlx::raw_sql("DROP TABLE unfinished_copy").execute(&mut self.server).await?;
-        self.server.close().await
+        sqlx::raw_sql("DROP TABLE unfinished_copy").execute(&mut self.conn).await?;
+        self.conn.close().await
     }
 }

@@ -3,14 +3,14 @@
 mod orders;
 pub mod previews;
 
-pub use orders::{UnsignedTrial, open_orders, put_envelope, unsigned};
+pub use orders::{UnsignedTrial, list_open_orders, store_envelope, list_unsigned};
 
 use super::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{OrganisationId, TrialId, UserId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use orders::seal;
+use orders::encrypt_order;
 use std::collections::BTreeSet;
 
 /// A test run to insert.
@@ -18,8 +18,8 @@ use std::collections::BTreeSet;
 pub struct NewTrial<'a> {
     pub organisation_id: OrganisationId,
     pub id: TrialId,
-    pub asked_by: UserId,
-    pub asked_at: Timestamp,
+    pub requested_by: UserId,
+    pub requested_at: Timestamp,
     pub expires_at: Timestamp,
     /// For automated tests, the test ID and how long the agent has to respond once the order is
     /// signed.
@@ -32,7 +32,7 @@ pub struct NewTrial<'a> {
 
 /// The result of a test run in one region.
 #[derive(Debug)]
-pub struct TrialAnswer {
+pub struct TrialRegionResult {
     pub region: String,
     pub agent_id: String,
     /// The wire-encoded `ResultRow` sent by the agent, or `None` if it has not responded.
@@ -40,20 +40,20 @@ pub struct TrialAnswer {
 }
 
 /// Returns the number of interactive test runs that a user requested after `since`.
-pub async fn recent(
+pub async fn count_recent_by_user(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    asked_by: UserId,
+    requested_by: UserId,
     since: Timestamp,
 ) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(DISTINCT id) AS n FROM trials
         WHERE organisation_id = $1 AND asked_by = $2 AND asked_at > $3 AND test_id IS NULL";
-    let row = tx.fetch_optional(SQL, params![organisation_id, asked_by, since]).await?;
+    let row = tx.fetch_optional(SQL, params![organisation_id, requested_by, since]).await?;
     row.map_or(Ok(0), |row| row.get("n"))
 }
 
 /// Returns the number of monitors that the organisation's automated tests ran after `since`.
-pub async fn recently_tested(
+pub async fn count_recent_automated(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     since: Timestamp,
@@ -65,7 +65,7 @@ pub async fn recently_tested(
 }
 
 /// Returns the IDs of a test's runs that are still waiting for a result.
-pub async fn unanswered(
+pub async fn list_pending(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     test_id: TrialId,
@@ -78,21 +78,21 @@ pub async fn unanswered(
 }
 
 /// Deletes test runs whose orders all expired before `cutoff`.
-pub async fn forget(
+pub async fn delete_expired(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    old: Timestamp,
+    cutoff: Timestamp,
 ) -> Result<(), StoreError> {
     const SQL: &str = "DELETE FROM trials WHERE organisation_id = $1 AND id IN
         (SELECT id FROM trials WHERE organisation_id = $1 GROUP BY id HAVING MAX(expires_at) < $2)";
-    tx.execute(SQL, params![organisation_id, old]).await.map(drop)
+    tx.execute(SQL, params![organisation_id, cutoff]).await.map(drop)
 }
 
 /// Queues a test run, with one order for each `(region, agent ID)` in `agents`.
-pub async fn ask(
+pub async fn enqueue(
     tx: &mut Tx,
     keys: &Keys,
-    new: &NewTrial<'_>,
+    trial: &NewTrial<'_>,
     agents: &[(String, String)],
 ) -> Result<(), StoreError> {
     const SQL: &str =
@@ -100,21 +100,21 @@ pub async fn ask(
             expires_at, is_signed, sealed_order, test_id, wait_ms, wants_preview)
         VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10, $11)";
 
-    let (test_id, wait_ms) = new.test.unzip();
+    let (test_id, wait_ms) = trial.test.unzip();
     for (region, agent_id) in agents {
-        let sealed = seal(keys, new.organisation_id, new.id, agent_id, new.spec_json.as_bytes());
+        let encrypted = encrypt_order(keys, trial.organisation_id, trial.id, agent_id, trial.spec_json.as_bytes());
         let values = params![
-            new.organisation_id,
-            new.id,
+            trial.organisation_id,
+            trial.id,
             agent_id,
             region,
-            new.asked_by,
-            new.asked_at,
-            new.expires_at,
-            sealed,
+            trial.requested_by,
+            trial.requested_at,
+            trial.expires_at,
+            encrypted,
             test_id,
             wait_ms,
-            i64::from(new.preview)
+            i64::from(trial.preview)
         ];
         tx.execute(SQL, values).await?;
     }
@@ -122,7 +122,7 @@ pub async fn ask(
 }
 
 /// Stores an agent's result. Returns `false` if it is a duplicate or was not requested.
-pub async fn answer(
+pub async fn record_result(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
@@ -135,15 +135,15 @@ pub async fn answer(
 }
 
 /// Returns a test run's result for each region, ordered by region name.
-pub async fn answers(
+pub async fn list_results(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     id: TrialId,
-) -> Result<Vec<TrialAnswer>, StoreError> {
+) -> Result<Vec<TrialRegionResult>, StoreError> {
     const SQL: &str = "SELECT region, agent_id, answer FROM trials
         WHERE organisation_id = $1 AND id = $2 ORDER BY region";
     let rows = tx.fetch_all(SQL, params![organisation_id, id]).await?;
     rows.iter()
-        .map(|row| Ok(from_row!(row => TrialAnswer { get: region, agent_id, answer; })))
+        .map(|row| Ok(from_row!(row => TrialRegionResult { get: region, agent_id, answer; })))
         .collect()
 }

@@ -4,7 +4,7 @@
 //! signing, and as an envelope afterwards.
 
 use crate::confirmations::{OpenOrder, OrderKind};
-use crate::limits::{AGENT_TEST_TRIALS, AGENT_TRIALS};
+use crate::limits::{MAX_AGENT_AUTOMATED_TRIALS, MAX_AGENT_TRIALS};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_base::keys::Keys;
@@ -27,7 +27,7 @@ pub struct UnsignedTrial {
 /// concurrency limit.
 ///
 /// Interactive requests take priority over automated tests.
-pub async fn unsigned(
+pub async fn list_unsigned(
     tx: &mut Tx,
     keys: &Keys,
     now: Timestamp,
@@ -42,13 +42,13 @@ pub async fn unsigned(
         WHERE t.is_signed = 0 AND (q.place <= $3 OR t.test_id IS NULL AND q.place <= $4)
         ORDER BY q.place LIMIT $2";
 
-    let rows = tx.fetch_all(SQL, params![now, limit, AGENT_TEST_TRIALS, AGENT_TRIALS]).await?;
+    let rows = tx.fetch_all(SQL, params![now, limit, MAX_AGENT_AUTOMATED_TRIALS, MAX_AGENT_TRIALS]).await?;
     rows.iter()
         .map(|row| {
             let (organisation_id, id, agent_id): (OrganisationId, TrialId, String) =
                 (row.get("organisation_id")?, row.get("id")?, row.get("agent_id")?);
-            let sealed: Vec<u8> = row.get("sealed_order")?;
-            let spec_json = open(keys, organisation_id, id, &agent_id, &sealed)?;
+            let encrypted: Vec<u8> = row.get("sealed_order")?;
+            let spec_json = decrypt_order(keys, organisation_id, id, &agent_id, &encrypted)?;
             let (region, wait_ms) = (row.get("region")?, row.get::<Option<TimeDelta>>("wait_ms")?);
             let expires_at = wait_ms.map_or(row.get("expires_at")?, |wait_ms| now + wait_ms);
             let preview = row.get::<i64>("wants_preview")? == 1;
@@ -66,7 +66,7 @@ pub async fn unsigned(
 }
 
 /// Stores an order's signed envelope. Returns `false` if another scheduler signed it first.
-pub async fn put_envelope(
+pub async fn store_envelope(
     tx: &mut Tx,
     keys: &Keys,
     trial: &UnsignedTrial,
@@ -75,12 +75,12 @@ pub async fn put_envelope(
     const SQL: &str = "UPDATE trials SET is_signed = 1, sealed_order = $4, expires_at = $5
         WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND is_signed = 0";
     let UnsignedTrial { organisation_id, id, agent_id, expires_at, .. } = trial;
-    let sealed = seal(keys, *organisation_id, *id, agent_id, envelope);
-    Ok(tx.execute(SQL, params![*organisation_id, *id, agent_id, sealed, *expires_at]).await? == 1)
+    let encrypted = encrypt_order(keys, *organisation_id, *id, agent_id, envelope);
+    Ok(tx.execute(SQL, params![*organisation_id, *id, agent_id, encrypted, *expires_at]).await? == 1)
 }
 
 /// Returns the signed orders that the given agents have not yet completed.
-pub async fn open_orders(
+pub async fn list_open_orders(
     tx: &mut Tx,
     keys: &Keys,
     agent_ids: Vec<String>,
@@ -92,31 +92,31 @@ pub async fn open_orders(
     rows.iter()
         .map(|row| {
             let (id, agent_id): (TrialId, String) = (row.get("id")?, row.get("agent_id")?);
-            let sealed: Vec<u8> = row.get("sealed_order")?;
-            let envelope = open(keys, row.get("organisation_id")?, id, &agent_id, &sealed)?;
+            let encrypted: Vec<u8> = row.get("sealed_order")?;
+            let envelope = decrypt_order(keys, row.get("organisation_id")?, id, &agent_id, &encrypted)?;
             Ok(OpenOrder { kind: OrderKind::Trial, agent_id, id: id.as_uuid(), envelope })
         })
         .collect()
 }
 
-pub(super) fn seal(
+pub(super) fn encrypt_order(
     keys: &Keys,
     organisation: OrganisationId,
     id: TrialId,
     agent: &str,
-    plain: &[u8],
+    plaintext: &[u8],
 ) -> Vec<u8> {
-    keys.seal(format!("trial/{organisation}/{id}/{agent}").as_bytes(), plain)
+    keys.encrypt(format!("trial/{organisation}/{id}/{agent}").as_bytes(), plaintext)
 }
 
-fn open(
+fn decrypt_order(
     keys: &Keys,
     organisation: OrganisationId,
     id: TrialId,
     agent: &str,
-    sealed: &[u8],
+    ciphertext: &[u8],
 ) -> Result<Vec<u8>, StoreError> {
-    let place = format!("trial/{organisation}/{id}/{agent}");
-    keys.open_sealed(place.as_bytes(), sealed)
+    let context = format!("trial/{organisation}/{id}/{agent}");
+    keys.decrypt(context.as_bytes(), ciphertext)
         .map_err(|error| StoreError::Column { column: "sealed_order", source: Box::new(error) })
 }

@@ -10,7 +10,7 @@ use hyperverge_protocol::wire::Preview;
 use prost::Message;
 
 /// Stores an agent's preview, provided that a request is still waiting for it.
-pub async fn put(
+pub async fn save(
     tx: &mut Tx,
     keys: &Keys,
     organisation: OrganisationId,
@@ -20,8 +20,8 @@ pub async fn put(
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE trials SET sealed_preview = $4
         WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND wants_preview = 1";
-    let sealed = keys.seal(place(organisation, id, agent).as_bytes(), &preview.encode_to_vec());
-    tx.execute(SQL, params![organisation, id, agent, sealed]).await.map(drop)
+    let encrypted = keys.encrypt(encryption_context(organisation, id, agent).as_bytes(), &preview.encode_to_vec());
+    tx.execute(SQL, params![organisation, id, agent, encrypted]).await.map(drop)
 }
 
 /// Returns an agent's preview, or `None` if it is missing or cannot be decoded.
@@ -37,9 +37,9 @@ pub async fn get(
     let Some(row) = tx.fetch_optional(SQL, params![organisation, id, agent]).await? else {
         return Ok(None);
     };
-    let sealed: Vec<u8> = row.get("sealed_preview")?;
-    let plain = keys.open_sealed(place(organisation, id, agent).as_bytes(), &sealed).ok();
-    Ok(plain.and_then(|plain| Preview::decode(plain.as_slice()).ok()))
+    let encrypted: Vec<u8> = row.get("sealed_preview")?;
+    let plaintext = keys.decrypt(encryption_context(organisation, id, agent).as_bytes(), &encrypted).ok();
+    Ok(plaintext.and_then(|bytes| Preview::decode(bytes.as_slice()).ok()))
 }
 
 /// Deletes a test run's previews, and rejects any that arrive later.
@@ -56,6 +56,6 @@ pub async fn delete(
     tx.execute(SQL, params![organisation, id, Vec::<u8>::new()]).await.map(drop)
 }
 
-fn place(organisation: OrganisationId, id: TrialId, agent: &str) -> String {
+fn encryption_context(organisation: OrganisationId, id: TrialId, agent: &str) -> String {
     format!("preview/{organisation}/{id}/{agent}")
 }

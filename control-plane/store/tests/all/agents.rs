@@ -1,21 +1,21 @@
 //! Tests for agent enrolment, sessions and liveness.
 
 use crate::at;
-use crate::fleet::small_fleet;
+use crate::fleet::create_test_fleet;
 use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::ids::AgentSessionId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::StoreError;
-use hyperverge_control_store::agents::{self, AgentState, Batch, Hello, NewAgent};
+use hyperverge_control_store::agents::{self, AgentState, Batch, AgentHello, NewAgent};
 use hyperverge_test_servers::back_ends::on_both;
 
 #[tokio::test]
-async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
+async fn duplicate_enrolment_and_stale_session_reports_are_rejected() {
     on_both(async |store| {
-        let fleet = small_fleet(&store, 2).await;
+        let fleet = create_test_fleet(&store, 2).await;
         let (organisation, id) = (fleet.organisation_id, &fleet.agents[0]);
         let mut tx = store.begin().await.unwrap();
-        let again = NewAgent {
+        let duplicate = NewAgent {
             organisation_id: organisation,
             id,
             public_key: &[0; 32],
@@ -23,29 +23,29 @@ async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
             host_name: "other",
             version: "0.1.0",
         };
-        assert!(matches!(agents::enroll(&mut tx, &again, at(5)).await, Err(StoreError::Conflict)));
+        assert!(matches!(agents::enroll(&mut tx, &duplicate, at(5)).await, Err(StoreError::Conflict)));
         drop(tx);
 
         let mut tx = store.begin().await.unwrap();
-        let (old, new) = (new_id(), new_id());
-        for session_id in [old, new] {
-            let hello = Hello {
+        let (old_session, new_session) = (new_id(), new_id());
+        for session_id in [old_session, new_session] {
+            let hello = AgentHello {
                 session_id,
                 version: "0.2.0",
                 host_name: "renamed",
                 capabilities: &["probe:http".to_owned()],
-                wall_skew_ms: TimeDelta::from_millis(-3),
+                wall_skew: TimeDelta::from_millis(-3),
                 processes: Default::default(),
             };
             assert!(
-                agents::begin_session(&mut tx, organisation, id, &hello, at(100)).await.unwrap()
+                agents::start_session(&mut tx, organisation, id, &hello, at(100)).await.unwrap()
             );
         }
 
-        assert!(!report(&mut tx, (id, old), Some(TimeDelta::ZERO), None, at(200)).await);
-        assert!(report(&mut tx, (id, new), Some(TimeDelta::from_millis(7)), None, at(300)).await);
-        assert!(!report(&mut tx, (id, old), None, Some(1), at(400)).await);
-        assert!(report(&mut tx, (id, new), None, Some(9), at(400)).await);
+        assert!(!store_report(&mut tx, (id, old_session), Some(TimeDelta::ZERO), None, at(200)).await);
+        assert!(store_report(&mut tx, (id, new_session), Some(TimeDelta::from_millis(7)), None, at(300)).await);
+        assert!(!store_report(&mut tx, (id, old_session), None, Some(1), at(400)).await);
+        assert!(store_report(&mut tx, (id, new_session), None, Some(9), at(400)).await);
 
         let agent = agents::find(&mut tx, id).await.unwrap().unwrap();
         assert_eq!((agent.region.as_str(), agent.host_name.as_str()), ("region-0", "renamed"));
@@ -53,21 +53,21 @@ async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
             (agent.last_heartbeat_at, agent.wall_skew_ms),
             (Some(at(300)), Some(TimeDelta::from_millis(7)))
         );
-        assert_eq!((agent.accepted_version, agent.session_id), (Some(9), Some(new)));
+        assert_eq!((agent.accepted_version, agent.session_id), (Some(9), Some(new_session)));
         assert_eq!(agent.capabilities, ["probe:http"]);
         assert_eq!(agent.state, AgentState::Enrolled);
 
         let filter = agents::AgentFilter { states: vec![AgentState::Enrolled], region: None };
         let listed = agents::list(&mut tx, organisation, &filter, Some(id), 10).await.unwrap();
-        assert_eq!(listed.iter().map(|a| &a.id).collect::<Vec<_>>(), [&fleet.agents[1]]);
+        assert_eq!(listed.iter().map(|entry| &entry.id).collect::<Vec<_>>(), [&fleet.agents[1]]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_barred_agent_is_found_and_a_revoked_one_stays_revoked() {
+async fn blocked_agents_are_listed_and_revocation_is_permanent() {
     on_both(async |store| {
-        let fleet = small_fleet(&store, 3).await;
+        let fleet = create_test_fleet(&store, 3).await;
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();
         let quarantined = AgentState::Quarantined;
@@ -81,7 +81,7 @@ async fn a_barred_agent_is_found_and_a_revoked_one_stays_revoked() {
             !agents::set_state(&mut tx, organisation, revoked, quarantined, "x").await.unwrap()
         );
         assert_eq!(
-            agents::barred(&mut tx, fleet.agents.clone()).await.unwrap(),
+            agents::find_barred(&mut tx, fleet.agents.clone()).await.unwrap(),
             [
                 (fleet.agents[0].clone(), AgentState::Revoked),
                 (fleet.agents[1].clone(), AgentState::Quarantined)
@@ -89,7 +89,7 @@ async fn a_barred_agent_is_found_and_a_revoked_one_stays_revoked() {
         );
 
         let session_id = new_id();
-        assert!(!report(&mut tx, (revoked, session_id), Some(TimeDelta::ZERO), None, at(1)).await);
+        assert!(!store_report(&mut tx, (revoked, session_id), Some(TimeDelta::ZERO), None, at(1)).await);
         let agent = agents::find(&mut tx, revoked).await.unwrap().unwrap();
         assert_eq!(agent.state_reason.as_deref(), Some("why"));
     })
@@ -97,17 +97,17 @@ async fn a_barred_agent_is_found_and_a_revoked_one_stays_revoked() {
 }
 
 #[tokio::test]
-async fn freshness_only_rises_unless_time_was_set_back_and_a_lane_moves_by_one() {
+async fn watermark_and_batch_numbers_advance_in_order() {
     on_both(async |store| {
-        let fleet = small_fleet(&store, 1).await;
+        let fleet = create_test_fleet(&store, 1).await;
         let (organisation, id) = (fleet.organisation_id, &fleet.agents[0]);
         let mut tx = store.begin().await.unwrap();
-        for (through, latest, moved) in
+        for (through, latest, should_update) in
             [(10, 90, true), (10, 90, false), (9, 90, false), (11, 11, true), (7, 10, true)]
         {
-            let raised =
-                agents::raise_complete_through(&mut tx, &[(id, at(through))], at(latest)).await;
-            assert_eq!(raised.unwrap() == 1, moved, "{through} of {latest}");
+            let updated =
+                agents::advance_complete_through(&mut tx, &[(id, at(through))], at(latest)).await;
+            assert_eq!(updated.unwrap() == 1, should_update, "{through} of {latest}");
         }
 
         let lanes = agents::lock_lanes(&mut tx, vec![id.clone(), "other".into()]).await.unwrap();
@@ -129,9 +129,9 @@ async fn freshness_only_rises_unless_time_was_set_back_and_a_lane_moves_by_one()
         assert!(agents::insert_batches(&mut tx, &batches, at(50)).await.is_err());
         assert_eq!(agents::find_batch(&mut tx, organisation, id, 1, 1).await.unwrap(), Some(batch));
         assert_eq!(agents::find_batch(&mut tx, organisation, id, 2, 1).await.unwrap(), None);
-        let marks = agents::lanes(&mut tx, organisation, id).await.unwrap();
+        let lane_states = agents::lane_cursors(&mut tx, organisation, id).await.unwrap();
         assert_eq!(
-            marks.iter().map(|m| (m.lane, m.next_number)).collect::<Vec<_>>(),
+            lane_states.iter().map(|state| (state.lane, state.next_number)).collect::<Vec<_>>(),
             [(1, 2), (2, 1)]
         );
     })
@@ -139,27 +139,27 @@ async fn freshness_only_rises_unless_time_was_set_back_and_a_lane_moves_by_one()
 }
 
 #[tokio::test]
-async fn an_agent_is_lost_once_and_found_once() {
+async fn marking_agent_offline_and_online_is_idempotent() {
     on_both(async |store| {
-        let fleet = small_fleet(&store, 1).await;
+        let fleet = create_test_fleet(&store, 1).await;
         let (organisation, id) = (fleet.organisation_id, &fleet.agents[0]);
         let mut tx = store.begin().await.unwrap();
-        assert!(!agents::mark_found(&mut tx, organisation, id).await.unwrap());
-        assert!(agents::mark_lost(&mut tx, organisation, id, at(5)).await.unwrap());
-        assert!(!agents::mark_lost(&mut tx, organisation, id, at(6)).await.unwrap());
+        assert!(!agents::mark_online(&mut tx, organisation, id).await.unwrap());
+        assert!(agents::mark_offline(&mut tx, organisation, id, at(5)).await.unwrap());
+        assert!(!agents::mark_offline(&mut tx, organisation, id, at(6)).await.unwrap());
         assert_eq!(agents::find(&mut tx, id).await.unwrap().unwrap().lost_at, Some(at(5)));
-        assert!(agents::mark_found(&mut tx, organisation, id).await.unwrap());
+        assert!(agents::mark_online(&mut tx, organisation, id).await.unwrap());
     })
     .await;
 }
 
-async fn report(
+async fn store_report(
     tx: &mut hyperverge_control_store::Tx,
     (agent_id, session_id): (&str, AgentSessionId),
-    wall_skew_ms: Option<TimeDelta>,
+    wall_skew: Option<TimeDelta>,
     accepted_version: Option<i64>,
     now: Timestamp,
 ) -> bool {
-    let report = agents::SessionReport { agent_id, session_id, wall_skew_ms, accepted_version };
+    let report = agents::SessionReport { agent_id, session_id, wall_skew, accepted_version };
     agents::store_reports(tx, &[report], now).await.unwrap().contains(&session_id)
 }

@@ -6,14 +6,14 @@ use hyperverge_control_store::agents::{self, NewAgent};
 use hyperverge_control_store::{Store, Tx, params};
 
 /// An organisation with one agent per region.
-pub(crate) struct SmallFleet {
+pub(crate) struct TestFleet {
     pub organisation_id: OrganisationId,
     pub regions: Vec<RegionId>,
     pub agents: Vec<String>,
 }
 
 /// Creates an organisation with `count` regions, named `region-0` and so on, each with one agent.
-pub(crate) async fn small_fleet(store: &Store, count: usize) -> SmallFleet {
+pub(crate) async fn create_test_fleet(store: &Store, count: usize) -> TestFleet {
     let organisation_id = clock::new_id();
     let mut tx = store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
@@ -24,11 +24,11 @@ pub(crate) async fn small_fleet(store: &Store, count: usize) -> SmallFleet {
     .await
     .unwrap();
 
-    let mut fleet = SmallFleet { organisation_id, regions: Vec::new(), agents: Vec::new() };
+    let mut fleet = TestFleet { organisation_id, regions: Vec::new(), agents: Vec::new() };
     for index in 0..count {
         let region_id = insert_region(&mut tx, organisation_id, &format!("region-{index}")).await;
         let id = format!("{}{index:032x}", organisation_id.as_uuid().simple());
-        let new = NewAgent {
+        let agent = NewAgent {
             organisation_id,
             id: &id,
             public_key: &[index as u8; 32],
@@ -36,7 +36,7 @@ pub(crate) async fn small_fleet(store: &Store, count: usize) -> SmallFleet {
             host_name: "host",
             version: "0.1.0",
         };
-        agents::enroll(&mut tx, &new, now).await.unwrap();
+        agents::enroll(&mut tx, &agent, now).await.unwrap();
         fleet.regions.push(region_id);
         fleet.agents.push(id);
     }

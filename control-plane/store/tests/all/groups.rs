@@ -26,7 +26,7 @@ fn group(lead: IncidentId, newest_started_at: Timestamp) -> StoredGroup {
 }
 
 /// Inserts an open monitor incident, optionally in a group, and returns its ID.
-async fn incident(tx: &mut Tx, organisation: OrganisationId, group: Option<GroupId>) -> IncidentId {
+async fn insert_incident(tx: &mut Tx, organisation: OrganisationId, group: Option<GroupId>) -> IncidentId {
     let (id, monitor): (IncidentId, MonitorId) = (clock::new_id(), clock::new_id());
     let sql = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name,
             state, verdict, scope, severity, summary, regions, group_id, started_at, opened_at,
@@ -39,66 +39,66 @@ async fn incident(tx: &mut Tx, organisation: OrganisationId, group: Option<Group
 }
 
 #[tokio::test]
-async fn a_lead_takes_its_group_up_again_and_has_a_quiet_one_beside_it() {
+async fn group_with_same_lead_and_priority_is_reopened() {
     on_both(async |store| {
         let (organisation, lead) = (clock::new_id(), clock::new_id());
         let mut tx = store.begin().await.unwrap();
-        let quiet = StoredGroup { quiet: true, ..group(lead, at(1)) };
-        assert_eq!(groups::insert(&mut tx, organisation, &quiet).await.unwrap(), quiet.id);
-        let loud = group(lead, at(2));
-        assert_eq!(groups::insert(&mut tx, organisation, &loud).await.unwrap(), loud.id);
+        let low_priority = StoredGroup { quiet: true, ..group(lead, at(1)) };
+        assert_eq!(groups::insert(&mut tx, organisation, &low_priority).await.unwrap(), low_priority.id);
+        let high_priority = group(lead, at(2));
+        assert_eq!(groups::insert(&mut tx, organisation, &high_priority).await.unwrap(), high_priority.id);
 
-        groups::close(&mut tx, organisation, vec![loud.id], at(200)).await.unwrap();
-        let again =
+        groups::close(&mut tx, organisation, vec![high_priority.id], at(200)).await.unwrap();
+        let reopened =
             StoredGroup { newest_started_at: at(3), opened_at: at(300), ..group(lead, at(3)) };
-        assert_eq!(groups::insert(&mut tx, organisation, &again).await.unwrap(), loud.id);
-        let stored = groups::get(&mut tx, organisation, loud.id).await.unwrap().unwrap();
-        assert_eq!(stored, StoredGroup { id: loud.id, ..again });
+        assert_eq!(groups::insert(&mut tx, organisation, &reopened).await.unwrap(), high_priority.id);
+        let stored = groups::get(&mut tx, organisation, high_priority.id).await.unwrap().unwrap();
+        assert_eq!(stored, StoredGroup { id: high_priority.id, ..reopened });
     })
     .await;
 }
 
 #[tokio::test]
-async fn the_newest_come_first_and_what_is_over_is_found() {
+async fn groups_are_listed_by_recency_and_closed_when_resolved() {
     on_both(async |store| {
         let organisation = clock::new_id();
         let mut tx = store.begin().await.unwrap();
-        let old = group(clock::new_id(), at(10));
-        let new = group(clock::new_id(), at(20));
+        let older = group(clock::new_id(), at(10));
+        let newer = group(clock::new_id(), at(20));
         let unnotified = StoredGroup { paged: false, quiet: true, ..group(clock::new_id(), at(5)) };
-        for one in [&old, &new, &unnotified] {
-            groups::insert(&mut tx, organisation, one).await.unwrap();
+        for entry in [&older, &newer, &unnotified] {
+            groups::insert(&mut tx, organisation, entry).await.unwrap();
         }
 
-        let first = groups::open(&mut tx, organisation, 1).await.unwrap();
-        assert_eq!(first[0].id, new.id);
+        let first = groups::list_open(&mut tx, organisation, 1).await.unwrap();
+        assert_eq!(first[0].id, newer.id);
 
-        let member = incident(&mut tx, organisation, None).await;
-        groups::set_members(&mut tx, organisation, [(member, Some(old.id))].into()).await.unwrap();
+        let member = insert_incident(&mut tx, organisation, None).await;
+        groups::set_members(&mut tx, organisation, [(member, Some(older.id))].into()).await.unwrap();
         let announced = [(member, Announcement { at: at(1), finding: Finding::Down })].into();
-        incidents::announce(&mut tx, organisation, &announced).await.unwrap();
-        let listed = incident(&mut tx, organisation, Some(new.id)).await;
-        let unnotified_one = incident(&mut tx, organisation, Some(unnotified.id)).await;
+        incidents::record_announcements(&mut tx, organisation, &announced).await.unwrap();
+        let suppressed_member = insert_incident(&mut tx, organisation, Some(newer.id)).await;
+        let unnotified_member = insert_incident(&mut tx, organisation, Some(unnotified.id)).await;
 
-        let over = |found: Vec<StoredGroup>| found.iter().map(|one| one.id).collect::<Vec<_>>();
-        let found = over(groups::over(&mut tx, organisation, 9).await.unwrap());
-        assert_eq!(found, [new.id], "who is only listed keeps no group that people were told of");
+        let group_ids = |list: Vec<StoredGroup>| list.iter().map(|entry| entry.id).collect::<Vec<_>>();
+        let closable = group_ids(groups::list_ready_to_close(&mut tx, organisation, 9).await.unwrap());
+        assert_eq!(closable, [newer.id], "who is only listed keeps no group that people were told of");
 
-        let newest = incidents::open_and_failing(&mut tx, organisation, at(0), 2).await.unwrap();
-        let newest: Vec<IncidentId> = newest.iter().map(|one| one.id).collect();
-        assert_eq!(newest, [unnotified_one, listed], "the newest are not cut off");
-        let first = incidents::these(&mut tx, organisation, vec![member]).await.unwrap();
-        assert_eq!(first[0].id, member);
+        let latest = incidents::list_failing(&mut tx, organisation, at(0), 2).await.unwrap();
+        let latest_ids: Vec<IncidentId> = latest.iter().map(|entry| entry.id).collect();
+        assert_eq!(latest_ids, [unnotified_member, suppressed_member], "the newest are not cut off");
+        let loaded = incidents::get_many(&mut tx, organisation, vec![member]).await.unwrap();
+        assert_eq!(loaded[0].id, member);
 
         // Closing deletes an empty group that never sent a notification, but keeps a group that
         // did.
-        groups::set_members(&mut tx, organisation, [(unnotified_one, None)].into()).await.unwrap();
-        let both = vec![new.id, unnotified.id];
-        groups::close(&mut tx, organisation, both, at(400)).await.unwrap();
-        let closed = groups::get(&mut tx, organisation, new.id).await.unwrap().unwrap();
+        groups::set_members(&mut tx, organisation, [(unnotified_member, None)].into()).await.unwrap();
+        let to_close = vec![newer.id, unnotified.id];
+        groups::close(&mut tx, organisation, to_close, at(400)).await.unwrap();
+        let closed = groups::get(&mut tx, organisation, newer.id).await.unwrap().unwrap();
         assert_eq!(closed.resolved_at, Some(at(400)));
         assert!(groups::get(&mut tx, organisation, unnotified.id).await.unwrap().is_none());
-        assert_eq!(groups::open(&mut tx, organisation, 9).await.unwrap().len(), 1);
+        assert_eq!(groups::list_open(&mut tx, organisation, 9).await.unwrap().len(), 1);
     })
     .await;
 }

@@ -1,12 +1,12 @@
 //! Checks that every table has a retention rule or a documented exemption.
 
-use crate::support::schema::columns;
+use crate::support::schema::list_columns;
 use hyperverge_control_store::retention;
 use hyperverge_test_servers::back_ends::on_both;
 use std::collections::BTreeSet;
 
 /// Tables that need no retention rule, as `(reason, space-separated table names)`.
-const WITHOUT_RULE: &[(&str, &str)] = &[
+const EXEMPT_TABLES: &[(&str, &str)] = &[
     ("compaction deletes them", "bands checks detectors results segments series summaries"),
     ("a fixed number of rows", "installation key_fingerprints leases upgrades"),
     (
@@ -41,14 +41,14 @@ const WITHOUT_RULE: &[(&str, &str)] = &[
 ];
 
 #[tokio::test]
-async fn every_table_has_a_retention_rule_or_a_reason() {
+async fn every_table_has_retention_rule_or_exemption() {
     on_both(async |store| {
-        let columns = columns(&store).await;
+        let columns = list_columns(&store).await;
         let tables: BTreeSet<&str> = columns.iter().map(|(table, _)| table.as_str()).collect();
-        let excused = WITHOUT_RULE.iter().flat_map(|(_, tables)| tables.split_whitespace());
-        let known = retention::TABLES.iter().map(|rule| rule.table()).chain(excused).collect();
-        let different: Vec<_> = tables.symmetric_difference(&known).collect();
-        assert!(different.is_empty(), "add or remove a rule or a reason for {different:?}");
+        let exempt = EXEMPT_TABLES.iter().flat_map(|(_, tables)| tables.split_whitespace());
+        let covered = retention::RULES.iter().map(|rule| rule.table()).chain(exempt).collect();
+        let mismatched: Vec<_> = tables.symmetric_difference(&covered).collect();
+        assert!(mismatched.is_empty(), "add or remove a rule or a reason for {mismatched:?}");
     })
     .await;
 }

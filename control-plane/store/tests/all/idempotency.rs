@@ -7,59 +7,59 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{Store, idempotency, retention};
 use hyperverge_test_servers::back_ends::on_both;
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 
 /// Tries to claim the key and store an HTTP 201 response. Returns `true` if the claim succeeded.
-async fn answer(store: Store, organisation: OrganisationId, body: String) -> bool {
+async fn claim_and_respond(store: Store, organisation: OrganisationId, body: String) -> bool {
     let mut tx = store.begin().await.unwrap();
     if !idempotency::claim(&mut tx, organisation, "key", vec![1], at(10)).await.unwrap() {
         return false;
     }
-    idempotency::settle(&mut tx, organisation, "key", 201, &body).await.unwrap();
+    idempotency::store_response(&mut tx, organisation, "key", 201, &body).await.unwrap();
     tx.commit().await.unwrap();
     true
 }
 
 #[tokio::test]
-async fn of_many_at_once_one_answers_and_all_find_its_answer() {
+async fn concurrent_requests_with_same_key_store_one_response() {
     on_both(async |store| {
         let organisation = clock::new_id();
-        let racing = (0..6).map(|n| answer(store.clone(), organisation, format!("body {n}")));
-        let won = futures_util::future::join_all(racing).await;
-        assert_eq!(won.iter().filter(|won| **won).count(), 1);
-        let index = won.iter().position(|won| *won).unwrap();
+        let requests = (0..6).map(|n| claim_and_respond(store.clone(), organisation, format!("body {n}")));
+        let outcomes = futures_util::future::join_all(requests).await;
+        assert_eq!(outcomes.iter().filter(|claimed| **claimed).count(), 1);
+        let index = outcomes.iter().position(|claimed| *claimed).unwrap();
 
         let mut tx = store.read().await.unwrap();
-        let found = idempotency::find(&mut tx, organisation, "key").await.unwrap().unwrap();
-        assert_eq!((found.status, found.body), (201, format!("body {index}")));
-        assert_eq!(found.request_hash, [1]);
-        let elsewhere = idempotency::find(&mut tx, clock::new_id(), "key").await.unwrap();
-        assert_eq!(elsewhere, None);
+        let response = idempotency::find(&mut tx, organisation, "key").await.unwrap().unwrap();
+        assert_eq!((response.status, response.body), (201, format!("body {index}")));
+        assert_eq!(response.request_hash, [1]);
+        let other_org_response = idempotency::find(&mut tx, clock::new_id(), "key").await.unwrap();
+        assert_eq!(other_org_response, None);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_key_is_free_again_when_its_work_was_undone_or_a_day_has_passed() {
+async fn key_is_reusable_after_rollback_or_expiry() {
     on_both(async |store| {
         let organisation = clock::new_id();
-        let claim = async |now: Timestamp, keep: bool| {
+        let claim = async |now: Timestamp, should_commit: bool| {
             let mut tx = store.begin().await.unwrap();
-            let mine = idempotency::claim(&mut tx, organisation, "key", vec![1], now).await;
-            if keep {
+            let claimed = idempotency::claim(&mut tx, organisation, "key", vec![1], now).await;
+            if should_commit {
                 tx.commit().await.unwrap();
             }
-            mine.unwrap()
+            claimed.unwrap()
         };
 
         assert!(claim(at(10), false).await);
         assert!(claim(at(10), true).await);
-        assert!(!claim(at(10) + DAY_MS, true).await);
-        assert!(claim(at(11) + DAY_MS, true).await);
+        assert!(!claim(at(10) + DAY, true).await);
+        assert!(claim(at(11) + DAY, true).await);
 
         let mut tx = store.begin().await.unwrap();
-        let table = retention::table("idempotency_keys").unwrap();
-        assert_eq!(retention::forget(&mut tx, table, at(12) + DAY_MS, 10).await.unwrap(), 1);
+        let rule = retention::find_rule("idempotency_keys").unwrap();
+        assert_eq!(retention::delete_expired(&mut tx, rule, at(12) + DAY, 10).await.unwrap(), 1);
     })
     .await;
 }

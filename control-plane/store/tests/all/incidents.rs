@@ -1,8 +1,8 @@
 //! Tests the incident lifecycle, from opening to resolution, by running monitor evaluation.
 
 use crate::at;
-use crate::fleet::{SmallFleet, small_fleet};
-use crate::monitor::{assigned_monitor, reported};
+use crate::fleet::{TestFleet, create_test_fleet};
+use crate::monitor::{insert_assigned_monitor, advance_watermarks};
 use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::correlation::{RegionState, Scope, StateRow, Verdict};
 use hyperverge_control_core::ids::MonitorId;
@@ -18,11 +18,11 @@ use hyperverge_control_store::intents::{self, Intent};
 use hyperverge_control_store::{Store, Tx, monitors, params, states};
 use hyperverge_test_servers::back_ends::on_both;
 
-const WAIT_MS: TimeDelta = TimeDelta::from_secs(5);
+const GROUP_WAIT: TimeDelta = TimeDelta::from_secs(5);
 
-async fn fail(
+async fn fail_region(
     tx: &mut Tx,
-    fleet: &SmallFleet,
+    fleet: &TestFleet,
     monitor: MonitorId,
     region: usize,
     since: Timestamp,
@@ -44,16 +44,16 @@ async fn fail(
         failure: None,
     };
     let region = fleet.regions[region];
-    states::put_row(tx, fleet.organisation_id, monitor, region, &row).await.unwrap();
+    states::upsert_region_state(tx, fleet.organisation_id, monitor, region, &row).await.unwrap();
 }
 
-async fn heal(tx: &mut Tx, fleet: &SmallFleet, monitor: MonitorId) {
-    states::delete_rows(tx, fleet.organisation_id, vec![monitor]).await.unwrap();
+async fn recover_all_regions(tx: &mut Tx, fleet: &TestFleet, monitor: MonitorId) {
+    states::reset_region_states(tx, fleet.organisation_id, vec![monitor]).await.unwrap();
 }
 
 async fn evaluate(
     tx: &mut Tx,
-    fleet: &SmallFleet,
+    fleet: &TestFleet,
     monitor: MonitorId,
     now: Timestamp,
 ) -> EvaluationSummary {
@@ -62,33 +62,33 @@ async fn evaluate(
 
 async fn evaluate_all(
     tx: &mut Tx,
-    fleet: &SmallFleet,
+    fleet: &TestFleet,
     monitors: &[MonitorId],
     now: Timestamp,
 ) -> EvaluationSummary {
     let (organisation, monitors) = (fleet.organisation_id, monitors.to_vec());
-    evaluation::evaluate(tx, organisation, monitors, WAIT_MS, now).await.unwrap()
+    evaluation::evaluate(tx, organisation, monitors, GROUP_WAIT, now).await.unwrap()
 }
 
-async fn only(tx: &mut Tx, fleet: &SmallFleet) -> Incident {
-    let mut all =
-        incidents::page(tx, fleet.organisation_id, &Filter::default(), None, 9).await.unwrap();
-    assert_eq!(all.len(), 1);
-    all.remove(0)
+async fn expect_single_incident(tx: &mut Tx, fleet: &TestFleet) -> Incident {
+    let mut stored =
+        incidents::list_page(tx, fleet.organisation_id, &Filter::default(), None, 9).await.unwrap();
+    assert_eq!(stored.len(), 1);
+    stored.remove(0)
 }
 
-async fn begin(store: &Store) -> (SmallFleet, Tx, MonitorId) {
-    let fleet = small_fleet(store, 3).await;
+async fn setup(store: &Store) -> (TestFleet, Tx, MonitorId) {
+    let fleet = create_test_fleet(store, 3).await;
     let mut tx = store.begin().await.unwrap();
-    let monitor = assigned_monitor(&mut tx, &fleet, 1).await;
-    reported(&mut tx, &fleet, at(50_000)).await;
+    let monitor = insert_assigned_monitor(&mut tx, &fleet, 1).await;
+    advance_watermarks(&mut tx, &fleet, at(50_000)).await;
     (fleet, tx, monitor)
 }
 
 #[tokio::test]
-async fn quiet_then_wide_then_over() {
+async fn local_incident_escalates_to_global_then_resolves() {
     on_both(async |store| {
-        let (fleet, mut tx, monitor) = begin(&store).await;
+        let (fleet, mut tx, monitor) = setup(&store).await;
         let organisation = fleet.organisation_id;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(51_000)).await.verdicts, 1, "now up");
         assert_eq!(
@@ -96,12 +96,12 @@ async fn quiet_then_wide_then_over() {
             EvaluationSummary::default()
         );
 
-        fail(&mut tx, &fleet, monitor, 0, at(40_000)).await;
-        let turned = evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
-        assert_eq!((turned.opened, turned.intents), (vec![Scope::Local], 1));
-        let quiet = only(&mut tx, &fleet).await;
+        fail_region(&mut tx, &fleet, monitor, 0, at(40_000)).await;
+        let summary = evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
+        assert_eq!((summary.opened, summary.intents), (vec![Scope::Local], 1));
+        let local = expect_single_incident(&mut tx, &fleet).await;
         assert_eq!(
-            (quiet.scope, quiet.started_at, quiet.opened_at),
+            (local.scope, local.started_at, local.opened_at),
             (Scope::Local, at(40_000), at(52_000))
         );
         assert_eq!(
@@ -109,16 +109,16 @@ async fn quiet_then_wide_then_over() {
             EvaluationSummary::default()
         );
 
-        fail(&mut tx, &fleet, monitor, 1, at(45_000)).await;
-        fail(&mut tx, &fleet, monitor, 2, at(47_000)).await;
+        fail_region(&mut tx, &fleet, monitor, 1, at(45_000)).await;
+        fail_region(&mut tx, &fleet, monitor, 2, at(47_000)).await;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(53_000)).await.intents, 1);
-        let wide = only(&mut tx, &fleet).await;
-        assert_eq!((wide.id, wide.verdict, wide.scope), (quiet.id, Verdict::Down, Scope::Global));
-        assert_eq!((wide.started_at, wide.last_event, wide.regions.len()), (at(45_000), 2, 3));
-        assert_eq!(wide.regions[1].since, Some(at(45_000)));
-        let waiting = waiting(&mut tx, &fleet).await;
-        assert_eq!((waiting[0].due_at, waiting[0].quiet), (at(57_000), true));
-        assert_eq!((waiting[1].kind, waiting[1].due_at), (NoticeKind::Opened, at(58_000)));
+        let global = expect_single_incident(&mut tx, &fleet).await;
+        assert_eq!((global.id, global.verdict, global.scope), (local.id, Verdict::Down, Scope::Global));
+        assert_eq!((global.started_at, global.last_event, global.regions.len()), (at(45_000), 2, 3));
+        assert_eq!(global.regions[1].since, Some(at(45_000)));
+        let pending = pending_intents(&mut tx, &fleet).await;
+        assert_eq!((pending[0].due_at, pending[0].quiet), (at(57_000), true));
+        assert_eq!((pending[1].kind, pending[1].due_at), (NoticeKind::Opened, at(58_000)));
         let state = states::lock(&mut tx, organisation, vec![monitor]).await.unwrap().remove(0);
         assert_eq!(
             (state.verdict, state.since),
@@ -126,71 +126,71 @@ async fn quiet_then_wide_then_over() {
             "not before it was up"
         );
 
-        let somebody = new_id();
+        let user_id = new_id();
         let acknowledged =
-            incidents::acknowledge(&mut tx, organisation, wide.id, somebody, at(54_000))
+            incidents::acknowledge(&mut tx, organisation, global.id, user_id, at(54_000))
                 .await
                 .unwrap();
         assert!(acknowledged);
         assert!(
-            !incidents::acknowledge(&mut tx, organisation, wide.id, somebody, at(1)).await.unwrap()
+            !incidents::acknowledge(&mut tx, organisation, global.id, user_id, at(1)).await.unwrap()
         );
 
-        heal(&mut tx, &fleet, monitor).await;
+        recover_all_regions(&mut tx, &fleet, monitor).await;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(55_000)).await.intents, 1);
-        let over = only(&mut tx, &fleet).await;
-        assert_eq!((over.state, over.resolved_at), (IncidentState::Resolved, Some(at(55_000))));
-        assert_eq!((over.verdict, over.scope), (Verdict::Down, Scope::Global), "its worst");
-        assert_eq!(over.acknowledged_by, Some(somebody));
+        let resolved_incident = expect_single_incident(&mut tx, &fleet).await;
+        assert_eq!((resolved_incident.state, resolved_incident.resolved_at), (IncidentState::Resolved, Some(at(55_000))));
+        assert_eq!((resolved_incident.verdict, resolved_incident.scope), (Verdict::Down, Scope::Global), "its worst");
+        assert_eq!(resolved_incident.acknowledged_by, Some(user_id));
 
-        let recorded = self::waiting(&mut tx, &fleet).await;
+        let recorded = self::pending_intents(&mut tx, &fleet).await;
         let recorded: Vec<_> = recorded.iter().map(|intent| (intent.kind, intent.quiet)).collect();
         let (resolved, opened) = (NoticeKind::Resolved, NoticeKind::Opened);
         assert_eq!(recorded, [(resolved, false), (opened, true), (opened, false)]);
-        let timeline = incidents::timeline(&mut tx, organisation, over.id, 0, 9).await.unwrap();
-        let recorded: Vec<_> = timeline.iter().map(|e| (e.number, e.kind.as_str())).collect();
-        assert_eq!(recorded, [(1, "opened"), (2, "widened"), (3, "acknowledged"), (4, "resolved")]);
+        let timeline = incidents::timeline(&mut tx, organisation, resolved_incident.id, 0, 9).await.unwrap();
+        let events: Vec<_> = timeline.iter().map(|event| (event.number, event.kind.as_str())).collect();
+        assert_eq!(events, [(1, "opened"), (2, "widened"), (3, "acknowledged"), (4, "resolved")]);
         assert_eq!(timeline[1].evidence["input"]["evaluation"]["down"], 3);
 
-        fail(&mut tx, &fleet, monitor, 0, at(56_000)).await;
+        fail_region(&mut tx, &fleet, monitor, 0, at(56_000)).await;
         evaluate(&mut tx, &fleet, monitor, at(57_000)).await;
-        let open = Filter { resolved: Some(false), ..Filter::default() };
-        let open = incidents::page(&mut tx, organisation, &open, None, 9).await.unwrap();
+        let open_filter = Filter { resolved: Some(false), ..Filter::default() };
+        let open = incidents::list_page(&mut tx, organisation, &open_filter, None, 9).await.unwrap();
         assert_eq!(open.len(), 1);
-        assert_ne!(open[0].id, over.id, "the next time is another incident");
+        assert_ne!(open[0].id, resolved_incident.id, "the next time is another incident");
         let subject = (SubjectKind::Monitor, monitor.to_string());
-        let of_it = Filter { subject: Some(subject), resolved: Some(true), ..Filter::default() };
-        let past =
-            incidents::page(&mut tx, organisation, &of_it, Some(open[0].id), 9).await.unwrap();
-        assert_eq!(past[0].id, over.id);
+        let resolved_filter = Filter { subject: Some(subject), resolved: Some(true), ..Filter::default() };
+        let earlier =
+            incidents::list_page(&mut tx, organisation, &resolved_filter, Some(open[0].id), 9).await.unwrap();
+        assert_eq!(earlier[0].id, resolved_incident.id);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_monitor_that_ends_resolves_its_incident_with_a_notice() {
+async fn deleting_monitor_resolves_incident_and_notifies() {
     on_both(async |store| {
-        let (fleet, mut tx, monitor) = begin(&store).await;
+        let (fleet, mut tx, monitor) = setup(&store).await;
         let organisation = fleet.organisation_id;
         let mut spec = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap().spec;
         spec.name = "shop".into();
-        let none =
+        let disable =
             evaluation::end(&mut tx, organisation, monitor, &spec, ClosureReason::Disabled, at(51_000));
-        assert_eq!(none.await.unwrap().intents, 0);
+        assert_eq!(disable.await.unwrap().intents, 0);
 
         for region in 0..3 {
-            fail(&mut tx, &fleet, monitor, region, at(40_000)).await;
+            fail_region(&mut tx, &fleet, monitor, region, at(40_000)).await;
         }
         evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
         tx.execute("UPDATE incidents SET paged = TRUE", params![]).await.unwrap();
 
-        let ended =
+        let delete =
             evaluation::end(&mut tx, organisation, monitor, &spec, ClosureReason::Deleted, at(53_000));
-        assert_eq!(ended.await.unwrap().intents, 1);
-        let over = only(&mut tx, &fleet).await;
-        assert_eq!(over.summary, "shop was deleted while its incident was open");
-        assert_eq!(over.resolved_at, Some(at(53_000)));
-        assert!(states::rows(&mut tx, organisation, vec![monitor]).await.unwrap().is_empty());
+        assert_eq!(delete.await.unwrap().intents, 1);
+        let resolved = expect_single_incident(&mut tx, &fleet).await;
+        assert_eq!(resolved.summary, "shop was deleted while its incident was open");
+        assert_eq!(resolved.resolved_at, Some(at(53_000)));
+        assert!(states::load_region_states(&mut tx, organisation, vec![monitor]).await.unwrap().is_empty());
     })
     .await;
 }
@@ -198,101 +198,101 @@ async fn a_monitor_that_ends_resolves_its_incident_with_a_notice() {
 #[tokio::test]
 async fn second_outage_of_open_incident_notifies_again() {
     on_both(async |store| {
-        let (fleet, mut tx, monitor) = begin(&store).await;
+        let (fleet, mut tx, monitor) = setup(&store).await;
         let organisation = fleet.organisation_id;
         for region in 0..3 {
-            fail(&mut tx, &fleet, monitor, region, at(40_000)).await;
+            fail_region(&mut tx, &fleet, monitor, region, at(40_000)).await;
         }
         evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
         // Simulate the correlator sending the opening notification.
-        let incident_id = only(&mut tx, &fleet).await.id;
+        let incident_id = expect_single_incident(&mut tx, &fleet).await.id;
         let outcome = "queued for delivery".to_owned();
-        let settled =
+        let completed =
             [SettledIntent { incident_id, event_number: 1, outcome, settlement: Settlement::Sent }];
-        assert_eq!(intents::settle(&mut tx, organisation, &settled, at(52_500)).await.unwrap(), 1);
+        assert_eq!(intents::complete(&mut tx, organisation, &completed, at(52_500)).await.unwrap(), 1);
         let announced =
             [(incident_id, Announcement { at: at(52_500), finding: Finding::Down })].into();
-        incidents::announce(&mut tx, organisation, &announced).await.unwrap();
+        incidents::record_announcements(&mut tx, organisation, &announced).await.unwrap();
 
         let [_, second, third] = fleet.regions[..] else { panic!("three regions") };
         for region in [second, third] {
-            states::delete_row(&mut tx, organisation, monitor, region).await.unwrap();
+            states::delete_region_state(&mut tx, organisation, monitor, region).await.unwrap();
         }
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(53_000)).await.intents, 0, "local");
-        fail(&mut tx, &fleet, monitor, 1, at(53_500)).await;
+        fail_region(&mut tx, &fleet, monitor, 1, at(53_500)).await;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(54_000)).await.intents, 1);
-        fail(&mut tx, &fleet, monitor, 2, at(54_500)).await;
+        fail_region(&mut tx, &fleet, monitor, 2, at(54_500)).await;
         assert_eq!(
             evaluate(&mut tx, &fleet, monitor, at(55_000)).await.intents,
             1,
             "it fails everywhere"
         );
-        let waiting = waiting(&mut tx, &fleet).await;
-        assert_eq!(waiting.len(), 2);
-        assert_eq!(waiting[0].kind, NoticeKind::Widened);
-        assert_eq!(only(&mut tx, &fleet).await.started_at, at(40_000), "people know it since then");
+        let pending = pending_intents(&mut tx, &fleet).await;
+        assert_eq!(pending.len(), 2);
+        assert_eq!(pending[0].kind, NoticeKind::Widened);
+        assert_eq!(expect_single_incident(&mut tx, &fleet).await.started_at, at(40_000), "people know it since then");
     })
     .await;
 }
 
 #[tokio::test]
-async fn silence_opens_and_resolves_nothing() {
+async fn missing_results_leave_incident_open() {
     on_both(async |store| {
-        let (fleet, mut tx, monitor) = begin(&store).await;
+        let (fleet, mut tx, monitor) = setup(&store).await;
         for region in 0..3 {
-            fail(&mut tx, &fleet, monitor, region, at(40_000)).await;
+            fail_region(&mut tx, &fleet, monitor, region, at(40_000)).await;
         }
         evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
-        let turned = evaluate(&mut tx, &fleet, monitor, at(500_000)).await;
-        assert_eq!((turned.verdicts, turned.intents), (1, 0));
-        let open = only(&mut tx, &fleet).await;
+        let summary = evaluate(&mut tx, &fleet, monitor, at(500_000)).await;
+        assert_eq!((summary.verdicts, summary.intents), (1, 0));
+        let open = expect_single_incident(&mut tx, &fleet).await;
         assert_eq!((open.state, open.verdict), (IncidentState::Open, Verdict::Down));
     })
     .await;
 }
 
 /// Returns the pending notification intents, ordered by due time.
-async fn waiting(tx: &mut Tx, fleet: &SmallFleet) -> Vec<Intent> {
-    let waiting = intents::waiting(tx, fleet.organisation_id, 9).await.unwrap();
-    waiting.into_iter().map(|one| one.intent).collect()
+async fn pending_intents(tx: &mut Tx, fleet: &TestFleet) -> Vec<Intent> {
+    let pending = intents::list_pending(tx, fleet.organisation_id, 9).await.unwrap();
+    pending.into_iter().map(|row| row.intent).collect()
 }
 
 /// Simulates a shared upstream failure, where one transaction opens, updates and resolves different
 /// incidents.
 #[tokio::test]
-async fn many_change_at_once_each_in_its_own_way() {
+async fn batch_evaluation_updates_each_incident_independently() {
     on_both(async |store| {
-        let (fleet, mut tx, first) = begin(&store).await;
+        let (fleet, mut tx, first) = setup(&store).await;
         let organisation = fleet.organisation_id;
-        let mut all = vec![first];
+        let mut monitor_ids = vec![first];
         for _ in 1..4 {
-            all.push(assigned_monitor(&mut tx, &fleet, 1).await);
+            monitor_ids.push(insert_assigned_monitor(&mut tx, &fleet, 1).await);
         }
 
-        for monitor in &all[..3] {
-            fail(&mut tx, &fleet, *monitor, 0, at(40_000)).await;
+        for monitor in &monitor_ids[..3] {
+            fail_region(&mut tx, &fleet, *monitor, 0, at(40_000)).await;
         }
-        fail(&mut tx, &fleet, all[2], 1, at(41_000)).await;
-        let turned = evaluate_all(&mut tx, &fleet, &all, at(52_000)).await;
-        assert_eq!((turned.opened.len(), turned.intents, turned.verdicts), (3, 3, 4));
+        fail_region(&mut tx, &fleet, monitor_ids[2], 1, at(41_000)).await;
+        let summary = evaluate_all(&mut tx, &fleet, &monitor_ids, at(52_000)).await;
+        assert_eq!((summary.opened.len(), summary.intents, summary.verdicts), (3, 3, 4));
 
-        heal(&mut tx, &fleet, all[0]).await;
-        fail(&mut tx, &fleet, all[1], 1, at(45_000)).await;
-        fail(&mut tx, &fleet, all[3], 2, at(46_000)).await;
-        evaluate_all(&mut tx, &fleet, &all, at(53_000)).await;
+        recover_all_regions(&mut tx, &fleet, monitor_ids[0]).await;
+        fail_region(&mut tx, &fleet, monitor_ids[1], 1, at(45_000)).await;
+        fail_region(&mut tx, &fleet, monitor_ids[3], 2, at(46_000)).await;
+        evaluate_all(&mut tx, &fleet, &monitor_ids, at(53_000)).await;
 
-        let incidents = incidents::page(&mut tx, organisation, &Filter::default(), None, 9).await;
-        let mut stand: Vec<_> = incidents
+        let incidents = incidents::list_page(&mut tx, organisation, &Filter::default(), None, 9).await;
+        let mut actual: Vec<_> = incidents
             .unwrap()
             .into_iter()
-            .map(|one| {
-                let place = all.iter().position(|id| id.to_string() == one.subject_id).unwrap();
-                (place, one.verdict, one.last_event, one.resolved_at, one.started_at)
+            .map(|incident| {
+                let index = monitor_ids.iter().position(|id| id.to_string() == incident.subject_id).unwrap();
+                (index, incident.verdict, incident.last_event, incident.resolved_at, incident.started_at)
             })
             .collect();
-        stand.sort_unstable_by_key(|one| one.0);
+        actual.sort_unstable_by_key(|entry| entry.0);
         assert_eq!(
-            stand,
+            actual,
             [
                 (0, Verdict::Up, 2, Some(at(53_000)), at(40_000)),
                 (1, Verdict::Down, 2, None, at(45_000)),
@@ -301,9 +301,9 @@ async fn many_change_at_once_each_in_its_own_way() {
             ]
         );
 
-        let kinds = waiting(&mut tx, &fleet).await;
-        assert_eq!(kinds.iter().filter(|one| !one.quiet).count(), 2, "one widened, one began so");
-        let rows = states::rows(&mut tx, organisation, all).await.unwrap();
+        let pending = pending_intents(&mut tx, &fleet).await;
+        assert_eq!(pending.iter().filter(|intent| !intent.quiet).count(), 2, "one widened, one began so");
+        let rows = states::load_region_states(&mut tx, organisation, monitor_ids).await.unwrap();
         assert_eq!(rows.len(), 5);
     })
     .await;

@@ -1,7 +1,7 @@
 //! Migration 0041 removes the install commands, and so the enrolment tokens, that version 0.4.0
 //! stored in the audit log.
 
-use crate::keys::keys;
+use crate::keys::random_keys;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{AuditEntryId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
@@ -31,7 +31,7 @@ async fn execute(store: &Store, sql: &'static str) {
 
 /// Runs the cleanup that a control plane performs when it starts.
 async fn run_upkeep(store: &Store) {
-    sealing::seal_stored(store, &keys()).await.unwrap();
+    sealing::migrate_plaintext_secrets(store, &random_keys()).await.unwrap();
     while !store.overwrite_unused(Duration::from_secs(1)).await.unwrap().is_done {}
 }
 
@@ -53,7 +53,7 @@ async fn assert_one_scrubbed_entry(store: &Store) {
     let filter = Filter { to: Timestamp::MAX, ..Filter::default() };
     let mut tx = store.read().await.unwrap();
     let entries =
-        audit::page(&mut tx, ORGANISATION, &filter, AuditEntryId::max(), 10).await.unwrap();
+        audit::list_page(&mut tx, ORGANISATION, &filter, AuditEntryId::max(), 10).await.unwrap();
 
     let [entry] = entries.as_slice() else { panic!("expected one entry: {entries:?}") };
     assert_eq!((entry.actor.as_str(), entry.subject.as_str()), ("ada", "eu-west"));
@@ -107,7 +107,7 @@ async fn migration_erases_existing_tokens_from_entries_and_files() {
 }
 
 #[tokio::test]
-async fn older_replica_cannot_store_a_token_after_the_migration() {
+async fn older_replica_cannot_store_token_after_migration() {
     on_both(async |store| {
         insert_old_entry(&store).await;
 

@@ -11,7 +11,7 @@ use hyperverge_control_store::intents::{self, Intent};
 use hyperverge_test_servers::back_ends::on_both;
 
 #[tokio::test]
-async fn an_intent_waits_until_due_and_is_settled_once() {
+async fn intent_is_pending_until_due_and_completes_once() {
     on_both(async |store| {
         let organisation_id = clock::new_id();
         let opened = Intent {
@@ -32,62 +32,62 @@ async fn an_intent_waits_until_due_and_is_settled_once() {
 
         let mut tx = store.begin().await.unwrap();
         assert!(intents::insert(&mut tx, &opened).await.unwrap());
-        let twice = Intent { due_at: at(1), ..opened.clone() };
-        assert!(!intents::insert(&mut tx, &twice).await.unwrap());
+        let duplicate = Intent { due_at: at(1), ..opened.clone() };
+        assert!(!intents::insert(&mut tx, &duplicate).await.unwrap());
         assert!(intents::insert(&mut tx, &widened).await.unwrap());
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();
-        assert!(busy(&mut tx, at(499)).await.is_empty());
-        assert_eq!(busy(&mut tx, at(500)).await, [organisation_id]);
+        assert!(organisations_with_work(&mut tx, at(499)).await.is_empty());
+        assert_eq!(organisations_with_work(&mut tx, at(500)).await, [organisation_id]);
         assert!(!intents::any_due(&mut tx, organisation_id, at(499)).await.unwrap());
         assert!(intents::any_due(&mut tx, organisation_id, at(500)).await.unwrap());
         assert!(!intents::any_due(&mut tx, clock::new_id(), at(500)).await.unwrap());
         let hour_before = 500 - 3_600_000;
         assert!(intents::any_due(&mut tx, organisation_id, at(hour_before)).await.unwrap());
         assert_eq!(
-            busy(&mut tx, at(hour_before)).await,
+            organisations_with_work(&mut tx, at(hour_before)).await,
             [organisation_id],
             "the clock was set back"
         );
-        let waiting = intents::waiting(&mut tx, organisation_id, 10).await.unwrap();
-        let waiting: Vec<Intent> = waiting.into_iter().map(|one| one.intent).collect();
-        assert_eq!(waiting, [opened.clone(), widened.clone()]);
+        let pending = intents::list_pending(&mut tx, organisation_id, 10).await.unwrap();
+        let pending: Vec<Intent> = pending.into_iter().map(|row| row.intent).collect();
+        assert_eq!(pending, [opened.clone(), widened.clone()]);
 
-        let held = |event_number, due_at| PostponedIntent {
+        let postponed = |event_number, due_at| PostponedIntent {
             incident_id: opened.incident_id,
             event_number,
             due_at,
             reason: "a \"silence\"".to_owned(),
         };
-        intents::postpone(&mut tx, organisation_id, &[held(1, at(900)), held(2, at(800))])
+        intents::postpone(&mut tx, organisation_id, &[postponed(1, at(900)), postponed(2, at(800))])
             .await
             .unwrap();
-        let waiting = intents::waiting(&mut tx, organisation_id, 10).await.unwrap();
-        let due: Vec<_> = waiting.iter().map(|one| one.intent.due_at).collect();
-        assert_eq!(due, [800, 900].map(at));
-        assert_eq!(waiting[0].suppression_reason.as_deref(), Some("a \"silence\""));
+        let pending = intents::list_pending(&mut tx, organisation_id, 10).await.unwrap();
+        let due_times: Vec<_> = pending.iter().map(|row| row.intent.due_at).collect();
+        assert_eq!(due_times, [800, 900].map(at));
+        assert_eq!(pending[0].suppression_reason.as_deref(), Some("a \"silence\""));
 
-        let settled = |event_number| SettledIntent {
+        let completed = |event_number| SettledIntent {
             incident_id: opened.incident_id,
             event_number,
             outcome: "told 2 channels".to_owned(),
             settlement: Settlement::Sent,
         };
-        let both = [settled(1), settled(2)];
+        let batch = [completed(1), completed(2)];
         assert_eq!(
-            intents::settle(&mut tx, organisation_id, &both[..1], at(900)).await.unwrap(),
+            intents::complete(&mut tx, organisation_id, &batch[..1], at(900)).await.unwrap(),
             1
         );
-        assert_eq!(intents::settle(&mut tx, organisation_id, &both, at(950)).await.unwrap(), 1);
-        assert!(busy(&mut tx, at(10_000)).await.is_empty());
+        assert_eq!(intents::complete(&mut tx, organisation_id, &batch, at(950)).await.unwrap(), 1);
+        assert!(organisations_with_work(&mut tx, at(10_000)).await.is_empty());
         let incident = opened.incident_id;
-        let decided = intents::decided_at(&mut tx, organisation_id, vec![incident]).await.unwrap();
-        assert_eq!(decided, [(incident, at(900))].into());
+        let decision_times = intents::opening_decision_times(&mut tx, organisation_id, vec![incident]).await.unwrap();
+        assert_eq!(decision_times, [(incident, at(900))].into());
     })
     .await;
 }
 
-async fn busy(tx: &mut Tx, now: Timestamp) -> Vec<OrganisationId> {
+async fn organisations_with_work(tx: &mut Tx, now: Timestamp) -> Vec<OrganisationId> {
     intents::organisations_with_work(tx, now, 3, 10).await.unwrap()
 }

@@ -4,6 +4,6 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 
 /// Generates a fresh set of random keys.
-pub(crate) fn keys() -> Keys {
+pub(crate) fn random_keys() -> Keys {
     Keys::generate(&mut clock::rng())
 }

@@ -7,44 +7,44 @@ use hyperverge_control_store::leases;
 use hyperverge_test_servers::back_ends::on_both;
 
 #[tokio::test]
-async fn a_lease_has_one_holder_and_a_fence_that_rises_when_it_moves() {
+async fn lease_is_exclusive_and_takeover_increments_fencing_token() {
     on_both(async |store| {
-        let (one, two) = (new_id(), new_id());
+        let (holder_a, holder_b) = (new_id(), new_id());
         let mut tx = store.begin().await.unwrap();
         let nil = OrganisationId::nil();
-        let first = leases::acquire(&mut tx, nil, "work", one, TimeDelta::from_mins(1))
+        let first = leases::acquire(&mut tx, nil, "work", holder_a, TimeDelta::from_mins(1))
             .await
             .unwrap()
             .unwrap();
-        assert_eq!(first.fence, 1);
+        assert_eq!(first.fencing_token, 1);
         assert_eq!(
-            leases::acquire(&mut tx, nil, "work", two, TimeDelta::from_mins(1)).await.unwrap(),
+            leases::acquire(&mut tx, nil, "work", holder_b, TimeDelta::from_mins(1)).await.unwrap(),
             None
         );
         assert!(
-            leases::acquire(&mut tx, nil, "other", two, TimeDelta::from_mins(1))
+            leases::acquire(&mut tx, nil, "other", holder_b, TimeDelta::from_mins(1))
                 .await
                 .unwrap()
                 .is_some()
         );
-        let renewed = leases::acquire(&mut tx, nil, "work", one, TimeDelta::from_mins(1))
+        let renewed = leases::acquire(&mut tx, nil, "work", holder_a, TimeDelta::from_mins(1))
             .await
             .unwrap()
             .unwrap();
-        assert_eq!(renewed.fence, 1);
-        assert!(leases::guard(&mut tx, &renewed).await.unwrap());
+        assert_eq!(renewed.fencing_token, 1);
+        assert!(leases::lock_if_held(&mut tx, &renewed).await.unwrap());
 
         leases::release(&mut tx, renewed.holder).await.unwrap();
-        assert!(!leases::guard(&mut tx, &renewed).await.unwrap());
-        let moved = leases::acquire(&mut tx, nil, "work", two, TimeDelta::from_mins(1))
+        assert!(!leases::lock_if_held(&mut tx, &renewed).await.unwrap());
+        let taken_over = leases::acquire(&mut tx, nil, "work", holder_b, TimeDelta::from_mins(1))
             .await
             .unwrap()
             .unwrap();
-        assert_eq!(moved.fence, 2);
-        assert!(!leases::guard(&mut tx, &renewed).await.unwrap());
-        assert!(leases::guard(&mut tx, &moved).await.unwrap());
+        assert_eq!(taken_over.fencing_token, 2);
+        assert!(!leases::lock_if_held(&mut tx, &renewed).await.unwrap());
+        assert!(leases::lock_if_held(&mut tx, &taken_over).await.unwrap());
         leases::release(&mut tx, renewed.holder).await.unwrap();
-        assert!(leases::guard(&mut tx, &moved).await.unwrap(), "a former holder releases nothing");
+        assert!(leases::lock_if_held(&mut tx, &taken_over).await.unwrap(), "a former holder releases nothing");
     })
     .await;
 }

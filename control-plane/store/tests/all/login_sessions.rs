@@ -5,15 +5,15 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_store::login_sessions::{self, LoginSession, Use};
+use hyperverge_control_store::login_sessions::{self, LoginSession, Redemption};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, Tx, retention};
 use hyperverge_test_servers::back_ends::on_both;
 
 const NOW: Timestamp = at(1_000);
-const EXPIRES: Timestamp = at(2_000);
+const EXPIRES_AT: Timestamp = at(2_000);
 
-async fn signed_in(tx: &mut Tx) -> LoginSession {
+async fn create_session(tx: &mut Tx) -> LoginSession {
     let (organisation, id): (OrganisationId, UserId) = (clock::new_id(), clock::new_id());
     let email = format!("{}@example.com", id.as_uuid().simple());
     let user =
@@ -26,86 +26,86 @@ async fn signed_in(tx: &mut Tx) -> LoginSession {
         user: id,
         generation: 3,
         created_at: NOW,
-        expires_at: EXPIRES,
+        expires_at: EXPIRES_AT,
         used_at: None,
         revoked_at: None,
         client: None,
     };
 
-    login_sessions::insert(tx, &session, hash_of(&session)).await.unwrap();
+    login_sessions::insert(tx, &session, token_hash(&session)).await.unwrap();
     session
 }
 
-fn hash_of(session: &LoginSession) -> Vec<u8> {
+fn token_hash(session: &LoginSession) -> Vec<u8> {
     [session.id.as_bytes().as_slice(), &[0; 16]].concat()
 }
 
-async fn spend(store: Store, hash: Vec<u8>, now: Timestamp) -> Use {
+async fn redeem(store: Store, hash: Vec<u8>, now: Timestamp) -> Redemption {
     let mut tx = store.begin().await.unwrap();
-    let used = login_sessions::spend(&mut tx, hash, now).await.unwrap();
+    let outcome = login_sessions::redeem(&mut tx, hash, now).await.unwrap();
     tx.commit().await.unwrap();
-    used
+    outcome
 }
 
 #[tokio::test]
-async fn of_many_uses_one_is_first_and_the_others_are_noticed() {
+async fn concurrent_refreshes_accept_one_and_detect_reuse() {
     on_both(async |store| {
         let mut tx = store.begin().await.unwrap();
-        let session = signed_in(&mut tx).await;
+        let session = create_session(&mut tx).await;
         tx.commit().await.unwrap();
-        let racing = (0..6)
-            .map(|_| spend(store.clone(), hash_of(&session), NOW + TimeDelta::from_millis(1)));
-        let uses = futures_util::future::join_all(racing).await;
-        let first = uses.iter().filter(|used| matches!(used, Use::First(_))).count();
-        let again = uses.iter().filter(|used| matches!(used, Use::Again(_))).count();
-        assert_eq!((first, again), (1, 5), "{uses:?}");
+        let requests = (0..6)
+            .map(|_| redeem(store.clone(), token_hash(&session), NOW + TimeDelta::from_millis(1)));
+        let outcomes = futures_util::future::join_all(requests).await;
+        let accepted = outcomes.iter().filter(|outcome| matches!(outcome, Redemption::Accepted(_))).count();
+        let reused = outcomes.iter().filter(|outcome| matches!(outcome, Redemption::Reused(_))).count();
+        assert_eq!((accepted, reused), (1, 5), "{outcomes:?}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn what_expired_ended_or_never_was_is_refused() {
+async fn expired_revoked_and_unknown_tokens_are_rejected() {
     on_both(async |store| {
         let mut tx = store.begin().await.unwrap();
-        let (late, ended) = (signed_in(&mut tx).await, signed_in(&mut tx).await);
-        login_sessions::end_family(&mut tx, ended.organisation, ended.family, NOW).await.unwrap();
+        let (expiring, revoked) = (create_session(&mut tx).await, create_session(&mut tx).await);
+        login_sessions::revoke_family(&mut tx, revoked.organisation, revoked.family, NOW).await.unwrap();
         tx.commit().await.unwrap();
-        assert_eq!(spend(store.clone(), hash_of(&late), EXPIRES).await, Use::Refused);
-        assert_eq!(spend(store.clone(), hash_of(&ended), NOW).await, Use::Refused);
-        assert_eq!(spend(store.clone(), vec![9; 32], NOW).await, Use::Refused);
-        assert!(matches!(spend(store.clone(), hash_of(&late), NOW).await, Use::First(_)));
+        assert_eq!(redeem(store.clone(), token_hash(&expiring), EXPIRES_AT).await, Redemption::Rejected);
+        assert_eq!(redeem(store.clone(), token_hash(&revoked), NOW).await, Redemption::Rejected);
+        assert_eq!(redeem(store.clone(), vec![9; 32], NOW).await, Redemption::Rejected);
+        assert!(matches!(redeem(store.clone(), token_hash(&expiring), NOW).await, Redemption::Accepted(_)));
     })
     .await;
 }
 
 #[tokio::test]
-async fn somebody_stands_until_the_family_ends_or_the_organisation_is_another() {
+async fn session_is_scoped_to_user_and_valid_until_revoked() {
     on_both(async |store| {
         let mut tx = store.begin().await.unwrap();
-        let (session, other) = (signed_in(&mut tx).await, signed_in(&mut tx).await);
+        let (session, other) = (create_session(&mut tx).await, create_session(&mut tx).await);
         let LoginSession { organisation, user, family, .. } = session;
-        let standing = login_sessions::standing(&mut tx, organisation, user, family).await;
-        assert_eq!(standing.unwrap(), Some((Role::Editor, 3)));
+        let access = login_sessions::validate_session(&mut tx, organisation, user, family).await;
+        assert_eq!(access.unwrap(), Some((Role::Editor, 3)));
 
         for (organisation, user, family) in [
             (other.organisation, user, family),
             (organisation, other.user, family),
             (organisation, user, other.family),
         ] {
-            let standing = login_sessions::standing(&mut tx, organisation, user, family).await;
-            assert_eq!(standing.unwrap(), None);
+            let access = login_sessions::validate_session(&mut tx, organisation, user, family).await;
+            assert_eq!(access.unwrap(), None);
         }
 
-        login_sessions::end_family(&mut tx, other.organisation, family, NOW).await.unwrap();
-        let standing = login_sessions::standing(&mut tx, organisation, user, family).await;
-        assert!(standing.unwrap().is_some(), "another organisation cannot end it");
-        login_sessions::end_family(&mut tx, organisation, family, NOW).await.unwrap();
-        let standing = login_sessions::standing(&mut tx, organisation, user, family).await;
-        assert_eq!(standing.unwrap(), None);
+        login_sessions::revoke_family(&mut tx, other.organisation, family, NOW).await.unwrap();
+        let access = login_sessions::validate_session(&mut tx, organisation, user, family).await;
+        assert!(access.unwrap().is_some(), "another organisation cannot end it");
+        login_sessions::revoke_family(&mut tx, organisation, family, NOW).await.unwrap();
+        let access = login_sessions::validate_session(&mut tx, organisation, user, family).await;
+        assert_eq!(access.unwrap(), None);
 
-        let table = retention::table("sessions").unwrap();
+        let rule = retention::find_rule("sessions").unwrap();
         assert_eq!(
-            retention::forget(&mut tx, table, EXPIRES + TimeDelta::MILLISECOND, 10).await.unwrap(),
+            retention::delete_expired(&mut tx, rule, EXPIRES_AT + TimeDelta::MILLISECOND, 10).await.unwrap(),
             2
         );
     })

@@ -1,8 +1,8 @@
 //! A fixture that creates a monitor assigned to every region of a test fleet.
 
 use crate::at;
-use crate::fleet::SmallFleet;
-use crate::keys::keys;
+use crate::fleet::TestFleet;
+use crate::keys::random_keys;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -11,12 +11,12 @@ use hyperverge_control_store::{Tx, agents, monitors};
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// A one-second check interval, so that slot `k` is due at `k` seconds.
-pub(crate) const INTERVAL_MS: TimeDelta = TimeDelta::from_secs(1);
+pub(crate) const INTERVAL: TimeDelta = TimeDelta::from_secs(1);
 
 /// Inserts a monitor and assigns it to every region, starting at `first_slot`.
-pub(crate) async fn assigned_monitor(
+pub(crate) async fn insert_assigned_monitor(
     tx: &mut Tx,
-    fleet: &SmallFleet,
+    fleet: &TestFleet,
     first_slot: i64,
 ) -> MonitorId {
     let id: MonitorId = clock::new_id();
@@ -25,7 +25,7 @@ pub(crate) async fn assigned_monitor(
         r#"{{"name": "{name}", "target": "https://example.com/", "interval": "1s", "timeout": "1s"}}"#
     );
     let spec = MonitorSpec::from_json(json.as_bytes()).unwrap();
-    monitors::insert(tx, &keys(), fleet.organisation_id, id, &spec, at(1)).await.unwrap();
+    monitors::insert(tx, &random_keys(), fleet.organisation_id, id, &spec, at(1)).await.unwrap();
 
     for (region_id, agent_id) in fleet.regions.iter().zip(&fleet.agents) {
         let assignment = Assignment {
@@ -35,7 +35,7 @@ pub(crate) async fn assigned_monitor(
             revision: 1,
             first_slot,
             anchor_ms: at(0),
-            interval_ms: INTERVAL_MS,
+            interval_ms: INTERVAL,
             assigned_at: at(1),
             ended_at: None,
             last_slot: None,
@@ -50,8 +50,8 @@ pub(crate) async fn assigned_monitor(
 }
 
 /// Marks every agent as having reported all results up to `watermark`.
-pub(crate) async fn reported(tx: &mut Tx, fleet: &SmallFleet, through: Timestamp) {
+pub(crate) async fn advance_watermarks(tx: &mut Tx, fleet: &TestFleet, watermark: Timestamp) {
     for agent in &fleet.agents {
-        agents::raise_complete_through(tx, &[(agent, through)], Timestamp::MAX).await.unwrap();
+        agents::advance_complete_through(tx, &[(agent, watermark)], Timestamp::MAX).await.unwrap();
     }
 }

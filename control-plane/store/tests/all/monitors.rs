@@ -1,7 +1,7 @@
 //! Tests for monitors and their revisions.
 
 use crate::at;
-use crate::keys::keys;
+use crate::keys::random_keys;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::{StoreError, Tx, monitors, params};
@@ -24,33 +24,33 @@ async fn revisions(tx: &mut Tx, id: MonitorId) -> Vec<(i64, bool)> {
 }
 
 #[tokio::test]
-async fn a_monitor_keeps_every_specification_it_had_beyond_its_end() {
+async fn revisions_are_kept_after_monitor_is_deleted() {
     on_both(async |store| {
         let (organisation, id) = (clock::new_id(), clock::new_id());
         let mut tx = store.begin().await.unwrap();
-        monitors::insert(&mut tx, &keys(), organisation, id, &spec("a", &["*"]), at(5))
+        monitors::insert(&mut tx, &random_keys(), organisation, id, &spec("a", &["*"]), at(5))
             .await
             .unwrap();
-        let made = monitors::lock(&mut tx, organisation, id).await.unwrap().unwrap();
-        assert_eq!((made.revision, made.created_at, made.updated_at), (1, at(5), at(5)));
-        assert_eq!((made.verdict.as_str(), made.scope), ("unknown", None));
+        let created = monitors::lock(&mut tx, organisation, id).await.unwrap().unwrap();
+        assert_eq!((created.revision, created.created_at, created.updated_at), (1, at(5), at(5)));
+        assert_eq!((created.verdict.as_str(), created.scope), ("unknown", None));
 
         let changed = spec("b", &["eu-west"]);
-        monitors::replace(&mut tx, &keys(), organisation, id, 2, &changed, at(6)).await.unwrap();
-        let present = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
-        assert_eq!((present.revision, present.updated_at), (2, at(6)));
-        assert_eq!(present.spec, changed);
+        monitors::replace(&mut tx, &random_keys(), organisation, id, 2, &changed, at(6)).await.unwrap();
+        let updated = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
+        assert_eq!((updated.revision, updated.updated_at), (2, at(6)));
+        assert_eq!(updated.spec, changed);
 
-        monitors::delete(&mut tx, organisation, &present, at(7)).await.unwrap();
+        monitors::delete(&mut tx, organisation, &updated, at(7)).await.unwrap();
         assert_eq!(monitors::get(&mut tx, organisation, id).await.unwrap(), None);
-        assert!(monitors::existed(&mut tx, organisation, id).await.unwrap());
-        assert!(!monitors::existed(&mut tx, clock::new_id(), id).await.unwrap());
+        assert!(monitors::ever_existed(&mut tx, organisation, id).await.unwrap());
+        assert!(!monitors::ever_existed(&mut tx, clock::new_id(), id).await.unwrap());
         assert_eq!(revisions(&mut tx, id).await, [(1, false), (2, false), (3, true)]);
 
         // The deleted monitor's name can be reused.
         monitors::insert(
             &mut tx,
-            &keys(),
+            &random_keys(),
             organisation,
             clock::new_id(),
             &spec("b", &["*"]),
@@ -63,45 +63,45 @@ async fn a_monitor_keeps_every_specification_it_had_beyond_its_end() {
 }
 
 #[tokio::test]
-async fn names_are_unique_in_an_organisation_and_pages_go_by_them() {
+async fn monitor_names_are_unique_and_paginated_in_order() {
     on_both(async |store| {
-        let (organisation, other) = (clock::new_id(), clock::new_id());
+        let (organisation, other_organisation) = (clock::new_id(), clock::new_id());
         let mut tx = store.begin().await.unwrap();
         for name in ["c-1", "a", "c", "b"] {
             let id = clock::new_id();
-            monitors::insert(&mut tx, &keys(), organisation, id, &spec(name, &["*"]), at(5))
+            monitors::insert(&mut tx, &random_keys(), organisation, id, &spec(name, &["*"]), at(5))
                 .await
                 .unwrap();
         }
-        monitors::insert(&mut tx, &keys(), other, clock::new_id(), &spec("a", &["*"]), at(5))
+        monitors::insert(&mut tx, &random_keys(), other_organisation, clock::new_id(), &spec("a", &["*"]), at(5))
             .await
             .unwrap();
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();
-        let taken = spec("a", &["*"]);
-        let again =
-            monitors::insert(&mut tx, &keys(), organisation, clock::new_id(), &taken, at(5)).await;
-        assert!(matches!(again, Err(StoreError::Conflict)), "{again:?}");
+        let duplicate = spec("a", &["*"]);
+        let result =
+            monitors::insert(&mut tx, &random_keys(), organisation, clock::new_id(), &duplicate, at(5)).await;
+        assert!(matches!(result, Err(StoreError::Conflict)), "{result:?}");
         drop(tx);
 
         let mut tx = store.read().await.unwrap();
-        let (mut after, mut seen) = (String::new(), Vec::new());
+        let (mut after, mut names) = (String::new(), Vec::new());
         loop {
-            let page = monitors::page(&mut tx, organisation, &after, 2).await.unwrap();
+            let page = monitors::list_page(&mut tx, organisation, &after, 2).await.unwrap();
             let Some(last) = page.last() else { break };
             after = last.spec.name.clone();
-            seen.extend(page.into_iter().map(|monitor| monitor.spec.name));
+            names.extend(page.into_iter().map(|monitor| monitor.spec.name));
         }
-        assert_eq!(seen, ["a", "b", "c", "c-1"]);
+        assert_eq!(names, ["a", "b", "c", "c-1"]);
         assert_eq!(monitors::count(&mut tx, organisation).await.unwrap(), 4);
-        assert_eq!(monitors::count(&mut tx, other).await.unwrap(), 1);
+        assert_eq!(monitors::count(&mut tx, other_organisation).await.unwrap(), 1);
     })
     .await;
 }
 
 #[tokio::test]
-async fn only_monitors_whose_list_names_a_region_name_it() {
+async fn region_lookup_matches_only_explicitly_listed_regions() {
     on_both(async |store| {
         let organisation = clock::new_id();
         let mut tx = store.begin().await.unwrap();
@@ -109,15 +109,15 @@ async fn only_monitors_whose_list_names_a_region_name_it() {
             [("a", ["eu-west"].as_slice()), ("b", &["us-east", "eu-west"]), ("c", &["*"])]
         {
             let id = clock::new_id();
-            monitors::insert(&mut tx, &keys(), organisation, id, &spec(name, regions), at(5))
+            monitors::insert(&mut tx, &random_keys(), organisation, id, &spec(name, regions), at(5))
                 .await
                 .unwrap();
         }
 
-        let naming = monitors::naming_region(&mut tx, organisation, "eu-west").await.unwrap();
-        assert_eq!(naming.iter().map(|(_, name)| name).collect::<Vec<_>>(), ["a", "b"]);
-        let naming = monitors::naming_region(&mut tx, organisation, "eu").await.unwrap();
-        assert!(naming.is_empty());
+        let matching = monitors::referencing_region(&mut tx, organisation, "eu-west").await.unwrap();
+        assert_eq!(matching.iter().map(|(_, name)| name).collect::<Vec<_>>(), ["a", "b"]);
+        let matching = monitors::referencing_region(&mut tx, organisation, "eu").await.unwrap();
+        assert!(matching.is_empty());
     })
     .await;
 }

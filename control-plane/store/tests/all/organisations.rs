@@ -22,8 +22,8 @@ fn user(email: &str) -> User {
 async fn register(store: Store, email: String) -> bool {
     let owner = user(&email);
     let mut tx = store.begin().await.unwrap();
-    let won = organisations::claim_installation(&mut tx, owner.organisation, owner.id, at(7));
-    if !won.await.unwrap() {
+    let claim = organisations::claim_installation(&mut tx, owner.organisation, owner.id, at(7));
+    if !claim.await.unwrap() {
         return false;
     }
     organisations::insert(&mut tx, owner.organisation, "first", at(7)).await.unwrap();
@@ -33,20 +33,20 @@ async fn register(store: Store, email: String) -> bool {
 }
 
 #[tokio::test]
-async fn of_many_who_register_at_once_one_is_first() {
+async fn concurrent_registrations_create_one_owner() {
     on_both(async |store| {
         let mut tx = store.read().await.unwrap();
         assert!(!organisations::is_installed(&mut tx).await.unwrap());
         drop(tx);
-        let racing = (0..8).map(|n| register(store.clone(), format!("u{n}@example.com")));
-        let won = futures_util::future::join_all(racing).await;
-        assert_eq!(won.iter().filter(|won| **won).count(), 1);
+        let registrations = (0..8).map(|n| register(store.clone(), format!("u{n}@example.com")));
+        let outcomes = futures_util::future::join_all(registrations).await;
+        assert_eq!(outcomes.iter().filter(|is_owner| **is_owner).count(), 1);
 
         let mut tx = store.read().await.unwrap();
         assert!(organisations::is_installed(&mut tx).await.unwrap());
-        let index = won.iter().position(|won| *won).unwrap();
+        let index = outcomes.iter().position(|is_owner| *is_owner).unwrap();
         let email = format!("u{index}@example.com");
-        let (owner, hash) = users::by_email(&mut tx, &email).await.unwrap().unwrap();
+        let (owner, hash) = users::find_by_email(&mut tx, &email).await.unwrap().unwrap();
         assert_eq!((owner.role, hash.as_str()), (Role::Owner, "$hash"));
         let name = organisations::name(&mut tx, owner.organisation).await.unwrap();
         assert_eq!(name.as_deref(), Some("first"));
@@ -55,15 +55,15 @@ async fn of_many_who_register_at_once_one_is_first() {
 }
 
 #[tokio::test]
-async fn an_address_belongs_to_one_person_and_a_new_role_raises_the_generation() {
+async fn email_is_unique_and_role_change_increments_generation() {
     on_both(async |store| {
         let (ann, other) = (user("ann@example.com"), user("ann@example.com"));
         let mut tx = store.begin().await.unwrap();
         users::insert(&mut tx, &ann, "$a").await.unwrap();
         tx.commit().await.unwrap();
         let mut tx = store.begin().await.unwrap();
-        let taken = users::insert(&mut tx, &other, "$b").await;
-        assert!(matches!(taken, Err(StoreError::Conflict)), "{taken:?}");
+        let duplicate = users::insert(&mut tx, &other, "$b").await;
+        assert!(matches!(duplicate, Err(StoreError::Conflict)), "{duplicate:?}");
         drop(tx);
 
         let mut tx = store.begin().await.unwrap();

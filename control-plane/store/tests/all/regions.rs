@@ -1,7 +1,7 @@
 //! Tests for regions and enrolment tokens.
 
 use crate::at;
-use crate::fleet::small_fleet;
+use crate::fleet::create_test_fleet;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{EnrollmentTokenId, OrganisationId, UserId};
 use hyperverge_control_store::agents::{self, AgentState};
@@ -10,31 +10,31 @@ use hyperverge_control_store::tokens::{self, NewToken};
 use hyperverge_control_store::{Store, StoreError};
 use hyperverge_test_servers::back_ends::on_both;
 
-async fn ensure(store: Store, organisation: OrganisationId) -> Region {
+async fn ensure_region(store: Store, organisation: OrganisationId) -> Region {
     let mut tx = store.begin().await.unwrap();
-    let region = regions::ensure(&mut tx, organisation, clock::new_id(), "eu-west", at(5)).await;
+    let region = regions::ensure_region(&mut tx, organisation, clock::new_id(), "eu-west", at(5)).await;
     tx.commit().await.unwrap();
     region.unwrap().unwrap()
 }
 
 #[tokio::test]
-async fn a_region_asked_for_by_many_at_once_is_made_once() {
+async fn concurrent_requests_create_region_once() {
     on_both(async |store| {
         let organisation = clock::new_id();
-        let racing = (0..6).map(|_| ensure(store.clone(), organisation));
-        let made = futures_util::future::join_all(racing).await;
-        assert!(made.iter().all(|region| *region == made[0]), "{made:?}");
+        let requests = (0..6).map(|_| ensure_region(store.clone(), organisation));
+        let created = futures_util::future::join_all(requests).await;
+        assert!(created.iter().all(|region| *region == created[0]), "{created:?}");
         let mut tx = store.begin().await.unwrap();
-        let again = regions::insert(&mut tx, organisation, clock::new_id(), "eu-west", at(6)).await;
-        assert!(matches!(again, Err(StoreError::Conflict)));
+        let duplicate = regions::insert(&mut tx, organisation, clock::new_id(), "eu-west", at(6)).await;
+        assert!(matches!(duplicate, Err(StoreError::Conflict)));
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_retired_region_is_known_but_not_listed() {
+async fn retired_region_is_retrievable_but_not_listed() {
     on_both(async |store| {
-        let fleet = small_fleet(&store, 2).await;
+        let fleet = create_test_fleet(&store, 2).await;
         let (organisation, first) = (fleet.organisation_id, fleet.regions[0]);
         let mut tx = store.begin().await.unwrap();
         let region = regions::get(&mut tx, organisation, first).await.unwrap().unwrap();
@@ -44,24 +44,24 @@ async fn a_retired_region_is_known_but_not_listed() {
         let (agent, state) = (&fleet.agents[0], AgentState::Revoked);
         agents::set_state(&mut tx, organisation, agent, state, "gone").await.unwrap();
         regions::set_retired(&mut tx, organisation, first, Some(at(9))).await.unwrap();
-        let retired = regions::by_name(&mut tx, organisation, "region-0").await.unwrap().unwrap();
+        let retired = regions::find_by_name(&mut tx, organisation, "region-0").await.unwrap().unwrap();
         assert_eq!((retired.retired_at, retired.agents), (Some(at(9)), 0));
-        let listed = regions::page(&mut tx, organisation, "", 10).await.unwrap();
-        assert_eq!(listed.iter().map(|r| r.name.as_str()).collect::<Vec<_>>(), ["region-1"]);
+        let listed = regions::list_page(&mut tx, organisation, "", 10).await.unwrap();
+        assert_eq!(listed.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>(), ["region-1"]);
         assert_eq!(regions::count(&mut tx, organisation).await.unwrap(), 1);
 
         regions::set_retired(&mut tx, organisation, first, None).await.unwrap();
         assert_eq!(regions::count(&mut tx, organisation).await.unwrap(), 2);
-        let elsewhere = regions::get(&mut tx, clock::new_id(), first).await.unwrap();
-        assert_eq!(elsewhere, None);
+        let other_org_region = regions::get(&mut tx, clock::new_id(), first).await.unwrap();
+        assert_eq!(other_org_region, None);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_token_is_found_by_its_hash_spent_once_and_listed_without_it() {
+async fn enrolment_token_can_be_redeemed_listed_and_deleted() {
     on_both(async |store| {
-        let fleet = small_fleet(&store, 1).await;
+        let fleet = create_test_fleet(&store, 1).await;
         let (organisation, region_id) = (fleet.organisation_id, fleet.regions[0]);
         let mut tx = store.begin().await.unwrap();
         let mut ids = Vec::new();
@@ -79,26 +79,26 @@ async fn a_token_is_found_by_its_hash_spent_once_and_listed_without_it() {
                 created_at,
                 expires_at,
                 is_ephemeral: false,
-                uses: 1,
+                max_uses: 1,
             };
             tokens::insert(&mut tx, organisation, token).await.unwrap();
             ids.push(id);
         }
 
-        assert_eq!(tokens::count_open(&mut tx, organisation, at(99)).await.unwrap(), 3);
-        assert_eq!(tokens::count_open(&mut tx, organisation, at(100)).await.unwrap(), 0);
-        let found = tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap();
-        assert_eq!((found.id, found.region_id, found.used), (ids[1], region_id, 0));
+        assert_eq!(tokens::count_usable(&mut tx, organisation, at(99)).await.unwrap(), 3);
+        assert_eq!(tokens::count_usable(&mut tx, organisation, at(100)).await.unwrap(), 0);
+        let locked = tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap();
+        assert_eq!((locked.id, locked.region_id, locked.used), (ids[1], region_id, 0));
         assert_eq!(tokens::lock_by_secret(&mut tx, vec![8; 32]).await.unwrap(), None);
-        tokens::spend(&mut tx, &found, "agent-1", at(6)).await.unwrap();
+        tokens::record_use(&mut tx, &locked, "agent-1", at(6)).await.unwrap();
         assert_eq!(tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap().used, 1);
 
-        let page = tokens::page(&mut tx, organisation, EnrollmentTokenId::max(), 2).await.unwrap();
+        let page = tokens::list_page(&mut tx, organisation, EnrollmentTokenId::max(), 2).await.unwrap();
         assert_eq!(page.iter().map(|token| token.id).collect::<Vec<_>>(), [ids[2], ids[1]]);
         assert_eq!((page[1].used_at, page[1].used_by.as_deref()), (Some(at(6)), Some("agent-1")));
         assert_eq!(page[1].region, "region-0");
-        let rest = tokens::page(&mut tx, organisation, ids[1], 2).await.unwrap();
-        assert_eq!(rest.iter().map(|token| token.id).collect::<Vec<_>>(), [ids[0]]);
+        let next_page = tokens::list_page(&mut tx, organisation, ids[1], 2).await.unwrap();
+        assert_eq!(next_page.iter().map(|token| token.id).collect::<Vec<_>>(), [ids[0]]);
         assert!(!tokens::delete(&mut tx, clock::new_id(), ids[0]).await.unwrap());
         assert!(tokens::delete(&mut tx, organisation, ids[0]).await.unwrap());
     })

@@ -1,8 +1,8 @@
 //! Tests for result deduplication and pagination.
 
 use crate::at;
-use crate::fleet::{SmallFleet, small_fleet};
-use crate::monitor::assigned_monitor;
+use crate::fleet::{TestFleet, create_test_fleet};
+use crate::monitor::insert_assigned_monitor;
 use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{Micros, TimestampMicros};
@@ -11,7 +11,7 @@ use hyperverge_control_store::results::{self, NewMissedRange, NewResult, Origin}
 use hyperverge_test_servers::back_ends::on_both;
 use std::time::Duration;
 
-fn origin(fleet: &SmallFleet, region: usize) -> Origin {
+fn origin(fleet: &TestFleet, region: usize) -> Origin {
     Origin {
         organisation_id: fleet.organisation_id,
         region_id: fleet.regions[region],
@@ -36,31 +36,31 @@ fn result(monitor_id: MonitorId, slot: i64) -> NewResult {
 }
 
 #[tokio::test]
-async fn a_slot_is_stored_once_whoever_sends_it() {
+async fn duplicate_results_for_slot_are_ignored() {
     on_both(async |store| {
-        let fleet = small_fleet(&store, 2).await;
+        let fleet = create_test_fleet(&store, 2).await;
         let monitor = new_id();
         let mut tx = store.begin().await.unwrap();
         let rows: Vec<_> = (0..171).map(|slot| result(monitor, slot)).collect();
-        let first = origin(&fleet, 0);
-        assert_eq!(results::insert(&mut tx, &first, &rows).await.unwrap(), 171);
-        let more: Vec<_> = (160..180).map(|slot| result(monitor, slot)).collect();
-        assert_eq!(results::insert(&mut tx, &origin(&fleet, 0), &more).await.unwrap(), 9);
-        assert_eq!(results::insert(&mut tx, &origin(&fleet, 1), &more).await.unwrap(), 20);
+        let first_origin = origin(&fleet, 0);
+        assert_eq!(results::insert(&mut tx, &first_origin, &rows).await.unwrap(), 171);
+        let overlapping: Vec<_> = (160..180).map(|slot| result(monitor, slot)).collect();
+        assert_eq!(results::insert(&mut tx, &origin(&fleet, 0), &overlapping).await.unwrap(), 9);
+        assert_eq!(results::insert(&mut tx, &origin(&fleet, 1), &overlapping).await.unwrap(), 20);
 
-        let twice = [result(monitor, 500), result(monitor, 500)];
-        assert_eq!(results::insert(&mut tx, &first, &twice).await.unwrap(), 1);
+        let duplicates = [result(monitor, 500), result(monitor, 500)];
+        assert_eq!(results::insert(&mut tx, &first_origin, &duplicates).await.unwrap(), 1);
         let confirmation = NewResult { confirmation_id: new_id(), confirmation_index: 1, ..result(monitor, 500) };
-        assert_eq!(results::insert(&mut tx, &first, &[confirmation]).await.unwrap(), 1);
-        assert_eq!(results::insert(&mut tx, &first, &[]).await.unwrap(), 0);
-        let batches = [(&first, &rows[..5]), (&origin(&fleet, 1), &rows[..3])];
+        assert_eq!(results::insert(&mut tx, &first_origin, &[confirmation]).await.unwrap(), 1);
+        assert_eq!(results::insert(&mut tx, &first_origin, &[]).await.unwrap(), 0);
+        let batches = [(&first_origin, &rows[..5]), (&origin(&fleet, 1), &rows[..3])];
         assert_eq!(results::insert_all(&mut tx, &batches).await.unwrap(), [0, 3]);
 
         let missed =
             NewMissedRange { monitor_id: monitor, revision: 1, first_slot: 3, last_slot: 9, reason: 1 };
         for _ in 0..2 {
             let ranges = std::slice::from_ref(&missed);
-            results::insert_missed(&mut tx, &first, ranges).await.unwrap();
+            results::insert_missed(&mut tx, &first_origin, ranges).await.unwrap();
         }
         let count = "SELECT COUNT(*) AS n FROM missed_slots";
         let row = tx.fetch_optional(count, params![]).await.unwrap().unwrap();
@@ -70,9 +70,9 @@ async fn a_slot_is_stored_once_whoever_sends_it() {
 }
 
 #[tokio::test]
-async fn every_column_comes_back_and_pages_follow_each_other() {
+async fn results_round_trip_and_paginate_in_order() {
     on_both(async |store| {
-        let fleet = small_fleet(&store, 2).await;
+        let fleet = create_test_fleet(&store, 2).await;
         let monitor = new_id();
         let mut tx = store.begin().await.unwrap();
         let full = NewResult {
@@ -100,30 +100,30 @@ async fn every_column_comes_back_and_pages_follow_each_other() {
             results::insert(&mut tx, &origin(&fleet, region), &rows).await.unwrap();
         }
 
-        let mut seen = Vec::new();
+        let mut all_results = Vec::new();
         let mut before = None;
         loop {
             let page =
-                results::page(&mut tx, organisation, monitor, None, before, 4).await.unwrap();
+                results::list_page(&mut tx, organisation, monitor, None, before, 4).await.unwrap();
             let Some(last) = page.last() else { break };
             before = Some(last.position);
-            seen.extend(page);
+            all_results.extend(page);
         }
-        assert_eq!(seen.iter().map(|r| r.slot).collect::<Vec<_>>(), [9, 9, 8, 8, 7, 7]);
+        assert_eq!(all_results.iter().map(|row| row.slot).collect::<Vec<_>>(), [9, 9, 8, 8, 7, 7]);
 
-        let one = results::page(&mut tx, organisation, monitor, Some("region-1"), None, 9).await;
-        let one = one.unwrap();
-        assert_eq!(one.iter().map(|r| r.slot).collect::<Vec<_>>(), [9, 8, 7]);
-        let read = &one[0];
-        assert_eq!((read.region.as_str(), &read.agent_id), ("region-1", &fleet.agents[1]));
-        assert_eq!((read.outcome, read.reason.as_deref()), (3, Some("status")));
-        assert_eq!(read.phases.processing, Some(Duration::from_micros(4)));
-        assert_eq!(read.phases.transfer, None);
-        assert_eq!(read.sample.as_deref(), Some(&b"oh \xff no"[..]));
-        assert_eq!(read.details, Some(vec![0, 255, 7]));
-        assert_eq!((read.status, read.redirects, read.body_bytes), (Some(500), 2, 77));
+        let region_results = results::list_page(&mut tx, organisation, monitor, Some("region-1"), None, 9).await;
+        let region_results = region_results.unwrap();
+        assert_eq!(region_results.iter().map(|row| row.slot).collect::<Vec<_>>(), [9, 8, 7]);
+        let stored = &region_results[0];
+        assert_eq!((stored.region.as_str(), &stored.agent_id), ("region-1", &fleet.agents[1]));
+        assert_eq!((stored.outcome, stored.reason.as_deref()), (3, Some("status")));
+        assert_eq!(stored.phases.processing, Some(Duration::from_micros(4)));
+        assert_eq!(stored.phases.transfer, None);
+        assert_eq!(stored.sample.as_deref(), Some(&b"oh \xff no"[..]));
+        assert_eq!(stored.details, Some(vec![0, 255, 7]));
+        assert_eq!((stored.status, stored.redirects, stored.body_bytes), (Some(500), 2, 77));
         assert_eq!(
-            (read.due_us, read.ended_us),
+            (stored.due, stored.ended),
             (TimestampMicros::from_micros(9_000_000), TimestampMicros::from_micros(9_000_900))
         );
     })
@@ -131,21 +131,21 @@ async fn every_column_comes_back_and_pages_follow_each_other() {
 }
 
 #[tokio::test]
-async fn the_newest_slot_is_of_the_present_revision_and_region() {
+async fn latest_slot_ignores_other_revisions_and_regions() {
     on_both(async |store| {
-        let fleet = small_fleet(&store, 2).await;
+        let fleet = create_test_fleet(&store, 2).await;
         let mut tx = store.begin().await.unwrap();
-        let monitor = assigned_monitor(&mut tx, &fleet, 1).await;
-        let old = NewResult { revision: 0, ..result(monitor, 99) };
-        let rows = [old, result(monitor, 4), result(monitor, 5)];
+        let monitor = insert_assigned_monitor(&mut tx, &fleet, 1).await;
+        let old_revision = NewResult { revision: 0, ..result(monitor, 99) };
+        let rows = [old_revision, result(monitor, 4), result(monitor, 5)];
         results::insert(&mut tx, &origin(&fleet, 0), &rows).await.unwrap();
         let (organisation, ids) = (fleet.organisation_id, vec![monitor]);
-        let newest = results::newest(&mut tx, organisation, fleet.regions[0], ids.clone()).await;
-        let newest = newest.unwrap();
-        let seen: Vec<_> = newest.iter().map(|(key, n)| (*key, n.slot, n.started_at)).collect();
-        assert_eq!(seen, [((monitor, 1), 5, at(5_000))]);
-        let none = results::newest(&mut tx, organisation, fleet.regions[1], ids).await.unwrap();
-        assert!(none.is_empty());
+        let latest = results::load_latest_slots(&mut tx, organisation, fleet.regions[0], ids.clone()).await;
+        let latest = latest.unwrap();
+        let actual: Vec<_> = latest.iter().map(|(key, check)| (*key, check.slot, check.started_at)).collect();
+        assert_eq!(actual, [((monitor, 1), 5, at(5_000))]);
+        let other_region = results::load_latest_slots(&mut tx, organisation, fleet.regions[1], ids).await.unwrap();
+        assert!(other_region.is_empty());
     })
     .await;
 }

@@ -1,6 +1,6 @@
 //! Tests for transaction behaviour and schema invariants on both databases.
 
-use crate::support::schema::columns;
+use crate::support::schema::list_columns;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::outboxes::OUTBOXES;
@@ -8,7 +8,7 @@ use hyperverge_control_store::{StoreError, params};
 use hyperverge_test_servers::back_ends::on_both;
 
 #[tokio::test]
-async fn what_is_not_committed_did_not_happen_and_a_taken_key_says_so() {
+async fn dropped_transaction_rolls_back_and_duplicate_key_conflicts() {
     on_both(async |store| {
         const INSERT: &str =
             "INSERT INTO organisations (organisation_id, name, created_at) VALUES ($1, $2, $3)";
@@ -23,8 +23,8 @@ async fn what_is_not_committed_did_not_happen_and_a_taken_key_says_so() {
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();
-        let taken = tx.execute(INSERT, params![id, "three", now]).await;
-        assert!(matches!(taken, Err(StoreError::Conflict)), "{taken:?}");
+        let duplicate = tx.execute(INSERT, params![id, "three", now]).await;
+        assert!(matches!(duplicate, Err(StoreError::Conflict)), "{duplicate:?}");
         drop(tx);
 
         let mut tx = store.read().await.unwrap();
@@ -40,9 +40,9 @@ async fn what_is_not_committed_did_not_happen_and_a_taken_key_says_so() {
 }
 
 #[tokio::test]
-async fn every_table_with_attempts_is_an_outbox() {
+async fn tables_with_attempts_column_are_registered_as_outboxes() {
     on_both(async |store| {
-        let columns = columns(&store).await;
+        let columns = list_columns(&store).await;
         for (table, _) in columns.iter().filter(|(_, column)| column == "attempts") {
             assert!(OUTBOXES.iter().any(|outbox| outbox.table == table), "{table}");
         }

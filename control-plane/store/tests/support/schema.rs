@@ -9,7 +9,7 @@ const SQLITE_COLUMNS: &str = "SELECT m.name AS table_name, p.name AS column_name
 const POSTGRES_COLUMNS: &str = "SELECT CAST(table_name AS TEXT) AS table_name, CAST(column_name AS TEXT) AS column_name
     FROM information_schema.columns WHERE table_schema = 'public' AND table_name NOT LIKE '\\_sqlx%' ORDER BY 1, 2";
 
-pub(crate) async fn columns(store: &Store) -> Vec<(String, String)> {
+pub(crate) async fn list_columns(store: &Store) -> Vec<(String, String)> {
     let sql = match store.dialect() {
         Dialect::Sqlite => SQLITE_COLUMNS,
         Dialect::Postgres => POSTGRES_COLUMNS,

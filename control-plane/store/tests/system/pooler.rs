@@ -19,9 +19,9 @@ struct Pooler {
 impl Pooler {
     /// Starts PgBouncer for the database at `url`, listening on a Unix socket in a temporary
     /// directory.
-    fn before(url: &url::Url) -> Self {
+    fn spawn(url: &url::Url) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let place = dir.path().display();
+        let socket_dir = dir.path().display();
         // PgBouncer won't run as root, so make the directory writable by an unprivileged user.
         std::fs::set_permissions(dir.path(), PermissionsExt::from_mode(0o777)).unwrap();
 
@@ -30,7 +30,7 @@ impl Pooler {
         let name = url.path().trim_start_matches('/');
         let configuration = format!(
             "[databases]\nhv = host={host} port={port} dbname={name} user={user} password={password}\n\
-             [pgbouncer]\nlisten_addr =\nlisten_port = 6432\nunix_socket_dir = {place}\nauth_type = any\n\
+             [pgbouncer]\nlisten_addr =\nlisten_port = 6432\nunix_socket_dir = {socket_dir}\nauth_type = any\n\
              pool_mode = transaction\ndefault_pool_size = 3\n"
         );
         let file = dir.path().join("pgbouncer.ini");
@@ -58,9 +58,9 @@ impl Drop for Pooler {
 }
 
 #[tokio::test]
-async fn a_pooler_in_transaction_mode_may_stand_between() {
+async fn store_works_through_transaction_mode_pooler() {
     let url = url::Url::parse(&fresh_postgres().await).unwrap();
-    let pooler = Pooler::before(&url);
+    let pooler = Pooler::spawn(&url);
     while UnixStream::connect(pooler.dir.path().join(".s.PGSQL.6432")).await.is_err() {
         tokio::task::yield_now().await;
     }

@@ -69,7 +69,7 @@ async fn insert_channel(store: &Store, place: &Place, url: String) -> (Organisat
         templates: Default::default(),
         signing: Default::default(),
         is_default: true,
-        disabled: None,
+        disabled_reason: None,
         failing_since: None,
         revision: 1,
         created_at: Timestamp::from_millis(1),
@@ -127,7 +127,7 @@ async fn repeated_after(kills: usize, waiting: usize) -> usize {
     let (mut rng, mut made) = (StdRng::seed_from_u64(1), 0);
     for _ in 0..kills {
         let mut tx = store.read().await.unwrap();
-        let pending = usize::try_from(deliveries::counts(&mut tx).await.unwrap().0).unwrap();
+        let pending = usize::try_from(deliveries::count_pending_and_dead(&mut tx).await.unwrap().0).unwrap();
         drop(tx);
         let more = waiting.saturating_sub(pending);
         put(&store, channel, made..made + more).await;

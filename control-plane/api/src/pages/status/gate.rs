@@ -51,7 +51,7 @@ impl Visitor {
     ) -> Result<(), Refusal> {
         let Some(stored) = &page.password else { return Ok(()) };
         let held = credentials::cookie(&self.headers, &cookie_name(id));
-        if held.is_some_and(|text| is_pass(&api.shared.keys, stored, &text, clock::wall_ms())) {
+        if held.is_some_and(|text| is_pass(&api.shared.keys, stored, &text, clock::wall())) {
             return Ok(());
         }
 
@@ -142,7 +142,7 @@ pub(super) async fn enter(
     }
 
     let life = TimeDelta::from_std(STATUS_PASS);
-    let text = pass(&shared.keys, stored, clock::wall_ms() + life);
+    let text = pass(&shared.keys, stored, clock::wall() + life);
     let secure = if api.is_https() { "; Secure" } else { "" };
     // Omit `Path` so that it defaults to this URL's directory, which is different on a custom
     // domain.

@@ -46,7 +46,7 @@ async fn find(
     name: &str,
 ) -> Result<Option<(OrganisationId, StoredPage)>, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let found = status_pages::at_address(&mut tx, name).await?;
+    let found = status_pages::find_published(&mut tx, name).await?;
     Ok(found.filter(|(_, stored)| stored.page.allows_visitor(visitor.address)))
 }
 
@@ -127,7 +127,7 @@ async fn subscribe(
         return Ok(refused(StatusCode::TOO_MANY_REQUESTS, &why));
     }
 
-    let until = clock::wall_ms() + link_life_ms();
+    let until = clock::wall() + link_life_ms();
     let asked = PendingSubscription { page: stored.id, address, until };
     if let Err(why) = ask(&api.shared, &stored.page, kind, &asked).await {
         warn!(page = name, why = why.to_string(), "a visitor's address was not reached");
@@ -158,7 +158,7 @@ async fn asked(
     let found = found.filter(|(_, stored)| {
         let set_at = stored.page.password.as_ref().map(|password| password.set_at);
         stored.id == asked.page
-            && clock::wall_ms() < asked.until
+            && clock::wall() < asked.until
             && set_at <= Some(asked.until - link_life_ms())
     });
     Ok(found.map(|(organisation, page)| (organisation, page, asked)))

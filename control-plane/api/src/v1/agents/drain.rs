@@ -52,7 +52,7 @@ async fn set_draining(
     if std::mem::replace(&mut agent.is_draining, is_draining) != is_draining {
         agents::set_draining(&mut tx, caller.organisation, id, is_draining).await?;
         let action = if is_draining { "drained" } else { "resumed" };
-        audit::note(&mut tx, caller, action, ("agent", id, &agent.host_name)).await?;
+        audit::record_action(&mut tx, caller, action, ("agent", id, &agent.host_name)).await?;
     }
 
     let agent = super::view(&mut tx, agent).await?;

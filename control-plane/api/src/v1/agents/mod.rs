@@ -25,12 +25,12 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 async fn view(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreError> {
-    let keys = key_fingerprints::all(tx).await?;
-    let has_old_keys = agent.trusted_keys.lacks(&keys).next().is_some();
+    let keys = key_fingerprints::list(tx).await?;
+    let has_old_keys = agent.trusted_keys.missing_kinds(&keys).next().is_some();
     Ok(types::Agent {
         old_keys: has_old_keys,
         key_id: agent.key_id.unwrap_or_else(|| agent.id.clone()),
-        monitors: assignments::count_of(tx, agent.organisation_id, &agent.id).await?,
+        monitors: assignments::count_for_agent(tx, agent.organisation_id, &agent.id).await?,
         draining: agent.is_draining,
         ephemeral: agent.is_ephemeral,
         id: agent.id,

@@ -29,7 +29,7 @@ pub(super) async fn revoke(
 
     agents::set_state(&mut tx, organisation, &id, AgentState::Revoked, reason).await?;
     let agent = agents::find(&mut tx, &id).await?.ok_or_else(missing)?;
-    audit::note(&mut tx, &caller, "revoked", ("agent", &id, &agent.host_name)).await?;
+    audit::record_action(&mut tx, &caller, "revoked", ("agent", &id, &agent.host_name)).await?;
     let agent = super::view(&mut tx, agent).await?;
     tx.commit().await?;
 

@@ -22,13 +22,13 @@ pub(super) async fn versions(
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let fleet = assignments::fleet(&mut tx, organisation).await?;
-    let specs = monitors::enabled(&mut tx, organisation).await?;
-    let results = assignments::of_failing(&mut tx, organisation, VERSION_FAILURES).await?;
+    let fleet = assignments::load_fleet(&mut tx, organisation).await?;
+    let specs = monitors::load_all_enabled(&mut tx, organisation).await?;
+    let results = assignments::list_for_failing_monitors(&mut tx, organisation, VERSION_FAILURES).await?;
     drop(tx);
 
-    let connected = fleet.agents.iter().filter(|it| it.takes_part() && !it.capabilities.is_empty());
-    let agents: Vec<_> = connected.map(|it| (it.version.clone(), it.at(now))).collect();
+    let connected = fleet.agents.iter().filter(|it| it.is_enrolled() && !it.capabilities.is_empty());
+    let agents: Vec<_> = connected.map(|it| (it.version.clone(), it.to_planner_agent(now))).collect();
     let monitors: Vec<_> = specs.iter().map(|(id, it)| Monitor::from_spec(*id, 0, &it.spec)).collect();
     let input = VersionInput {
         agents: &agents,

@@ -45,7 +45,7 @@ pub(super) async fn create(
     if expires_at.is_some_and(|at| Timestamp::from(at) <= now) {
         return Err(Problem::field("expires_at", "must be in the future"));
     }
-    if api_tokens::all(tx, caller.organisation).await?.len() >= API_TOKENS {
+    if api_tokens::list(tx, caller.organisation).await?.len() >= API_TOKENS {
         let detail = format!("an organisation may have at most {API_TOKENS} API tokens");
         return Err(Problem::conflict(detail));
     }

@@ -32,7 +32,7 @@ async fn list(
     Admin(caller): Admin,
 ) -> Result<Json<types::ApiTokens>, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let tokens = api_tokens::all(&mut tx, caller.organisation).await?;
+    let tokens = api_tokens::list(&mut tx, caller.organisation).await?;
     Ok(Json(types::ApiTokens { items: views(&mut tx, caller.organisation, tokens).await? }))
 }
 
@@ -45,11 +45,11 @@ pub(super) async fn views(
 ) -> Result<Vec<types::ApiToken>, Problem> {
     let ids = tokens.iter().flat_map(|token| [token.created_by, token.person_id]).collect();
     let names: BTreeMap<UserId, String> =
-        users::emails(tx, organisation, ids).await?.into_iter().collect();
+        users::display_names(tx, organisation, ids).await?.into_iter().collect();
 
     let view = |token: ApiToken| types::ApiToken {
         id: token.id.as_uuid(),
-        role: token.present_role().unwrap_or(token.role).into(),
+        role: token.effective_role().unwrap_or(token.role).into(),
         created_at: ApiTimestamp::from(token.created_at),
         created_by: names.get(&token.created_by).cloned(),
         person: names.get(&token.person_id).cloned(),
@@ -74,7 +74,7 @@ async fn revoke(
     let now = tx.now().await?;
     let name = api_tokens::revoke(&mut tx, caller.organisation, id, now).await?;
     let name = name.ok_or_else(|| Problem::not_found("API token"))?;
-    audit::note(&mut tx, &caller, "revoked", ("api-token", id, &name)).await?;
+    audit::record_action(&mut tx, &caller, "revoked", ("api-token", id, &name)).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

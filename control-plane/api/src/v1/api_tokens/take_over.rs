@@ -8,7 +8,7 @@ use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::ids::ApiTokenId;
-use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::audit::{self, AuditEvent};
 use hyperverge_control_store::{api_tokens, users};
 
 /// Transfers an API token to you, so that it keeps working after its owner leaves. Its secret and
@@ -31,13 +31,13 @@ pub(super) async fn take_over(
     let before = users::get(&mut tx, organisation, token.person_id).await?;
     let role = before.as_ref().map_or(token.role, |person| person.role.min(token.role));
     grantor.require_to_govern(role)?;
-    api_tokens::hand_over(&mut tx, organisation, &token, grantor.person, role).await?;
+    api_tokens::transfer(&mut tx, organisation, &token, grantor.person, role).await?;
 
     let after = users::get(&mut tx, organisation, grantor.person).await?;
     let [before, after] =
         [&before, &after].map(|user| Field::Person(user.as_ref().map(|user| user.email.as_str())));
     let (id, changes) = (id.to_string(), Diff::between(&before, &after));
-    let act = Act { action: "took over", kind: "api-token", id, name: &token.name, changes };
+    let act = AuditEvent { action: "took over", kind: "api-token", id, name: &token.name, changes };
     audit::record(&mut tx, &caller, act).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)

@@ -47,13 +47,13 @@ impl<'a> Batch<'a> {
 
         let Work { caller, wanted, .. } = self.work;
         let names = unchanged::names(next.into_iter());
-        let ids = monitors::ids_of(tx, caller.organisation, names.clone()).await?;
+        let ids = monitors::ids_by_name(tx, caller.organisation, names.clone()).await?;
         let free = names.into_iter().filter(|name| !ids.contains_key(name));
         self.known.extend(free.map(|name| (name, None)));
 
         let (resources, owner) = ((kind.as_ref(), ids.into_values().collect()), self.owner());
         let own =
-            sources::unmoved(tx, caller.organisation, resources, (&owner, &wanted.paths)).await?;
+            sources::find_unchanged(tx, caller.organisation, resources, (&owner, &wanted.paths)).await?;
         let own = monitors::revisions_by_name(tx, caller.organisation, own).await?;
         self.known.extend(own.into_iter().map(|(name, revision)| (name, Some(revision))));
         Ok(())
@@ -105,7 +105,7 @@ impl<'a> Batch<'a> {
         let ids = self.new.write(tx, api, caller).await?;
         self.bytes = 0;
         let (resources, owner) = ((Kind::Monitor.as_ref(), &*ids), self.owner());
-        Ok(sources::set(tx, caller.organisation, resources, (&owner, &wanted.paths)).await?)
+        Ok(sources::set_owner(tx, caller.organisation, resources, (&owner, &wanted.paths)).await?)
     }
 
     fn owner(&self) -> Owner {

@@ -5,7 +5,7 @@ use super::{Applied, Put};
 use crate::Problem;
 use crate::input::JsonBody;
 use crate::limits::{
-    CHANNELS, MAINTENANCE_WINDOWS, OBJECTIVES, REPORT_SCHEDULES, ROUTES, SECRETS, STATUS_PAGES,
+    MAX_CHANNELS, MAX_MAINTENANCE_WINDOWS, OBJECTIVES, REPORT_SCHEDULES, MAX_ROUTES, MAX_SECRETS, MAX_STATUS_PAGES,
 };
 use crate::v1::channels::Channels;
 use crate::v1::definitions;
@@ -43,14 +43,14 @@ impl Kind {
     /// per-organisation limit.
     pub(super) fn most(self, limits: &LimitsSettings) -> usize {
         let most = match self {
-            Self::Secret => SECRETS,
-            Self::Channel => CHANNELS,
+            Self::Secret => MAX_SECRETS,
+            Self::Channel => MAX_CHANNELS,
             // Allow at least the default, because organisations keep their existing monitors if the
             // operator lowers the limit.
             Self::Monitor => limits.monitors.max(LimitsSettings::default().monitors).into(),
-            Self::Route => ROUTES,
-            Self::MaintenanceWindow => MAINTENANCE_WINDOWS,
-            Self::StatusPage => STATUS_PAGES,
+            Self::Route => MAX_ROUTES,
+            Self::MaintenanceWindow => MAX_MAINTENANCE_WINDOWS,
+            Self::StatusPage => MAX_STATUS_PAGES,
             Self::Objective => OBJECTIVES,
             Self::ReportSchedule => REPORT_SCHEDULES,
         };
@@ -97,16 +97,16 @@ impl Kind {
         organisation: OrganisationId,
         name: &str,
     ) -> Result<Option<Uuid>, Problem> {
-        let id = self.names().id(tx, organisation, name).await?;
+        let id = self.names().find_id(tx, organisation, name).await?;
         if self != Self::MaintenanceWindow {
             return Ok(id);
         }
 
         let window = suppressions::MAINTENANCE_WINDOWS
-            .lock_some(tx, organisation, id.map(SuppressionId::from_uuid))
+            .lock_optional(tx, organisation, id.map(SuppressionId::from_uuid))
             .await?;
         let now = tx.now().await?;
-        let is_current = window.is_some_and(|window| window.over_at() > now);
+        let is_current = window.is_some_and(|window| window.expires_at() > now);
         Ok(if is_current { id } else { None })
     }
 

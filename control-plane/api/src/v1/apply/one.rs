@@ -8,7 +8,7 @@ use hyperverge_control_core::audit::secret_change;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_services::secrets::SourceValues;
 use hyperverge_control_store::Tx;
-use hyperverge_control_store::audit::{self, Act, Changes, Diff, Field};
+use hyperverge_control_store::audit::{self, AuditEvent, Changes, Diff, Field};
 use hyperverge_control_store::sources::{self, Owner};
 
 /// State shared by all resources in an apply request.
@@ -36,7 +36,7 @@ pub(super) async fn put(
     }
 
     let owner = match present {
-        Some(id) => sources::owner(tx, caller.organisation, kind.as_ref(), id).await?,
+        Some(id) => sources::find_owner(tx, caller.organisation, kind.as_ref(), id).await?,
         None => None,
     };
     let rival = owner.as_ref().and_then(|owner| rival(owner, wanted));
@@ -59,7 +59,7 @@ pub(super) async fn put(
     let kept = owner.as_ref().filter(|_| rival.is_none()).and_then(|it| it.repository.clone());
     let new =
         Owner { source: wanted.source.clone(), repository: wanted.repository.clone().or(kept) };
-    sources::set(tx, caller.organisation, (kind.as_ref(), &[id]), (&new, &wanted.paths)).await?;
+    sources::set_owner(tx, caller.organisation, (kind.as_ref(), &[id]), (&new, &wanted.paths)).await?;
 
     if present.is_some() && (owner.is_none() || rival.is_some()) {
         let changes = match rival {
@@ -68,7 +68,7 @@ pub(super) async fn put(
         };
         put.changes.extend(Changes::from(changes.clone()));
         let (kind, id) = (kind.in_audit_log(), id.to_string());
-        audit::record(tx, &caller, Act { action: "changed", kind, id, name: &put.name, changes })
+        audit::record(tx, &caller, AuditEvent { action: "changed", kind, id, name: &put.name, changes })
             .await?;
     }
     Ok(put)

@@ -23,7 +23,7 @@ pub(super) async fn prune(
     answer: &mut Answer,
 ) -> Result<(), Problem> {
     let organisation = caller.organisation;
-    let known = sources::of(tx, organisation, &wanted.source).await?.into_iter();
+    let known = sources::list_resources(tx, organisation, &wanted.source).await?.into_iter();
     let known = known.filter(|one| other_repository(one.repository.as_deref(), wanted).is_none());
     let known = known.filter_map(|one| Some((one.kind.parse().ok()?, one.resource_id, one.paths)));
     let mut rest: VecDeque<(Kind, Uuid, _)> =
@@ -56,7 +56,7 @@ pub(super) async fn prune(
 
         match kind.end(tx, caller, id).await {
             Ok(name) => {
-                sources::forget(tx, organisation, (kind.as_ref(), vec![id])).await?;
+                sources::delete(tx, organisation, (kind.as_ref(), vec![id])).await?;
                 if let Some(name) = name {
                     let warnings = Vec::from_iter(from_elsewhere(&paths, &wanted.paths));
                     answer.prune(kind, name, warnings)?;
@@ -64,7 +64,7 @@ pub(super) async fn prune(
                 waited = 0;
             }
             Err(problem) if waited > rest.len() => {
-                let name = kind.names().name(tx, organisation, id).await?;
+                let name = kind.names().find_name(tx, organisation, id).await?;
                 answer.refuse_prune(kind, name.unwrap_or_default(), problem.into_errors()?)?;
             }
             Err(_) => {
@@ -96,7 +96,7 @@ async fn prune_monitors(
         let warnings = warnings.chain(from_elsewhere(&paths[&id], &wanted.paths)).collect();
         answer.prune(kind, name, warnings)?;
     }
-    Ok(sources::forget(tx, caller.organisation, (kind.as_ref(), ids)).await?)
+    Ok(sources::delete(tx, caller.organisation, (kind.as_ref(), ids)).await?)
 }
 
 /// Returns a warning if a resource was applied from a path that this request did not read.

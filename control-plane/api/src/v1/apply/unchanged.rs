@@ -27,8 +27,8 @@ pub(super) async fn find(
     for batch in wanted.collect::<Vec<_>>().chunks(BULK_BATCH) {
         let names = names(batch.iter().map(|(_, resource)| *resource));
         let mut tx = api.shared.store.read().await?;
-        let ids = monitors::ids_of(&mut tx, caller.organisation, names).await?;
-        let stored = monitors::these(&mut tx, caller.organisation, ids.into_values().collect());
+        let ids = monitors::ids_by_name(&mut tx, caller.organisation, names).await?;
+        let stored = monitors::get_many(&mut tx, caller.organisation, ids.into_values().collect());
         let mut stored: BTreeMap<String, Monitor> =
             stored.await?.into_iter().map(|it| (it.spec.name.clone(), it)).collect();
         drop(tx);

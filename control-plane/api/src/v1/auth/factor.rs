@@ -31,9 +31,9 @@ pub(in crate::v1) async fn require(
 
     let attempt = count_code(api, user)?;
     let mut tx = api.shared.store.begin().await?;
-    let is_good = match factor.verify(code, hyperverge_control_base::clock::wall_ms()) {
-        Some(step) => second_factors::used(&mut tx, whose, step).await?,
-        None => second_factors::take_code(&mut tx, whose, hash_recovery_code(code)).await?,
+    let is_good = match factor.verify(code, hyperverge_control_base::clock::wall()) {
+        Some(step) => second_factors::mark_step_used(&mut tx, whose, step).await?,
+        None => second_factors::redeem_recovery_code(&mut tx, whose, hash_recovery_code(code)).await?,
     };
     tx.commit().await?;
 

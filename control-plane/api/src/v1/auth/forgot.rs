@@ -10,7 +10,7 @@ use hyperverge_control_core::people::email;
 use hyperverge_control_services::auth::throttle::Origin;
 use hyperverge_control_services::auth::{methods, opaque};
 use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
-use hyperverge_control_store::links::{self, Link, RESET};
+use hyperverge_control_store::links::{self, Link, PASSWORD_RESET};
 use hyperverge_control_store::users;
 use serde::Deserialize;
 
@@ -40,7 +40,7 @@ pub(super) async fn forgot(
     api.mails.attempt(&origin, now).map_err(Problem::too_many_requests)?;
 
     let mut tx = api.shared.store.begin().await?;
-    let Some((user, _)) = users::by_email(&mut tx, &origin.account).await? else {
+    let Some((user, _)) = users::find_by_email(&mut tx, &origin.account).await? else {
         return Ok(StatusCode::ACCEPTED);
     };
 
@@ -71,7 +71,7 @@ pub(super) async fn forgot(
         created_at: now,
         expires_at: now + RESET_LIFE_MS,
     };
-    links::put(&mut tx, RESET, &link, hash).await?;
+    links::replace(&mut tx, PASSWORD_RESET, &link, hash).await?;
     tx.commit().await?;
 
     let mail = AccountMail {

@@ -51,7 +51,7 @@ pub(super) async fn read(
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let link = links::find(&mut tx, INVITATION, hash, now).await?.ok_or_else(gone)?;
-    let invited_by = links::author(&mut tx, &link).await?;
+    let invited_by = links::creator_email(&mut tx, &link).await?;
     let organisation =
         organisations::name(&mut tx, link.organisation_id).await?.unwrap_or_default();
     Ok(Json(InvitationDetails { email: link.email, role: link.role, organisation, invited_by }))

@@ -47,7 +47,7 @@ pub(super) async fn join(
     // back, so the link is not consumed yet.
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let link = links::take(&mut tx, INVITATION, hash.clone(), now).await?.ok_or_else(gone)?;
+    let link = links::redeem(&mut tx, INVITATION, hash.clone(), now).await?.ok_or_else(gone)?;
     if !methods::allows_passwords(&mut tx, &api.shared.settings().oidc, link.organisation_id)
         .await?
     {
@@ -66,13 +66,13 @@ pub(super) async fn join(
     };
 
     let mut tx = api.shared.store.begin().await?;
-    links::take(&mut tx, INVITATION, hash, now).await?.ok_or_else(gone)?;
+    links::redeem(&mut tx, INVITATION, hash, now).await?.ok_or_else(gone)?;
     users::insert(&mut tx, &user, &password_hash).await.map_err(|error| match error {
         StoreError::Conflict => Problem::taken("email", "already has an account; sign in"),
         other => other.into(),
     })?;
     let changes = Diff::added(&Field::Role(user.role));
-    audit::about_person(&mut tx, &Author::person(&user, network), "joined", &user, changes).await?;
+    audit::record_user_action(&mut tx, &Author::from_user(&user, network), "joined", &user, changes).await?;
 
     let family = hyperverge_control_base::clock::new_id();
     let pair = issue(&mut tx, &api, &user, family, client_of(&headers)).await?;

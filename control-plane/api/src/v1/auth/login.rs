@@ -27,7 +27,7 @@ pub(super) async fn login(
     let user = recognise(&api, &api.throttle, network, credentials).await?;
 
     let mut tx = api.shared.store.begin().await?;
-    audit::sign_in(&mut tx, &user, network, "password").await?;
+    audit::record_sign_in(&mut tx, &user, network, "password").await?;
     let pair =
         issue(&mut tx, &api, &user, hyperverge_control_base::clock::new_id(), client_of(&headers))
             .await?;

@@ -15,7 +15,7 @@ pub(super) async fn logout(
 ) -> Result<(StatusCode, HeaderMap), Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    login_sessions::end_family(&mut tx, caller.organisation, family, now).await?;
+    login_sessions::revoke_family(&mut tx, caller.organisation, family, now).await?;
     tx.commit().await?;
     Ok((StatusCode::NO_CONTENT, cookie::forget(api.is_https())))
 }

@@ -96,7 +96,7 @@ async fn issue(
     };
     login_sessions::insert(tx, &session, hash).await?;
 
-    let wall = hyperverge_control_base::clock::wall_ms();
+    let wall = hyperverge_control_base::clock::wall();
     let access_token = api
         .access
         .issue(user.organisation, user.id, user.role, user.generation, family, wall)

@@ -24,7 +24,7 @@ pub(in crate::v1) async fn recognise(
     let account = email::normalise(&credentials.email).unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
     let is_known = known_addresses::contains(&mut tx, &account, network).await?;
-    let (user, stored) = users::by_email(&mut tx, &account).await?.unzip();
+    let (user, stored) = users::find_by_email(&mut tx, &account).await?.unzip();
     let barrier = match &user {
         Some(user) => password_barrier(api, &mut tx, user).await?,
         None => None,
@@ -65,7 +65,7 @@ pub(in crate::v1) async fn recognise(
 
     let mut tx = api.shared.store.begin().await?;
     let changes = Diff::added(&[Field::Method("password"), Field::Reason(reason)]);
-    audit::refused_sign_in(&mut tx, &Author::person(&user, network), changes).await?;
+    audit::record_rejected_sign_in(&mut tx, &Author::from_user(&user, network), changes).await?;
     tx.commit().await?;
     failed(problem)
 }
@@ -81,13 +81,13 @@ pub(in crate::v1) async fn password_barrier(
     }
     let why =
         "the sign-in provider has suspended this account; sign in through it, or ask an admin";
-    Ok(users::present_role(tx, user.organisation, user.id).await?.is_none().then_some(why))
+    Ok(users::active_role(tx, user.organisation, user.id).await?.is_none().then_some(why))
 }
 
 async fn remember(api: &Api, user: User, network: Network) -> Result<User, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    known_addresses::remember(&mut tx, user.organisation, user.id, network, now).await?;
+    known_addresses::record_sign_in(&mut tx, user.organisation, user.id, network, now).await?;
     tx.commit().await?;
     Ok(user)
 }

@@ -9,7 +9,7 @@ use http::HeaderMap;
 use hyperverge_api_types as types;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::auth::{methods, opaque};
-use hyperverge_control_store::login_sessions::{self, Use};
+use hyperverge_control_store::login_sessions::{self, Redemption};
 use hyperverge_control_store::users;
 use hyperverge_logging::warn;
 
@@ -36,23 +36,23 @@ pub(super) async fn refresh(
 
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let session = match login_sessions::spend(&mut tx, hash, now).await? {
-        Use::First(session) => session,
-        Use::Again(session)
+    let session = match login_sessions::redeem(&mut tx, hash, now).await? {
+        Redemption::Accepted(session) => session,
+        Redemption::Reused(session)
             if in_cookie
                 && session.revoked_at.is_none()
                 && session.used_at.is_some_and(|at| now - at < SAME_MOMENT_MS) =>
         {
             session
         }
-        Use::Again(session) => {
-            login_sessions::end_family(&mut tx, session.organisation, session.family, now).await?;
+        Redemption::Reused(session) => {
+            login_sessions::revoke_family(&mut tx, session.organisation, session.family, now).await?;
             tx.commit().await?;
             warn!(user = %session.user, family = %session.family,
                 "a refresh token was used twice, so its session was ended");
             return Err(ended());
         }
-        Use::Refused => return Err(ended()),
+        Redemption::Rejected => return Err(ended()),
     };
 
     let user = users::get(&mut tx, session.organisation, session.user).await?;

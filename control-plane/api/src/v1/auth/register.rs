@@ -101,7 +101,7 @@ async fn become_owner(api: &Api, email: &str, password_hash: &str) -> Result<Use
     if !organisations::claim_installation(&mut tx, organisation, owner.id, now).await? {
         return Err(closed());
     }
-    organisations::insert(&mut tx, organisation, organisations::FIRST_NAME, now).await?;
+    organisations::insert(&mut tx, organisation, organisations::DEFAULT_NAME, now).await?;
     users::insert(&mut tx, &owner, password_hash).await.map_err(|error| match error {
         StoreError::Conflict => Problem::taken("email", "is taken"),
         other => other.into(),

@@ -8,7 +8,7 @@ use http::StatusCode;
 use hyperverge_control_services::auth::{methods, opaque, password};
 use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
 use hyperverge_control_store::audit::{self, Author, Diff};
-use hyperverge_control_store::links::{self, RESET};
+use hyperverge_control_store::links::{self, PASSWORD_RESET};
 use hyperverge_control_store::{access, users};
 use serde::Deserialize;
 
@@ -38,12 +38,12 @@ pub(super) async fn reset(
 
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    links::take(&mut tx, RESET, hash.clone(), now).await?.ok_or_else(gone)?;
+    links::redeem(&mut tx, PASSWORD_RESET, hash.clone(), now).await?.ok_or_else(gone)?;
     drop(tx);
 
     let password_hash = api.passwords.hash(password).await?;
     let mut tx = api.shared.store.begin().await?;
-    let link = links::take(&mut tx, RESET, hash, now).await?.ok_or_else(gone)?;
+    let link = links::redeem(&mut tx, PASSWORD_RESET, hash, now).await?.ok_or_else(gone)?;
     // Look up the user by ID, because the email address may since have moved to another account.
     let user =
         users::get(&mut tx, link.organisation_id, link.created_by).await?.ok_or_else(gone)?;
@@ -52,8 +52,8 @@ pub(super) async fn reset(
     }
 
     access::change_password(&mut tx, &user, &password_hash, None).await?;
-    let author = Author::person(&user, network);
-    audit::about_person(&mut tx, &author, "reset the password of", &user, Diff::default()).await?;
+    let author = Author::from_user(&user, network);
+    audit::record_user_action(&mut tx, &author, "reset the password of", &user, Diff::default()).await?;
     tx.commit().await?;
     send_account_mail_later(&api.shared, AccountMail::about_new_password(&user));
     Ok(StatusCode::NO_CONTENT)

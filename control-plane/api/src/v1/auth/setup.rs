@@ -3,15 +3,15 @@
 use crate::{Api, Problem};
 use http::HeaderMap;
 use http::header::ORIGIN;
-use hyperverge_control_base::one_host::OneHost;
-use hyperverge_control_base::settings::{Settings, origin};
+use hyperverge_control_base::one_host::SingleHostSetup;
+use hyperverge_control_base::settings::{Settings, parse_origin};
 use hyperverge_logging::warn;
 
 /// Requires the setup code on a single-host installation, which may be publicly reachable before it
 /// has an owner.
 pub(super) fn require_code(api: &Api, typed: Option<&str>) -> Result<(), Problem> {
-    match OneHost::of(&api.shared.settings()) {
-        Some(host) if !typed.is_some_and(|typed| host.is_code(typed)) => Err(Problem::forbidden(
+    match SingleHostSetup::detect(&api.shared.settings()) {
+        Some(host) if !typed.is_some_and(|typed| host.verify_setup_code(typed)) => Err(Problem::forbidden(
             "the setup code is missing or wrong; open the whole address that the installation \
                  printed, which is also in the file one-host/address of its data folder",
         )),
@@ -23,11 +23,11 @@ pub(super) fn require_code(api: &Api, typed: Option<&str>) -> Result<(), Problem
 /// this URL itself when it is behind NAT or in a container.
 pub(super) fn keep_address(api: &Api, headers: &HeaderMap) {
     let settings = api.shared.settings();
-    let host = OneHost::of(&settings).filter(|_| settings.server.is_url_guessed);
-    let url = headers.get(ORIGIN).and_then(|value| origin(value.to_str().ok()?).ok());
+    let host = SingleHostSetup::detect(&settings).filter(|_| settings.server.is_url_guessed);
+    let url = headers.get(ORIGIN).and_then(|value| parse_origin(value.to_str().ok()?).ok());
     let Some((host, url)) = host.zip(url) else { return };
 
-    if let Err(error) = host.keep_public_url(&url) {
+    if let Err(error) = host.save_public_url(&url) {
         warn!(%error, "the owner's address is lost at the next start; set server.public_url");
     }
     let mut settings = Settings::clone(&settings);

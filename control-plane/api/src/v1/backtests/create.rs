@@ -101,7 +101,7 @@ async fn find(
         Ok(id) => (id, monitors::get(tx, organisation, id).await?),
         Err(_) => {
             let name = to_slug(monitor.to_owned());
-            let Some(found) = monitors::by_name(tx, organisation, &name).await? else {
+            let Some(found) = monitors::find_by_name(tx, organisation, &name).await? else {
                 return Ok(None);
             };
             (found.id, Some(found))
@@ -111,7 +111,7 @@ async fn find(
         return Ok(Some((id, found.spec)));
     }
 
-    let last = history::revisions(tx, organisation, id, now).await?.pop();
+    let last = history::load_revisions(tx, organisation, id, now).await?.pop();
     Ok(last.map(|last| (id, last.spec)))
 }
 
@@ -147,7 +147,7 @@ async fn unknown_regions(
     organisation: OrganisationId,
     proposed: &MonitorSpec,
 ) -> Result<Vec<FieldProblem>, Problem> {
-    let places = history::places(tx, organisation).await?;
+    let places = history::load_regions(tx, organisation).await?;
     let is_known = |name: &str| name == "*" || places.iter().any(|place| place.name == name);
     let unknown = proposed.regions.iter().enumerate().filter(|(_, name)| !is_known(name));
     Ok(unknown

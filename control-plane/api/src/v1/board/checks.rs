@@ -62,13 +62,13 @@ pub(super) async fn checks(
     let mut tx = api.shared.store.read().await?;
 
     let mut found: BTreeMap<MonitorId, Vec<BoardCheck>> = BTreeMap::new();
-    for series in series::of_monitors(&mut tx, caller.organisation, ids).await? {
-        let latest = results::latest(&mut tx, &series, BOARD_CHECKS).await?;
+    for series in series::list_for_monitors(&mut tx, caller.organisation, ids).await? {
+        let latest = results::load_latest(&mut tx, &series, BOARD_CHECKS).await?;
         let checks = found.entry(series.monitor_id).or_default();
         checks.extend(latest.iter().map(|check| BoardCheck {
             region: series.region.clone(),
             due_at: ApiTimestamp::from(check.row.due.to_millis()),
-            outcome: history::outcome(check.row.outcome),
+            outcome: history::decode_outcome(check.row.outcome),
             duration: duration(&check.row).as_micros() as f64 / 1e3,
         }));
         checks.sort_by_key(|check| Reverse(check.due_at.0));

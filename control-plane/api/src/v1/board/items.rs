@@ -5,7 +5,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::notification::suppression::Suppression;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::limits::BEHIND_AFTER_MS;
+use hyperverge_control_store::limits::LAG_THRESHOLD;
 use hyperverge_control_store::states::{self, MonitorRegions, RegionItem};
 use hyperverge_control_store::{StoreError, Tx, groups, regions, suppressions};
 use std::collections::BTreeMap;
@@ -27,8 +27,8 @@ impl Surroundings {
         organisation: OrganisationId,
     ) -> Result<Self, StoreError> {
         let now = tx.now().await?;
-        let lag = states::lag(tx, Some(organisation), now).await?;
-        let suppressions = suppressions::active(tx, organisation, now).await?;
+        let lag = states::max_result_lag(tx, Some(organisation), now).await?;
+        let suppressions = suppressions::list_active(tx, organisation, now).await?;
         let silenced_members = if suppressions.iter().any(|it| it.incident_id.is_some()) {
             groups::silenced_members(tx, organisation, now).await?
         } else {
@@ -38,8 +38,8 @@ impl Surroundings {
         Ok(Self {
             organisation,
             now,
-            regions: regions::names(tx, organisation).await?,
-            behind_seconds: (lag > BEHIND_AFTER_MS).then_some(lag.as_secs()),
+            regions: regions::list_names(tx, organisation).await?,
+            behind_seconds: (lag > LAG_THRESHOLD).then_some(lag.as_secs()),
             suppressions,
             silenced_members,
         })
@@ -51,7 +51,7 @@ impl Surroundings {
         tx: &mut Tx,
         ids: &[MonitorId],
     ) -> Result<Vec<types::BoardItem>, StoreError> {
-        let seen = states::overview(tx, self.organisation, ids, self.now).await?;
+        let seen = states::load_overviews(tx, self.organisation, ids, self.now).await?;
         Ok(seen.into_iter().map(|seen| item(seen, &self.regions)).collect())
     }
 

@@ -46,7 +46,7 @@ pub(super) async fn page(
     let (after, rows) = (query.after_key(parse_position)?, query.rows()?);
     let mut tx = api.shared.store.read().await?;
     let around = Surroundings::read(&mut tx, caller.organisation).await?;
-    let ranking = Ranking::read(&mut tx, caller.organisation).await?;
+    let ranking = Ranking::load(&mut tx, caller.organisation).await?;
     let counts = counts(ranking.counts(&mut tx).await?);
 
     let positions = ranking.page(&mut tx, after, rows).await?;

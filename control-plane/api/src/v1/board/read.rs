@@ -9,7 +9,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::states::{self, Stamp};
+use hyperverge_control_store::states::{self, MonitorFingerprint};
 use hyperverge_control_store::{Store, StoreError};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,7 +26,7 @@ pub(super) struct Reading {
 pub(super) struct Reader {
     at: Timestamp,
     regions: Vec<String>,
-    stamps: BTreeMap<MonitorId, Stamp>,
+    stamps: BTreeMap<MonitorId, MonitorFingerprint>,
     /// Index of the next unchanged monitor to reload.
     next: usize,
 }
@@ -40,7 +40,7 @@ impl Reader {
         let mut tx = store.read().await?;
         let around = Surroundings::read(&mut tx, organisation).await?;
         let (now, regions) = (around.now, around.regions.clone());
-        let stamps = states::stamps(&mut tx, organisation).await?;
+        let stamps = states::load_fingerprints(&mut tx, organisation).await?;
 
         let (count, age) = (stamps.len().max(1), now.abs_diff(self.at).to_std());
         let leaves_time = count > BOARD_FULL_SPEED && states::is_catching_up(&mut tx, now).await?;

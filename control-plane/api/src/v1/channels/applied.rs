@@ -9,7 +9,7 @@ use crate::{Api, Problem, returned};
 use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::audit::{self, AuditEvent};
 use hyperverge_control_store::{Tx, channels};
 use hyperverge_protocol::names::to_slug;
 use serde_json::{Value, json};
@@ -34,7 +34,7 @@ impl Applied for Channels {
             let made = insert(tx, api, organisation, body.copied(&returned::CHANNEL)?).await?;
             let changes = Diff::added(&made.channel);
             let (id, kind) = (made.channel.id, "channel");
-            let act = Act {
+            let act = AuditEvent {
                 action: "created",
                 kind,
                 id: id.to_string(),

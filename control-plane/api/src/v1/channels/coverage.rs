@@ -32,7 +32,7 @@ pub(super) async fn coverage(
 ) -> Result<Json<types::ChannelCoverage>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let all = channels::all(&mut tx, caller.organisation).await?;
+    let all = channels::list_all(&mut tx, caller.organisation).await?;
     let faults: BTreeMap<ChannelId, String> =
         all.iter().filter_map(|it| Some((it.id, fault(it, now)?))).collect();
 
@@ -42,9 +42,9 @@ pub(super) async fn coverage(
         return Ok(Json(types::ChannelCoverage::default()));
     }
 
-    let recipients = channels::recipients(&mut tx, caller.organisation, now).await?;
+    let recipients = channels::load_recipient_resolver(&mut tx, caller.organisation, now).await?;
     let (mut uncovered, mut causes) = (Vec::new(), BTreeSet::new());
-    for monitor in monitors::enabled(&mut tx, caller.organisation).await?.values() {
+    for monitor in monitors::load_all_enabled(&mut tx, caller.organisation).await?.values() {
         let own = recipients.resolve(&monitor.spec.notify, &outage(&monitor.spec));
         if own.iter().all(|id| faults.contains_key(id)) {
             uncovered.push(monitor.spec.name.clone());
@@ -60,7 +60,7 @@ pub(super) async fn coverage(
 
 fn fault(channel: &Channel, now: Timestamp) -> Option<String> {
     let name = &channel.name;
-    match (&channel.disabled, channel.failing_since) {
+    match (&channel.disabled_reason, channel.failing_since) {
         (Some(_), _) => Some(format!(" The channel {name} is disabled.")),
         (None, Some(since)) if now - since > STALL_THRESHOLD => Some(format!(" The channel {name} fails.")),
         _ => None,

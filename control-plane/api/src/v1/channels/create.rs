@@ -17,7 +17,7 @@ use hyperverge_control_core::notification::{
 };
 use hyperverge_control_services::notify::renew_keys;
 use hyperverge_control_store::Tx;
-use hyperverge_control_store::channels::{self, Channel, DISABLED_BY_HAND, Signing};
+use hyperverge_control_store::channels::{self, Channel, MANUALLY_DISABLED_REASON, SigningKeys};
 use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
@@ -67,15 +67,15 @@ pub(super) async fn insert(
 ) -> Result<CreatedChannel, Problem> {
     let Draft { value: new, problems } = draft;
     let (name, is_default) = (new.name.clone(), new.default);
-    let disabled = (!new.enabled).then(|| DISABLED_BY_HAND.to_owned());
+    let disabled = (!new.enabled).then(|| MANUALLY_DISABLED_REASON.to_owned());
     let (templates, remind_every, time_zone) =
         (new.templates.clone(), new.remind_every, new.time_zone.clone());
     let config = judge(new, problems)?;
     let config =
         restore_channel_secrets(config, None).map_err(|problem| Problem::invalid(vec![problem]))?;
 
-    if channels::count(tx, organisation).await? >= limits::CHANNELS {
-        let detail = format!("an organisation may have at most {} channels", limits::CHANNELS);
+    if channels::count(tx, organisation).await? >= limits::MAX_CHANNELS {
+        let detail = format!("an organisation may have at most {} channels", limits::MAX_CHANNELS);
         return Err(Problem::conflict(detail));
     }
 
@@ -93,9 +93,9 @@ pub(super) async fn insert(
         remind_every,
         time_zone,
         sealed_secret: None,
-        signing: Signing::default(),
+        signing: SigningKeys::default(),
         is_default,
-        disabled,
+        disabled_reason: disabled,
         failing_since: None,
         revision: 1,
         created_at: tx.now().await?,

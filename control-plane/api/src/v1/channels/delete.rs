@@ -41,9 +41,9 @@ pub(super) async fn end(tx: &mut Tx, caller: &Caller, channel: &Channel) -> Resu
     references::require_none(tx, channel).await?;
     let now = tx.now().await?;
     report_no_more(tx, channel, now).await?;
-    deliveries::discard_channel(tx, organisation, id, now).await?;
-    uses::set(tx, organisation, id, &[]).await?;
+    deliveries::discard_for_channel(tx, organisation, id, now).await?;
+    uses::replace(tx, organisation, id, &[]).await?;
     channels::delete(tx, organisation, id).await?;
-    audit::note(tx, caller, "deleted", ("channel", id, &channel.name)).await?;
+    audit::record_action(tx, caller, "deleted", ("channel", id, &channel.name)).await?;
     Ok(())
 }

@@ -55,8 +55,8 @@ impl FromStored<Channel> for types::Channel {
             public_key: channel.signing.public_key,
             old_secret_until: channel.signing.previous_until.map(ApiTimestamp::from),
             default: channel.is_default,
-            enabled: channel.disabled.is_none(),
-            disabled_reason: channel.disabled,
+            enabled: channel.disabled_reason.is_none(),
+            disabled_reason: channel.disabled_reason,
             failing_since: channel.failing_since.map(ApiTimestamp::from),
             revision: channel.revision,
             created_at: ApiTimestamp::from(channel.created_at),
@@ -83,7 +83,7 @@ async fn show(
     rows: Vec<Channel>,
 ) -> Result<Vec<types::Channel>, StoreError> {
     let ids = rows.iter().map(|row| row.id).collect();
-    let mut owners = sources::owners(tx, organisation, "Channel", ids).await?;
+    let mut owners = sources::load_source_names(tx, organisation, "Channel", ids).await?;
     let show = |row: Channel| types::Channel {
         source: owners.remove(&row.id),
         ..FromStored::from_stored(row)

@@ -19,9 +19,9 @@ use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, Templates, restore_channel_secrets};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::Tx;
-use hyperverge_control_store::audit::{self, Act, Changes};
-use hyperverge_control_store::channel_secrets::whole_config;
-use hyperverge_control_store::channels::{self, Channel, DISABLED_BY_HAND};
+use hyperverge_control_store::audit::{self, AuditEvent, Changes};
+use hyperverge_control_store::channel_secrets::decrypt_config;
+use hyperverge_control_store::channels::{self, Channel, MANUALLY_DISABLED_REASON};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::json::{Draft, merge_problems};
 use hyperverge_protocol::names::slugs;
@@ -124,7 +124,7 @@ pub(super) async fn revise(
     }
 
     let (id, name) = (channel.id.to_string(), channel.name.as_str());
-    let act = Act { action: "changed", kind: "channel", id, name, changes: changes.clone() };
+    let act = AuditEvent { action: "changed", kind: "channel", id, name, changes: changes.clone() };
     audit::record(tx, caller, act).await?;
     Ok((channel, changes.into()))
 }
@@ -147,7 +147,7 @@ async fn apply(
 
     if let Some(config) = change.config {
         // Ignore decryption errors, so that an unreadable configuration can still be replaced.
-        let stored = whole_config(keys, &channel).ok();
+        let stored = decrypt_config(keys, &channel).ok();
         let config = ChannelConfig::parse(channel.kind(), config)
             .and_then(|config| restore_channel_secrets(config, stored.as_ref()).map_err(|one| vec![one]));
         match config {
@@ -178,9 +178,9 @@ async fn apply(
 
     channel.is_default = change.default.unwrap_or(channel.is_default);
     match change.enabled {
-        Some(true) => channel.disabled = None,
-        Some(false) if channel.disabled.is_none() => {
-            channel.disabled = Some(DISABLED_BY_HAND.to_owned());
+        Some(true) => channel.disabled_reason = None,
+        Some(false) if channel.disabled_reason.is_none() => {
+            channel.disabled_reason = Some(MANUALLY_DISABLED_REASON.to_owned());
         }
         Some(false) | None => {}
     }

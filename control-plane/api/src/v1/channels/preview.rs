@@ -73,7 +73,7 @@ pub(super) async fn preview(
         &with_dummy_secrets(&config),
         &templates,
         "preview",
-        hyperverge_control_base::clock::wall_ms(),
+        hyperverge_control_base::clock::wall(),
     );
     let view = |Preview { event, title, text, body }| PreviewView { event, title, text, body };
     Ok(Json(ChannelPreview { items: items.into_iter().map(view).collect() }))

@@ -38,9 +38,9 @@ impl References {
         channel: &str,
     ) -> Result<Self, StoreError> {
         Ok(Self {
-            monitors: monitors::naming_channel(tx, organisation, channel).await?,
-            routes: routes::naming_channel(tx, organisation, channel).await?,
-            objectives: objectives::naming_channel(tx, organisation, channel).await?,
+            monitors: monitors::referencing_channel(tx, organisation, channel).await?,
+            routes: routes::referencing_channel(tx, organisation, channel).await?,
+            objectives: objectives::referencing_channel(tx, organisation, channel).await?,
         })
     }
 }

@@ -64,7 +64,7 @@ pub(super) async fn rotate_secret(
     let was = channel.revision;
     channel.revision += 1;
     channels::update(&mut tx, &channel, was).await?;
-    audit::note(&mut tx, &caller, "made a new secret for", ("channel", id, &channel.name)).await?;
+    audit::record_action(&mut tx, &caller, "made a new secret for", ("channel", id, &channel.name)).await?;
     tx.commit().await?;
     Ok(Json(types::NewSecret { secret: secret.reveal() }))
 }

@@ -6,7 +6,7 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{ChannelConfig, channel_secret_names, resolve_channel_secrets};
 use hyperverge_control_store::Tx;
-use hyperverge_control_store::channel_secrets::conceal_filled;
+use hyperverge_control_store::channel_secrets::encrypt_resolved_config;
 use hyperverge_control_store::named_secrets::uses;
 
 /// Validates and records the secrets that `config` references. Returns the redacted configuration
@@ -25,6 +25,6 @@ pub(super) async fn seal(
         return Err(Problem::invalid(problems));
     }
     let filled = resolve_channel_secrets(config, &secrets).map_err(Problem::invalid)?;
-    uses::set(tx, organisation, id, &ids).await?;
-    Ok(conceal_filled(keys, (organisation, id), config, &filled)?)
+    uses::replace(tx, organisation, id, &ids).await?;
+    Ok(encrypt_resolved_config(keys, (organisation, id), config, &filled)?)
 }

@@ -119,10 +119,10 @@ impl DifferenceCache {
         let mut tx = store.read().await?;
         let now = tx.now().await?;
         if reading.monitors.len() <= UNCACHED_DIFFERING_MONITORS || !reading.valid.contains(&now) {
-            let began = hyperverge_control_base::clock::wall_ms();
-            let ids = compared::differing(&mut tx, organisation, DIFFERING_MONITORS).await?;
-            reading.monitors = compared::monitors(&mut tx, organisation, &ids, now).await?.into();
-            reading.valid = now..now + 10 * (hyperverge_control_base::clock::wall_ms() - began);
+            let began = hyperverge_control_base::clock::wall();
+            let ids = compared::find_divergent_monitors(&mut tx, organisation, DIFFERING_MONITORS).await?;
+            reading.monitors = compared::load_monitors(&mut tx, organisation, &ids, now).await?.into();
+            reading.valid = now..now + 10 * (hyperverge_control_base::clock::wall() - began);
         }
         Ok(reading.monitors.clone())
     }

@@ -37,9 +37,9 @@ pub(super) async fn read(
     now: Timestamp,
 ) -> Result<Vec<types::MonitorComparison>, StoreError> {
     let ids: Vec<MonitorId> = monitors.iter().map(|monitor| monitor.monitor_id).collect();
-    let bands = bands::of_monitors(tx, organisation, ids.clone()).await?;
-    let newest = results::current(tx, organisation, ids.clone()).await?;
-    let slowdowns = slowdowns::overlapping(tx, organisation, ids, range, LISTED_SLOWDOWNS).await?;
+    let bands = bands::load_for_monitors(tx, organisation, ids.clone()).await?;
+    let newest = results::load_current(tx, organisation, ids.clone()).await?;
+    let slowdowns = slowdowns::list_overlapping(tx, organisation, ids, range, LISTED_SLOWDOWNS).await?;
 
     let mut items = Vec::new();
     for monitor in monitors {
@@ -50,10 +50,10 @@ pub(super) async fn read(
             cells.entry(seen.region).or_default().state = Some(seen.state);
         }
 
-        for series in series::of_monitor(tx, organisation, monitor_id, None).await? {
+        for series in series::list_for_monitor(tx, organisation, monitor_id, None).await? {
             let place = (monitor_id, series.region_id);
             let cell = cells.entry(series.region.clone()).or_default();
-            cell.totals = charts::totals(tx, &series, range, now).await?;
+            cell.totals = charts::load_totals(tx, &series, range, now).await?;
             cell.band = bands.get(&series.id);
             cell.slowdowns = slowdowns.get(&place).map_or(&[], Vec::as_slice);
             cell.newest = newest.get(&place);

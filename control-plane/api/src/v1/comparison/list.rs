@@ -77,7 +77,7 @@ pub(super) async fn compare(
 
     let found = query.find(&mut tx, organisation).await?;
     let ranks = match found.len() > 1 || !after.is_empty() {
-        true => compared::ranks(&mut tx, organisation, &range, at).await?,
+        true => compared::rank_affected_monitors(&mut tx, organisation, &range, at).await?,
         false => Default::default(),
     };
     let keyed = |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&LAST_RANK)), id);
@@ -86,7 +86,7 @@ pub(super) async fn compare(
     left.sort_unstable();
 
     let ids: Vec<MonitorId> = left.iter().take(limit).map(|(_, id)| *id).collect();
-    let watched = states::watched(&mut tx, organisation, &ids).await?;
+    let watched = states::load_monitors(&mut tx, organisation, &ids).await?;
     let (mut shown, mut series, mut taken) = (Vec::new(), 0, 0);
     while taken < ids.len() && series < COMPARED_SERIES {
         let monitor = watched.iter().find(|it| it.monitor_id == ids[taken]);
@@ -132,7 +132,7 @@ impl ComparisonQuery {
             return Ok(monitor.map(|it| (id, it.spec.name)).into_iter().collect());
         }
 
-        let mut found = monitors_found::names(tx, organisation, &filter, "", usize::MAX).await?;
+        let mut found = monitors_found::list_names(tx, organisation, &filter, "", usize::MAX).await?;
         found.retain(|(id, _)| only.is_none_or(|only| only == *id));
         Ok(found)
     }

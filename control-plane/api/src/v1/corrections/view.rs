@@ -38,7 +38,7 @@ impl View for Correction {
         } else {
             end
         };
-        let known = pasts::known(at.tx, at.caller.organisation, time.start).await?;
+        let known = pasts::load_known_monitors(at.tx, at.caller.organisation, time.start).await?;
         let members = Selection { monitors: &monitors, labels: &labels }.select(&known, &time);
 
         // A monitor created after the period had no labels during it, so it can only be selected by

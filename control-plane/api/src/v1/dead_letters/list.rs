@@ -22,7 +22,7 @@ pub(super) async fn list(
 ) -> Result<Paged<types::DeadLetter>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let after = query.after_id()?;
-    let rows = deliveries::dead_letters(&mut tx, caller.organisation, after, query.rows()?).await?;
+    let rows = deliveries::list_dead_letters(&mut tx, caller.organisation, after, query.rows()?).await?;
 
     let mut channels: BTreeMap<ChannelId, Channel> = BTreeMap::new();
     for row in &rows {

@@ -63,6 +63,6 @@ async fn end(api: &Api, caller: Caller, id: DeliveryId) -> Result<(), Problem> {
     if !deliveries::discard(&mut tx, caller.organisation, id, now).await? {
         return Err(not_found());
     }
-    audit::note(&mut tx, &caller, "discarded", ("dead-letter", id, "")).await?;
+    audit::record_action(&mut tx, &caller, "discarded", ("dead-letter", id, "")).await?;
     Ok(tx.commit().await?)
 }

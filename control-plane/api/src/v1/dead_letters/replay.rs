@@ -22,9 +22,9 @@ pub(super) async fn replay(
 ) -> Result<Json<types::DeadLetter>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
-    let letter = deliveries::dead_letter(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
+    let letter = deliveries::get_dead_letter(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
     let channel = channel_of(&mut tx, &letter).await?.ok_or_else(not_found)?;
-    if let Some(why) = &channel.disabled {
+    if let Some(why) = &channel.disabled_reason {
         let detail = format!("the channel {} is disabled ({why}); enable it first", channel.name);
         return Err(Problem::conflict(detail));
     }
@@ -35,7 +35,7 @@ pub(super) async fn replay(
     }
 
     let replayed = deliveries::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
-    audit::note(&mut tx, &caller, "resent", ("dead-letter", id, &channel.name)).await?;
+    audit::record_action(&mut tx, &caller, "resent", ("dead-letter", id, &channel.name)).await?;
     tx.commit().await?;
     api.shared.wake.delivery.notify_one();
     Ok(Json(super::view(replayed, &channel)))

@@ -7,7 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::audit::{self, Act, Diff, Field};
+use hyperverge_control_store::audit::{self, AuditEvent, Diff, Field};
 use hyperverge_control_store::{channels, deliveries};
 use hyperverge_protocol::problem::FieldProblem;
 
@@ -27,7 +27,7 @@ pub(super) async fn replay_all(
         None => None,
         Some(name) => {
             let unknown = || Problem::invalid(vec![FieldProblem::new("channel", "is not known")]);
-            let found = channels::by_name(&mut tx, organisation, name.trim()).await?;
+            let found = channels::find_by_name(&mut tx, organisation, name.trim()).await?;
             Some(found.ok_or_else(unknown)?.id)
         }
     };
@@ -35,14 +35,14 @@ pub(super) async fn replay_all(
     let dead_at = from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from)
         ..to.map_or(Timestamp::MAX, Timestamp::from);
     let replayed = deliveries::replay_all(&mut tx, organisation, channel, dead_at, now).await?;
-    let known = channels::all(&mut tx, organisation).await?.into_iter();
+    let known = channels::list_all(&mut tx, organisation).await?.into_iter();
     let disabled = known
-        .filter(|one| one.disabled.is_some() && channel.is_none_or(|channel| channel == one.id));
+        .filter(|one| one.disabled_reason.is_some() && channel.is_none_or(|channel| channel == one.id));
     let disabled_channels = disabled.map(|channel| channel.name).collect();
 
     let changes = Diff::added(&Field::Replayed(replayed));
     let (kind, name) = ("dead-letter", name.as_deref().unwrap_or_default());
-    let act = Act { action: "resent", kind, id: String::new(), name, changes };
+    let act = AuditEvent { action: "resent", kind, id: String::new(), name, changes };
     audit::record(&mut tx, &caller, act).await?;
     tx.commit().await?;
     api.shared.wake.delivery.notify_one();

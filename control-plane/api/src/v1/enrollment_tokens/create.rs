@@ -45,7 +45,7 @@ pub(super) async fn create(
 
     let (tx, now) = (&mut create.tx, create.now);
     Grantor::lock(tx, &caller).await?;
-    if tokens::count_open(tx, caller.organisation, now).await? >= limits::OPEN_ENROLLMENT_TOKENS {
+    if tokens::count_usable(tx, caller.organisation, now).await? >= limits::OPEN_ENROLLMENT_TOKENS {
         return Err(Problem::conflict("there are 1000 unused tokens; delete some first"));
     }
 
@@ -57,7 +57,7 @@ pub(super) async fn create(
         life,
         uses: wanted.uses.unwrap_or(1),
         is_ephemeral: wanted.ephemeral.unwrap_or_default(),
-        addresses: settings.advertised(),
+        addresses: settings.advertised_addresses(),
         url: Some(settings.server.public_url.clone()),
     };
 
@@ -87,7 +87,7 @@ async fn region(
     now: Timestamp,
 ) -> Result<Region, Problem> {
     let name = &wanted.region;
-    if let Some(region) = regions::by_name(tx, organisation, name).await? {
+    if let Some(region) = regions::find_by_name(tx, organisation, name).await? {
         if region.retired_at.is_some() {
             let rule = "was retired; restore it with POST /api/v1/regions";
             return Err(Problem::field("region", rule));
@@ -103,7 +103,7 @@ async fn region(
         return Err(Problem::conflict("an organisation may have at most 256 regions"));
     }
     let region =
-        regions::ensure(tx, organisation, hyperverge_control_base::clock::new_id(), name, now)
+        regions::get_or_insert(tx, organisation, hyperverge_control_base::clock::new_id(), name, now)
             .await?;
     let region = region.ok_or_else(|| Problem::not_found("region"))?;
     if wanted.private == Some(true) {

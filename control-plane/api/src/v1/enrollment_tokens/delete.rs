@@ -20,7 +20,7 @@ pub(super) async fn delete(
     if !tokens::delete(&mut tx, caller.organisation, id).await? {
         return Err(Problem::not_found("enrolment token"));
     }
-    audit::note(&mut tx, &caller, "deleted", ("enrollment-token", id, "")).await?;
+    audit::record_action(&mut tx, &caller, "deleted", ("enrollment-token", id, "")).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

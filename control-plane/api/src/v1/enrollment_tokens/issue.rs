@@ -33,7 +33,7 @@ pub(crate) async fn issue(
     now: Timestamp,
 ) -> Result<CreatedEnrollmentToken, StoreError> {
     let secret: [u8; SECRET_BYTES] = clock::rng().random();
-    let keys = keys.for_token();
+    let keys = keys.enrolment_keys();
     let link_keys = keys.link.iter().map(hex::encode).collect();
     let (assignment_key, region) = (hex::encode(keys.assignment), terms.region.name);
     let mut token =
@@ -60,7 +60,7 @@ pub(crate) async fn issue(
         created_by: terms.created_by,
         created_at: now,
         expires_at: Timestamp::from(made.expires_at),
-        uses: made.uses,
+        max_uses: made.uses,
         is_ephemeral: made.ephemeral,
         trusted_keys: keys.fingerprints,
     };

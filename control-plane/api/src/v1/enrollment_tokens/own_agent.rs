@@ -11,12 +11,12 @@ const REGION: &str = "local";
 /// Issues a token for the first organisation's `local` region. Returns `None` if no user has
 /// registered yet.
 pub async fn own_agent_token(shared: &Shared) -> Result<Option<String>, StoreError> {
-    let owner = organisations::first_owner(&mut shared.store.read().await?).await?;
+    let owner = organisations::installation_owner(&mut shared.store.read().await?).await?;
     let Some((organisation, created_by)) = owner else { return Ok(None) };
 
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let region = regions::ensure(&mut tx, organisation, clock::new_id(), REGION, now).await?;
+    let region = regions::get_or_insert(&mut tx, organisation, clock::new_id(), REGION, now).await?;
     let Some(region) = region else { return Ok(None) };
 
     // Connect over loopback, because the public address may not be reachable from this host.

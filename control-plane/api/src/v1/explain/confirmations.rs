@@ -5,7 +5,7 @@ use crate::Timestamp as ApiTimestamp;
 use crate::from_stored::FromStored;
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, describe_skip_reason};
-use hyperverge_control_store::confirmations::{ConfirmationRound, KeptBack, Order};
+use hyperverge_control_store::confirmations::{ConfirmationRound, SkippedRound, RegionOrder};
 
 impl FromStored<ConfirmationRound> for types::ConfirmationRound {
     fn from_stored(burst: ConfirmationRound) -> Self {
@@ -23,8 +23,8 @@ impl FromStored<ConfirmationRound> for types::ConfirmationRound {
     }
 }
 
-impl FromStored<Order> for types::RegionConfirmation {
-    fn from_stored(order: Order) -> Self {
+impl FromStored<RegionOrder> for types::RegionConfirmation {
+    fn from_stored(order: RegionOrder) -> Self {
         Self {
             region: order.region,
             agent_id: order.agent_id,
@@ -36,9 +36,9 @@ impl FromStored<Order> for types::RegionConfirmation {
     }
 }
 
-impl FromStored<KeptBack> for types::SkippedConfirmation {
-    fn from_stored(kept: KeptBack) -> Self {
+impl FromStored<SkippedRound> for types::SkippedConfirmation {
+    fn from_stored(kept: SkippedRound) -> Self {
         let why = describe_skip_reason(&kept.reason);
-        Self { at: ApiTimestamp::from(kept.at), region: kept.region, reason: kept.reason, why }
+        Self { at: ApiTimestamp::from(kept.skipped_at), region: kept.region, reason: kept.reason, why }
     }
 }

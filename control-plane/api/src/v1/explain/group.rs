@@ -9,7 +9,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::explain::{Role, membership_clause};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::history::{self, Joined};
+use hyperverge_control_store::history::{self, GroupMembership};
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Tx, alerts, groups};
 
@@ -20,29 +20,29 @@ pub(super) async fn group(
     incident: &Incident,
     at: Timestamp,
 ) -> Result<Option<types::ExplainedGroup>, Problem> {
-    let joined = history::joins(tx, organisation, incident.id, at).await?.pop();
-    let led = groups::led_by(tx, organisation, incident.id).await?;
+    let joined = history::load_memberships(tx, organisation, incident.id, at).await?.pop();
+    let led = groups::find_by_lead(tx, organisation, incident.id).await?;
     let led = led.filter(|led| led.opened_at <= at);
     let (group, role, joined_at) = match (led, joined) {
-        (Some(led), joined) if joined.as_ref().is_none_or(|other| other.at <= led.opened_at) => {
+        (Some(led), joined) if joined.as_ref().is_none_or(|other| other.joined_at <= led.opened_at) => {
             let since = led.opened_at;
             (led, Role::Lead, since)
         }
         (_, Some(joined)) if stays(&joined, incident, at) => {
-            let Some(group) = groups::get(tx, organisation, joined.group).await? else {
+            let Some(group) = groups::get(tx, organisation, joined.group_id).await? else {
                 return Ok(None);
             };
             let role = if joined.suppressed { Role::Listed } else { Role::Member };
-            (group, role, joined.at)
+            (group, role, joined.joined_at)
         }
         _ => return Ok(None),
     };
 
     let (id, lead) = (group.id, group.lead_incident_id);
-    let size = groups::sizes(tx, organisation, vec![id]).await?.remove(&id).unwrap_or_default();
-    let members = incidents::of_groups(tx, organisation, vec![id], GROUP_MEMBERS_IN_LIST).await?;
+    let size = groups::load_sizes(tx, organisation, vec![id]).await?.remove(&id).unwrap_or_default();
+    let members = incidents::list_earliest_in_groups(tx, organisation, vec![id], GROUP_MEMBERS_IN_LIST).await?;
     let name = history::subject_name(tx, organisation, lead).await?.unwrap_or_default();
-    let paged = group.paged && alerts::unaccepted(tx, organisation, vec![lead]).await?.is_empty();
+    let paged = group.paged && alerts::find_undelivered(tx, organisation, vec![lead]).await?.is_empty();
 
     Ok(Some(types::ExplainedGroup {
         id: id.as_uuid(),
@@ -66,7 +66,7 @@ pub(super) async fn group(
 ///
 /// Only current membership is stored. For earlier times, a suppressed member is considered to have
 /// left the group once its own notification was decided.
-fn stays(joined: &Joined, incident: &Incident, at: Timestamp) -> bool {
-    let left = at == Timestamp::MAX || joined.suppressed && joined.moved_on;
-    incident.group_id == Some(joined.group) || !left
+fn stays(joined: &GroupMembership, incident: &Incident, at: Timestamp) -> bool {
+    let left = at == Timestamp::MAX || joined.suppressed && joined.has_later_decision;
+    incident.group_id == Some(joined.group_id) || !left
 }

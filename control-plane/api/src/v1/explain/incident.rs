@@ -20,9 +20,9 @@ use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::channels::{self, Channel};
-use hyperverge_control_store::confirmations::{self, Confirmation};
+use hyperverge_control_store::confirmations::{self, ConfirmationHistory};
 use hyperverge_control_store::history::{
-    self, Check, IncidentDelivery, Span, StoredIntent, tells_the_beginning,
+    self, Check, IncidentDelivery, MonitorSpan, StoredIntent, announces_opening,
 };
 use hyperverge_control_store::incidents::{self, Event, Incident};
 use hyperverge_control_store::{StoreError, Tx, deliveries};
@@ -56,7 +56,7 @@ pub(super) async fn explain(
         .ok_or_else(|| Problem::not_found("incident"))?;
 
     let events = events_of(&mut tx, organisation, id).await?;
-    let intents = history::intents(&mut tx, organisation, id).await?;
+    let intents = history::load_intents(&mut tx, organisation, id).await?;
     let over = incident.resolved_at;
     let told =
         history::incident_deliveries(&mut tx, organisation, id, over, Timestamp::MAX).await?;
@@ -80,7 +80,7 @@ pub(super) async fn explain(
         decisions: events.into_iter().map(|event| decision(event, &incident)).collect(),
         checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
         bursts: confirmation.rounds.into_iter().map(FromStored::from_stored).collect(),
-        not_asked: confirmation.kept.into_iter().map(FromStored::from_stored).collect(),
+        not_asked: confirmation.skipped.into_iter().map(FromStored::from_stored).collect(),
         intents: intents.into_iter().map(types::PlannedNotification::from_stored).collect(),
         group,
         deliveries: told.into_iter().map(|one| views::delivery(one, &channels)).collect(),
@@ -153,7 +153,7 @@ async fn events_of(
     organisation: OrganisationId,
     incident: IncidentId,
 ) -> Result<Vec<Event>, StoreError> {
-    let newest = incidents::newest(tx, organisation, incident, Timestamp::MAX, EVENTS).await?;
+    let newest = incidents::latest_events(tx, organisation, incident, Timestamp::MAX, EVENTS).await?;
     let mut events = match newest.first() {
         Some(event) if event.number > 1 => {
             incidents::timeline(tx, organisation, incident, 0, 1).await?
@@ -170,11 +170,11 @@ async fn confirmation_of(
     tx: &mut Tx,
     organisation: OrganisationId,
     incident: &Incident,
-) -> Result<Confirmation, StoreError> {
-    let Some(monitor_id) = monitor_of(incident) else { return Ok(Confirmation::default()) };
+) -> Result<ConfirmationHistory, StoreError> {
+    let Some(monitor_id) = monitor_of(incident) else { return Ok(ConfirmationHistory::default()) };
     let from = incident.started_at.min(incident.opened_at).saturating_sub(BURSTS_BEFORE_MS);
     let until = incident.resolved_at.unwrap_or(Timestamp::MAX);
-    confirmations::confirmation(tx, organisation, monitor_id, (from, until), BURSTS).await
+    confirmations::load_history(tx, organisation, monitor_id, (from, until), BURSTS).await
 }
 
 /// Describes the parts of the explanation that were truncated to stay within size limits.
@@ -182,17 +182,17 @@ fn left_out(
     incident: &Incident,
     events: &[Event],
     told: &[IncidentDelivery],
-    confirmation: &Confirmation,
+    confirmation: &ConfirmationHistory,
 ) -> Vec<String> {
     let mut said = Vec::new();
     if let Some(next) = events.get(1).filter(|event| event.number > 2) {
         let (last, id) = (next.number - 1, incident.id);
         said.push(format!("decisions 2 to {last}: see GET /api/v1/incidents/{id}/timeline"));
     }
-    if told.len() >= usize::try_from(deliveries::OF_INCIDENT).unwrap_or(usize::MAX) {
-        said.push(format!("deliveries after the first {}", deliveries::OF_INCIDENT));
+    if told.len() >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX) {
+        said.push(format!("deliveries after the first {}", deliveries::MAX_INCIDENT_DELIVERIES));
     }
-    if confirmation.more {
+    if confirmation.has_more {
         said.push(format!("confirmation checks before the newest {BURSTS} rounds"));
     }
     said
@@ -207,7 +207,7 @@ async fn checks(
     events: &[Event],
 ) -> Result<Vec<Check>, StoreError> {
     let Some(monitor_id) = monitor_of(incident) else { return Ok(Vec::new()) };
-    let revisions = history::revisions(tx, organisation_id, monitor_id, incident.opened_at).await?;
+    let revisions = history::load_revisions(tx, organisation_id, monitor_id, incident.opened_at).await?;
     let interval = revisions.last().map_or(0, |revision| revision.spec.interval.as_millis());
     let before = i64::try_from(interval).unwrap_or(i64::MAX).saturating_mul(3);
 
@@ -219,14 +219,14 @@ async fn checks(
             .started_at
             .min(incident.opened_at)
             .saturating_sub(TimeDelta::from_millis(before));
-        let span = Span { organisation_id, monitor_id, from, until };
-        let mut of_region = history::checks(tx, span, &region, CHECKS_BEFORE).await?;
+        let span = MonitorSpan { organisation_id, monitor_id, from, until };
+        let mut of_region = history::load_checks(tx, span, &region, CHECKS_BEFORE).await?;
         if let Some(until) = incident.resolved_at {
-            let span = Span { until, ..span };
-            of_region.extend(history::checks(tx, span, &region, CHECKS_END).await?);
+            let span = MonitorSpan { until, ..span };
+            of_region.extend(history::load_checks(tx, span, &region, CHECKS_END).await?);
         }
 
-        of_region.sort_by_key(|check| (check.started_us, check.slot, check.burst_index));
+        of_region.sort_by_key(|check| (check.started, check.slot, check.confirmation_index));
         of_region.dedup();
         found.extend(of_region);
     }
@@ -257,8 +257,8 @@ fn summary(
 ) -> String {
     let notices: Vec<NoticeStatus<'_>> = told
         .iter()
-        .filter(|telling| tells_the_beginning(&telling.delivery.notice))
-        .map(|IncidentDelivery { delivery, through, quiet, .. }| {
+        .filter(|telling| announces_opening(&telling.delivery.notice))
+        .map(|IncidentDelivery { delivery, group_lead_id: through, is_low_priority: quiet, .. }| {
             let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
             NoticeStatus {
                 channel: channel.map_or("a deleted channel", |channel| &channel.name),

@@ -24,7 +24,7 @@ use hyperverge_control_core::notification::suppression::matching_suppression;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::time_text::format_utc;
-use hyperverge_control_store::history::{self, Check, Depth, Span};
+use hyperverge_control_store::history::{self, Check, LoadOptions, MonitorSpan};
 use hyperverge_control_store::{StoreError, Tx, confirmations, monitors, record, suppressions};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::Deserialize;
@@ -36,7 +36,7 @@ const BURSTS: i64 = 20;
 /// How far before the requested time to search for confirmation rounds.
 const BURSTS_MS: TimeDelta = TimeDelta::from_mins(10);
 /// Limits on the history loaded to reconstruct the monitor's state.
-const DEPTH: Depth = Depth { results: EXPLAIN_RESULTS, ranges: EXPLAIN_MISSED, messages: true };
+const DEPTH: LoadOptions = LoadOptions { max_results: EXPLAIN_RESULTS, max_missed_ranges: EXPLAIN_MISSED, include_messages: true };
 
 /// Query parameters for explaining a monitor's state.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -60,14 +60,14 @@ pub(super) async fn explain(
 ) -> Result<Json<types::MomentExplanation>, Problem> {
     let organisation_id = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    if !monitors::existed(&mut tx, organisation_id, monitor_id).await? {
+    if !monitors::ever_existed(&mut tx, organisation_id, monitor_id).await? {
         return Err(Problem::not_found("monitor"));
     }
 
     let now = tx.now().await?;
     let at = moment(query.at.as_deref(), now)?;
     let (span, history, read) =
-        history::moment(&mut tx, organisation_id, monitor_id, at, DEPTH).await?;
+        history::load_as_of(&mut tx, organisation_id, monitor_id, at, DEPTH).await?;
     let then = then(&mut tx, span).await?;
     let mut replay = Replay::new(&history, ReplayPolicy::Historical);
     replay.run_until(at);
@@ -84,7 +84,7 @@ pub(super) async fn explain(
     let checks = checks(&mut tx, span, replay.regions()).await?;
     let asked = (at.saturating_sub(BURSTS_MS), at);
     let confirmation =
-        confirmations::confirmation(&mut tx, organisation_id, monitor_id, asked, BURSTS).await?;
+        confirmations::load_history(&mut tx, organisation_id, monitor_id, asked, BURSTS).await?;
     let incident = match then.incident.clone() {
         Some(incident) => Some(view(&mut tx, organisation_id, incident).await?),
         None => None,
@@ -118,7 +118,7 @@ pub(super) async fn explain(
         hold,
         checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
         bursts: confirmation.rounds.into_iter().map(FromStored::from_stored).collect(),
-        not_asked: confirmation.kept.into_iter().map(FromStored::from_stored).collect(),
+        not_asked: confirmation.skipped.into_iter().map(FromStored::from_stored).collect(),
         intents: then.intents.into_iter().map(types::PlannedNotification::from_stored).collect(),
         deliveries: then
             .deliveries
@@ -142,12 +142,12 @@ fn moment(text: Option<&str>, now: Timestamp) -> Result<Timestamp, Problem> {
 
 async fn checks(
     tx: &mut Tx,
-    span: Span,
+    span: MonitorSpan,
     seats: &[MonitorRegion],
 ) -> Result<Vec<Check>, StoreError> {
     let mut found = Vec::new();
     for seat in seats {
-        let mut of_region = history::checks(tx, span, &seat.region, CHECKS).await?;
+        let mut of_region = history::load_checks(tx, span, &seat.region, CHECKS).await?;
         of_region.reverse();
         found.extend(of_region);
     }
@@ -164,7 +164,7 @@ async fn hold(
     at: Timestamp,
 ) -> Result<Option<types::MomentSuppression>, StoreError> {
     let (Some(spec), Some(evaluation)) = (replay.spec(), evaluation) else { return Ok(None) };
-    let suppressions = suppressions::active_then(tx, organisation_id, at).await?;
+    let suppressions = suppressions::list_historical(tx, organisation_id, at).await?;
     let scope = evaluation.scope.unwrap_or(Scope::Local);
     let facts = IncidentAttributes {
         subject: SubjectKind::Monitor,
@@ -227,7 +227,7 @@ fn seats(replay: &Replay<'_>) -> Vec<types::MomentRegion> {
         .collect()
 }
 
-fn rebuilt_from(history: &History, read: &InputStats, span: Span) -> Vec<String> {
+fn rebuilt_from(history: &History, read: &InputStats, span: MonitorSpan) -> Vec<String> {
     let mut said = vec![format!(
         "{} checks and {} ranges of missed checks since {}, as far as they had arrived by then",
         read.results,

@@ -13,7 +13,7 @@ use hyperverge_control_store::Tx;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::deliveries::Delivery;
 use hyperverge_control_store::history::{
-    self, IncidentDelivery, Span, StoredIntent, tells_the_beginning,
+    self, IncidentDelivery, MonitorSpan, StoredIntent, announces_opening,
 };
 use hyperverge_control_store::incidents::{self, Event, Incident};
 
@@ -57,19 +57,19 @@ impl Then {
 }
 
 /// Loads the state of the incident that was open at the end of `span`.
-pub(super) async fn then(tx: &mut Tx, span: Span) -> Result<Then, Problem> {
-    let Span { organisation_id, monitor_id, until: at, .. } = span;
+pub(super) async fn then(tx: &mut Tx, span: MonitorSpan) -> Result<Then, Problem> {
+    let MonitorSpan { organisation_id, monitor_id, until: at, .. } = span;
     let found = history::incident_at(tx, organisation_id, monitor_id, at).await?;
     let Some(id) = found else { return Ok(Then::default()) };
 
     let incident = incidents::get(tx, organisation_id, id).await?;
-    let events = incidents::newest(tx, organisation_id, id, at, EVENTS).await?;
-    let mut intents = history::intents(tx, organisation_id, id).await?;
+    let events = incidents::latest_events(tx, organisation_id, id, at, EVENTS).await?;
+    let mut intents = history::load_intents(tx, organisation_id, id).await?;
     intents.retain(|intent| intent.created_at <= at);
 
     let over = incident.as_ref().and_then(|incident| incident.resolved_at);
     let mut told = history::incident_deliveries(tx, organisation_id, id, over, at).await?;
-    told.retain(|telling| telling.at <= at);
+    told.retain(|telling| telling.created_at <= at);
     let known = channels_of(tx, organisation_id, &told).await?;
     let group = match &incident {
         Some(incident) => group(tx, organisation_id, incident, at).await?,
@@ -90,15 +90,15 @@ fn was_told(
     (told, channels, group): (&[IncidentDelivery], &[Channel], Option<&types::ExplainedGroup>),
     at: Timestamp,
 ) -> Was {
-    let queued = || told.iter().filter(|one| tells_the_beginning(&one.delivery.notice));
+    let queued = || told.iter().filter(|one| announces_opening(&one.delivery.notice));
     let began = || queued().filter(|one| one.delivery.was_accepted_by(at));
     let when = |one: &IncidentDelivery| {
-        let lead = one.through.and_then(|_| group.map(|group| group.lead.name.as_str()));
+        let lead = one.group_lead_id.and_then(|_| group.map(|group| group.lead.name.as_str()));
         let with = lead.map(|lead| format!(" with {lead}, which leads its group"));
-        format!("{}{}", format_utc(one.at), with.unwrap_or_default())
+        format!("{}{}", format_utc(one.created_at), with.unwrap_or_default())
     };
 
-    if let Some(first) = began().find(|one| !one.quiet) {
+    if let Some(first) = began().find(|one| !one.is_low_priority) {
         return Was::Paged(when(first));
     }
 
@@ -109,8 +109,8 @@ fn was_told(
         return Was::Waits(why_it_waits(waits, events, at));
     }
 
-    let unaccepted = queued().rfind(|one| !one.quiet || verdict != Verdict::Down);
-    if let Some(one) = unaccepted.filter(|one| !one.quiet || began().next().is_none()) {
+    let unaccepted = queued().rfind(|one| !one.is_low_priority || verdict != Verdict::Down);
+    if let Some(one) = unaccepted.filter(|one| !one.is_low_priority || began().next().is_none()) {
         return not_accepted(&one.delivery, channels, at);
     }
 

@@ -45,12 +45,12 @@ impl FromStored<Check> for types::ExplainedCheck {
             agent_id: check.agent_id,
             revision: check.revision,
             slot: check.slot,
-            burst_index: check.burst_index,
-            due_at: ApiTimestamp::from(check.due_us.to_millis()),
-            started_at: ApiTimestamp::from(check.started_us.to_millis()),
-            ended_at: ApiTimestamp::from(check.ended_us.to_millis()),
+            burst_index: check.confirmation_index,
+            due_at: ApiTimestamp::from(check.due.to_millis()),
+            started_at: ApiTimestamp::from(check.started.to_millis()),
+            ended_at: ApiTimestamp::from(check.ended.to_millis()),
             received_at: ApiTimestamp::from(check.received_at),
-            outcome: history::outcome(check.outcome).into(),
+            outcome: history::decode_outcome(check.outcome).into(),
             reason: check.reason,
             message: check.message,
         }
@@ -75,7 +75,7 @@ pub(super) fn delivery(
     telling: IncidentDelivery,
     channels: &[Channel],
 ) -> types::ExplainedDelivery {
-    let IncidentDelivery { delivery, through, quiet, .. } = telling;
+    let IncidentDelivery { delivery, group_lead_id: through, is_low_priority: quiet, .. } = telling;
     let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
     types::ExplainedDelivery {
         id: delivery.id.as_uuid(),

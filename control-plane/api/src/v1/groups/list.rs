@@ -39,7 +39,7 @@ pub(super) async fn list(
     let (before, rows) = (page.after_id()?, page.rows()?);
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    let found = groups::page(&mut tx, organisation, open, before, rows).await?;
+    let found = groups::list_page(&mut tx, organisation, open, before, rows).await?;
     let Page { items, next_cursor } = Paged::new(found, &page, |group| group.id.to_string())?.0;
     let items = views(&mut tx, organisation, items, limits::GROUP_MEMBERS_IN_LIST).await?;
     Ok(Paged(Page { items, next_cursor }))

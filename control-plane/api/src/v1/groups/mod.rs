@@ -9,7 +9,7 @@ use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{GroupId, OrganisationId};
 use hyperverge_control_core::paging::GroupState;
-use hyperverge_control_store::groups::{self, Size, StoredGroup};
+use hyperverge_control_store::groups::{self, GroupSize, StoredGroup};
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Tx, alerts};
 use serde::Serialize;
@@ -59,16 +59,16 @@ async fn views(
         return Ok(Vec::new());
     }
 
-    let sizes = groups::sizes(tx, organisation, ids.clone()).await?;
+    let sizes = groups::load_sizes(tx, organisation, ids.clone()).await?;
     let mut members: BTreeMap<GroupId, Vec<types::GroupMember>> = BTreeMap::new();
-    for incident in incidents::of_groups(tx, organisation, ids, most).await? {
+    for incident in incidents::list_earliest_in_groups(tx, organisation, ids, most).await? {
         if let Some(group) = incident.group_id {
             members.entry(group).or_default().push(member(incident));
         }
     }
 
     let leads = groups.iter().map(|group| group.lead_incident_id).collect();
-    let unaccepted = alerts::unaccepted(tx, organisation, leads).await?;
+    let unaccepted = alerts::find_undelivered(tx, organisation, leads).await?;
     let shown = groups.into_iter().map(|mut group| {
         group.paged &= !unaccepted.contains(&group.lead_incident_id);
         let size = sizes.get(&group.id).copied().unwrap_or_default();
@@ -79,7 +79,7 @@ async fn views(
 }
 
 impl GroupView {
-    fn new(group: StoredGroup, size: Size, members: Vec<types::GroupMember>) -> Self {
+    fn new(group: StoredGroup, size: GroupSize, members: Vec<types::GroupMember>) -> Self {
         Self {
             id: group.id.as_uuid(),
             state: group.state(),

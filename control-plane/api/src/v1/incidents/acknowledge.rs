@@ -30,7 +30,7 @@ pub(super) async fn acknowledge(
     incidents::acknowledge(&mut tx, organisation, id, caller.user, now).await?;
     let incident = unresolved(&mut tx, organisation, id).await?;
     let about = ("incident", id, incident.subject_name.as_str());
-    audit::note(&mut tx, &caller, "acknowledged", about).await?;
+    audit::record_action(&mut tx, &caller, "acknowledged", about).await?;
     let view = view(&mut tx, organisation, incident).await?;
     tx.commit().await?;
     Ok(Json(view))
@@ -53,7 +53,7 @@ pub(super) async fn unacknowledge(
     let incident = unresolved(&mut tx, organisation, id).await?;
     if is_changed {
         let about = ("incident", id, incident.subject_name.as_str());
-        audit::note(&mut tx, &caller, "unacknowledged", about).await?;
+        audit::record_action(&mut tx, &caller, "unacknowledged", about).await?;
     }
     let view = view(&mut tx, organisation, incident).await?;
     tx.commit().await?;
@@ -70,7 +70,7 @@ async fn unresolved(
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
     if incident.state == IncidentState::Resolved
-        && incidents::open_member(tx, organisation, id).await?.is_none()
+        && incidents::find_open_member(tx, organisation, id).await?.is_none()
     {
         return Err(Problem::conflict("the incident is resolved"));
     }

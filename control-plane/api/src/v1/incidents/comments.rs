@@ -78,7 +78,7 @@ pub(super) async fn comments(
     incidents::get(&mut tx, organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
-    let found = comments::page(&mut tx, organisation, id, after, rows).await?;
+    let found = comments::list_page(&mut tx, organisation, id, after, rows).await?;
     let authors: Vec<_> = found.iter().map(|comment| comment.author_id).collect();
     let people = People::of(&mut tx, organisation, authors).await?;
     let page = Paged::new(found, &query, |comment| comment.number.to_string())?;

@@ -33,7 +33,7 @@ pub(super) async fn view(
     organisation: OrganisationId,
     incident: &Incident,
 ) -> Result<IncidentEvidence, Problem> {
-    let found = results::evidence(tx, organisation, incident).await?;
+    let found = results::find_evidence(tx, organisation, incident).await?;
     let (failed, healthy) = found.map(|found| (found.failed, found.healthy)).unzip();
     let trace_url = match incident.monitor_id() {
         Some(id) => trace_url(tx, organisation, id).await?,

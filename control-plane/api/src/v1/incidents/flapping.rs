@@ -34,11 +34,11 @@ pub(super) async fn resolve(
         return Err(Problem::conflict("the incident is resolved"));
     }
 
-    let by = incidents::describe(&mut tx, organisation, caller.user).await?;
-    let wait = api.shared.settings().correlator.group_wait_ms();
+    let by = incidents::describe_actor(&mut tx, organisation, caller.user).await?;
+    let wait = api.shared.settings().correlator.group_wait();
     let summary = evaluation::end_wait(&mut tx, organisation, &incident, &by, wait).await?;
     let summary = summary.map_err(|refusal| Problem::conflict(refusal.to_string()))?;
-    audit::note(&mut tx, &caller, "resolved", ("incident", id, &incident.subject_name)).await?;
+    audit::record_action(&mut tx, &caller, "resolved", ("incident", id, &incident.subject_name)).await?;
 
     let incident = incidents::get(&mut tx, organisation, id).await?.ok_or_else(unknown)?;
     let view = view(&mut tx, organisation, incident).await?;
@@ -61,9 +61,9 @@ pub(super) async fn of(
         return Ok(BTreeMap::new());
     }
 
-    let open = incidents::open_of_monitors(tx, organisation, &ids).await?;
-    let states = states::verdicts(tx, organisation, ids.clone()).await?;
-    let specs = monitors::newest_specs(tx, organisation, ids).await?;
+    let open = incidents::list_open_for_monitors(tx, organisation, &ids).await?;
+    let states = states::load_verdicts(tx, organisation, ids.clone()).await?;
+    let specs = monitors::latest_specs(tx, organisation, ids).await?;
 
     let wait = |incident: &Incident| {
         let monitor_id = incident.monitor_id()?;

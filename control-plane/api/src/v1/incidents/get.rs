@@ -25,7 +25,7 @@ pub(super) async fn get(
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
     let now = tx.now().await?;
-    let traced = traces::of_incidents(&mut tx, caller.organisation, vec![id], now).await?;
+    let traced = traces::list_for_incidents(&mut tx, caller.organisation, vec![id], now).await?;
     let paths = traced.into_values().flatten().map(FromStored::from_stored).collect();
     Ok(Json(types::Incident { paths, ..view(&mut tx, caller.organisation, incident).await? }))
 }

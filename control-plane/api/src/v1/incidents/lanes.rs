@@ -101,15 +101,15 @@ async fn regions(
     monitor_id: MonitorId,
     (from, to): (Timestamp, Timestamp),
 ) -> Result<Vec<LaneView>, Problem> {
-    let specs = monitors::newest_specs(tx, organisation, vec![monitor_id]).await?;
+    let specs = monitors::latest_specs(tx, organisation, vec![monitor_id]).await?;
     let gap_ms =
         specs.get(&monitor_id).map_or(TimeDelta::ZERO, |spec| Thresholds::from_spec(spec).stale_after);
     let mut regions = Vec::new();
-    for series in series::of_monitor(tx, organisation, monitor_id, None).await? {
+    for series in series::list_for_monitor(tx, organisation, monitor_id, None).await? {
         // Start before `from`, because the initial state is determined by the preceding check.
         let range = (from - gap_ms).to_micros()..=to.to_micros();
         let checks =
-            results::span(tx, &series, range, Direction::OldestFirst, LANE_RESULTS).await?;
+            results::load_range(tx, &series, range, Direction::OldestFirst, LANE_RESULTS).await?;
         if !checks.is_empty() {
             let spans = build_state_spans(checks, gap_ms, (from, to)).into_iter().map(LaneSpanView::from);
             regions.push(LaneView { region: series.region, spans: spans.collect() });
@@ -149,9 +149,9 @@ async fn marks(
     for telling in told {
         let delivery = telling.delivery;
         let arrived = delivery.settled_at.filter(|_| delivery.state == DeliveryState::Delivered);
-        let event = match telling.through {
+        let event = match telling.group_lead_id {
             None => delivery.notice.event_number,
-            Some(_) => events.iter().rfind(|event| event.at <= telling.at).map_or(1, |e| e.number),
+            Some(_) => events.iter().rfind(|event| event.at <= telling.created_at).map_or(1, |e| e.number),
         };
         let is_marked = |mark: &MarkView| (mark.kind, mark.event) == ("notified", event);
         if let Some(at) = arrived

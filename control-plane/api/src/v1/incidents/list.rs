@@ -61,7 +61,7 @@ pub(super) async fn list(
     let mut tx = api.shared.store.read().await?;
     let monitor = named::monitor(&mut tx, organisation, query.monitor.as_deref()).await?;
     filter.subject = monitor.map(|id| (SubjectKind::Monitor, id.to_string()));
-    let found = incidents::page(&mut tx, organisation, &filter, before, rows).await?;
+    let found = incidents::list_page(&mut tx, organisation, &filter, before, rows).await?;
     let Page { items, next_cursor } =
         Paged::new(found, &page, |incident| incident.id.to_string())?.0;
     Ok(Paged(Page { items: views(&mut tx, organisation, items).await?, next_cursor }))

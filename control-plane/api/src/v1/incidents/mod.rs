@@ -69,10 +69,10 @@ async fn views(
         incidents.iter().filter_map(|incident| incident.group_id).collect();
     let groups = match named.is_empty() {
         true => Vec::new(),
-        false => groups::some(tx, organisation, named.into_iter().collect()).await?,
+        false => groups::get_many(tx, organisation, named.into_iter().collect()).await?,
     };
     let receptions =
-        alerts::receptions(tx, organisation, incidents.iter().map(|it| it.id).collect()).await?;
+        alerts::load_delivery_statuses(tx, organisation, incidents.iter().map(|it| it.id).collect()).await?;
     let mut flapping = flapping::of(tx, organisation, &incidents).await?;
 
     let view = |incident: Incident| {

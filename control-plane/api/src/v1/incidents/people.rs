@@ -23,7 +23,7 @@ impl People {
         if ids.is_empty() {
             return Ok(Self::default());
         }
-        Ok(Self(users::emails(tx, organisation, ids).await?.into_iter().collect()))
+        Ok(Self(users::display_names(tx, organisation, ids).await?.into_iter().collect()))
     }
 
     /// Returns the API representation of a user.

@@ -55,12 +55,12 @@ async fn record(
         cut.push("events");
     }
 
-    let written = comments::page(tx, organisation, id, 0, limits::COMMENTS).await?;
+    let written = comments::list_page(tx, organisation, id, 0, limits::COMMENTS).await?;
     let deliveries = deliveries(tx, organisation, &incident, &events, &mut cut).await?;
     let authors = written.iter().map(|comment| comment.author_id);
     let people = People::of(tx, organisation, authors.chain(incident.acknowledged_by)).await?;
     let target =
-        notices::target(tx, organisation, incident.subject_kind, &incident.subject_id).await?;
+        notices::monitor_target(tx, organisation, incident.subject_kind, &incident.subject_id).await?;
     let group = match incident.group_id {
         Some(group) => shared_cause(tx, organisation, group, &mut cut).await?,
         None => None,
@@ -110,7 +110,7 @@ async fn shared_cause(
 ) -> Result<Option<Group>, Problem> {
     let Some(group) = groups::get(tx, organisation, id).await? else { return Ok(None) };
     let most = limits::GROUP_MEMBERS;
-    let mut members = incidents::of_groups(tx, organisation, vec![id], most + 1).await?;
+    let mut members = incidents::list_earliest_in_groups(tx, organisation, vec![id], most + 1).await?;
     if members.len() > usize::try_from(most).unwrap_or(usize::MAX) {
         members.pop();
         cut.push("incidents of its group");
@@ -156,7 +156,7 @@ async fn deliveries(
     let over = incident.resolved_at;
     let made =
         history::incident_deliveries(tx, organisation, incident.id, over, Timestamp::MAX).await?;
-    if made.len() >= usize::try_from(deliveries::OF_INCIDENT).unwrap_or(usize::MAX) {
+    if made.len() >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX) {
         cut.push("notices");
     }
 
@@ -167,7 +167,7 @@ async fn deliveries(
     }
 
     let mut deliveries = Vec::with_capacity(made.len());
-    for IncidentDelivery { delivery, at, through, .. } in made {
+    for IncidentDelivery { delivery, created_at: at, group_lead_id: through, .. } in made {
         let channel = names.get(&delivery.channel_id).cloned();
         let mut channel = channel.unwrap_or_else(|| "a deleted channel".to_owned());
         if through.is_some() {

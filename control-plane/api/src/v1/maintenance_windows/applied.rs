@@ -43,7 +43,7 @@ impl Applied for MaintenanceWindows {
         let new: New = new.into_result(Vec::new()).map_err(Problem::invalid)?;
         let (name, now) = (new.text.trim().to_owned(), tx.now().await?);
 
-        let present = MAINTENANCE_WINDOWS.lock_some(tx, caller.organisation, present).await?;
+        let present = MAINTENANCE_WINDOWS.lock_optional(tx, caller.organisation, present).await?;
         let (kept, other) = match present {
             Some(row) if has_schedule(&row, &new) => (Some(row), None),
             other => (None, other),
@@ -142,7 +142,7 @@ async fn change_of_file(
     let present = &row.suppression.matchers.monitors;
     let other = wanted.monitors.iter().take(MAX_SUPPRESSION_MONITORS);
     let other: Vec<String> = other.filter(|name| !present.contains(name)).cloned().collect();
-    let known = monitors::ids_of(tx, organisation, other.clone()).await?;
+    let known = monitors::ids_by_name(tx, organisation, other.clone()).await?;
     for name in other.iter().filter(|name| !known.contains_key(*name)) {
         let successor = row.name_changes.current_name(name);
         if present.iter().any(|one| one == successor) {

@@ -35,7 +35,7 @@ pub(super) async fn replace(
     seen.require(row.revision)?;
 
     let now = tx.now().await?;
-    if row.over_at() <= now {
+    if row.expires_at() <= now {
         return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
     }
     if is_over(&new, now) {
@@ -45,7 +45,7 @@ pub(super) async fn replace(
 
     let put = MaintenanceWindows::put(&mut tx, &api, caller, body, Some(id)).await?;
     let successor = put.id.map_or(id, SuppressionId::from_uuid);
-    sources::pass_on(&mut tx, caller.organisation, id, successor).await?;
+    sources::transfer(&mut tx, caller.organisation, id, successor).await?;
     tx.commit().await?;
     api.shared.wake.correlator.notify_one();
     resource::get::<MaintenanceWindow>(&api, caller, successor).await

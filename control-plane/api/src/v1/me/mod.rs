@@ -54,7 +54,7 @@ async fn me(
         second_factor: account.as_ref().is_some_and(|account| account.has_second_factor),
         has_password: account.as_ref().is_some_and(|account| account.has_password),
         provider: has_provider.then(|| oidc.name.clone()),
-        linked: identities::of_user(&mut tx, &oidc.issuer, whose).await?.is_some(),
+        linked: identities::find_by_user(&mut tx, &oidc.issuer, whose).await?.is_some(),
         email: account.map(|account| account.user.email).unwrap_or_default(),
         role: caller.role.into(),
         organisation,
@@ -81,7 +81,7 @@ async fn require_password(
     api.throttle.attempt(&origin, now).map_err(Problem::too_many_requests)?;
 
     let mut tx = api.shared.store.read().await?;
-    let stored = users::by_email(&mut tx, &user.email).await?.map(|(_, stored)| stored);
+    let stored = users::find_by_email(&mut tx, &user.email).await?.map(|(_, stored)| stored);
     drop(tx);
     if !api.passwords.matches(password, stored, true).await? {
         api.throttle.failed(&origin, hyperverge_control_base::clock::monotonic());

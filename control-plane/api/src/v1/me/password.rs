@@ -37,7 +37,7 @@ pub(super) async fn change(
     let mut tx = api.shared.store.begin().await?;
     access::change_password(&mut tx, &user, &password_hash, Some(family)).await?;
     let about = ("person", user.id, user.email.as_str());
-    audit::note(&mut tx, &caller, "changed the password of", about).await?;
+    audit::record_action(&mut tx, &caller, "changed the password of", about).await?;
     tx.commit().await?;
     send_account_mail_later(&api.shared, AccountMail::about_new_password(&user));
     Ok(StatusCode::NO_CONTENT)

@@ -68,7 +68,7 @@ pub(super) async fn begin(
     }
 
     let factor = TotpSecret::generate(&mut hyperverge_control_base::clock::rng());
-    second_factors::put(&mut tx, &api.shared.keys, whose, &factor).await?;
+    second_factors::set_secret(&mut tx, &api.shared.keys, whose, &factor).await?;
     tx.commit().await?;
 
     let url = factor.provisioning_url(&user.email);
@@ -100,14 +100,14 @@ pub(super) async fn confirm(
     let wrong =
         || Problem::field("code", "is not the present code; check the clock of your authenticator");
     let attempt = count_code(&api, &user)?;
-    let step = factor.verify(&code, hyperverge_control_base::clock::wall_ms()).ok_or_else(wrong)?;
+    let step = factor.verify(&code, hyperverge_control_base::clock::wall()).ok_or_else(wrong)?;
     api.throttle.succeeded(&attempt);
-    second_factors::used(&mut tx, whose, step).await?;
+    second_factors::mark_step_used(&mut tx, whose, step).await?;
 
     let codes = generate_recovery_codes(&mut hyperverge_control_base::clock::rng());
     let hashes = codes.iter().map(|code| hash_recovery_code(code)).collect();
-    second_factors::put_codes(&mut tx, user.organisation, user.id, hashes).await?;
-    audit::note(
+    second_factors::replace_recovery_codes(&mut tx, user.organisation, user.id, hashes).await?;
+    audit::record_action(
         &mut tx,
         &caller,
         "turned on the second factor of",
@@ -138,7 +138,7 @@ pub(super) async fn remove(
 
     let mut tx = api.shared.store.begin().await?;
     second_factors::remove(&mut tx, user.organisation, user.id).await?;
-    audit::note(&mut tx, &caller, "removed the second factor of", ("person", user.id, &user.email))
+    audit::record_action(&mut tx, &caller, "removed the second factor of", ("person", user.id, &user.email))
         .await?;
     tx.commit().await?;
 

@@ -38,8 +38,8 @@ pub(super) async fn list(
 ) -> Result<Json<Sessions>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let found = login_sessions::of_user(&mut tx, caller.organisation, caller.user, now).await?;
-    let session = |one: login_sessions::Standing| Session {
+    let found = login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
+    let session = |one: login_sessions::ActiveSession| Session {
         id: one.family.as_uuid(),
         client: one.client,
         began_at: ApiTimestamp::from(one.began_at),
@@ -59,7 +59,7 @@ pub(super) async fn end_all(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let none = SessionId::nil();
-    login_sessions::end_others(&mut tx, caller.organisation, caller.user, none, now).await?;
+    login_sessions::revoke_other_sessions(&mut tx, caller.organisation, caller.user, none, now).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -74,11 +74,11 @@ pub(super) async fn end(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let found = login_sessions::of_user(&mut tx, caller.organisation, caller.user, now).await?;
+    let found = login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
     if !found.iter().any(|one| one.family == id) {
         return Err(Problem::not_found("session"));
     }
-    login_sessions::end_family(&mut tx, caller.organisation, id, now).await?;
+    login_sessions::revoke_family(&mut tx, caller.organisation, id, now).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -16,14 +16,14 @@ pub(super) async fn warnings(
     organisation: OrganisationId,
     spec: &MonitorSpec,
 ) -> Result<Vec<String>, StoreError> {
-    let fleet = assignments::fleet(tx, organisation).await?;
+    let fleet = assignments::load_fleet(tx, organisation).await?;
     let monitor = Monitor::from_spec(MonitorId::nil(), 0, spec);
     let mut warnings = spec.warnings();
     for region in fleet.regions.iter().filter(|region| monitor.runs_in(region)) {
         // Skip agents that have never sent a heartbeat, because their capabilities are not yet
         // known.
         let agents = fleet.agents.iter().filter(|agent| {
-            agent.region_id == region.id && agent.takes_part() && agent.last_heartbeat_at.is_some()
+            agent.region_id == region.id && agent.is_enrolled() && agent.last_heartbeat_at.is_some()
         });
         let missing = agents.map(|agent| {
             let capabilities: BTreeSet<String> = agent.capabilities.iter().cloned().collect();

@@ -30,7 +30,7 @@ impl Monitors {
         monitor: &Monitor,
         draft: Draft<MonitorSpec>,
     ) -> bool {
-        monitor.whole_spec(&api.shared.keys, caller.organisation).is_ok_and(|present| {
+        monitor.decrypt_spec(&api.shared.keys, caller.organisation).is_ok_and(|present| {
             let draft = judge(draft, Some(&present));
             draft.problems.is_empty() && draft.value == present
         })

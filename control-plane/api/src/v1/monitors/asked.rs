@@ -13,7 +13,7 @@ use hyperverge_control_core::ids::{OrganisationId, RegionId, TrialId};
 use hyperverge_control_core::results::{NewResult, parse_result};
 use hyperverge_control_core::trial::predict_verdict;
 use hyperverge_control_store::results;
-use hyperverge_control_store::trials::{self, TrialAnswer};
+use hyperverge_control_store::trials::{self, TrialRegionResult};
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::ResultRow;
@@ -86,7 +86,7 @@ impl Asked {
     async fn after(&self, known: usize) -> Result<(types::Check, Progress), Problem> {
         loop {
             let mut tx = self.api.shared.store.read().await?;
-            let found = trials::answers(&mut tx, self.organisation, self.id).await?;
+            let found = trials::list_results(&mut tx, self.organisation, self.id).await?;
             drop(tx);
 
             let answers = found.iter().filter(|one| one.answer.is_some()).count();
@@ -116,17 +116,17 @@ pub(super) fn view(
     quorum: Quorum,
     trace_url: Option<&str>,
     mut missing: Vec<types::MissingRegion>,
-    answers: Vec<TrialAnswer>,
+    answers: Vec<TrialRegionResult>,
     is_over: bool,
 ) -> types::Check {
     let regions = u32::try_from(answers.len() + missing.len()).unwrap_or(u32::MAX);
     let (mut outcomes, mut items) = (Vec::new(), Vec::new());
-    for TrialAnswer { region, agent_id, answer } in answers {
+    for TrialRegionResult { region, agent_id, answer } in answers {
         match answer.as_deref().map(read) {
             Some(Some((outcome, row))) => {
                 outcomes.push(outcome);
                 items.push(super::results::result_view(
-                    results::seen((RegionId::nil(), region), agent_id, row),
+                    results::build_result((RegionId::nil(), region), agent_id, row),
                     trace_url,
                 ));
             }

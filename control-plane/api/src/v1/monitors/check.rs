@@ -44,7 +44,7 @@ pub(super) async fn check(
     }
 
     let now = tx.now().await?;
-    if confirmations::asked_by_people(&mut tx, organisation, now - millis(MINUTE)).await?
+    if confirmations::count_manual_rounds(&mut tx, organisation, now - millis(MINUTE)).await?
         >= CHECKS_A_MINUTE
     {
         return Err(Problem::too_many_requests(MINUTE / 4));
@@ -63,15 +63,15 @@ pub(super) async fn check(
         expires_at: now + millis(wait),
     };
     let burst =
-        confirmations::ask_for_person(&mut tx, organisation, &new, BURST_CAPABILITY).await?;
-    let regions = assignments::regions(&mut tx, organisation).await?;
+        confirmations::start_manual_round(&mut tx, organisation, &new, BURST_CAPABILITY).await?;
+    let regions = assignments::list_active_regions(&mut tx, organisation).await?;
     tx.commit().await?;
     api.shared.wake.confirmations.notify_one();
 
     let began = clock::monotonic();
     let (mut tx, asked) = loop {
         let mut tx = api.shared.store.read().await?;
-        let asked = confirmations::answered(&mut tx, organisation, burst).await?;
+        let asked = confirmations::load_round_progress(&mut tx, organisation, burst).await?;
         if asked.values().all(|answered| *answered) || began.elapsed() >= wait {
             break (tx, asked);
         }
@@ -79,7 +79,7 @@ pub(super) async fn check(
         tokio::time::sleep(TRIAL_POLL).await;
     };
 
-    let found = results::page(&mut tx, organisation, id, None, None, CHECKED_RESULTS).await?;
+    let found = results::list_page(&mut tx, organisation, id, None, None, CHECKED_RESULTS).await?;
     // A region may check several times to confirm a failure. Results are sorted newest first, so
     // keep each region's first entry.
     let mut seen = BTreeMap::new();
@@ -100,7 +100,7 @@ pub(super) async fn check(
         })
         .collect();
 
-    let outcomes: Vec<_> = seen.values().map(|result| history::outcome(result.outcome)).collect();
+    let outcomes: Vec<_> = seen.values().map(|result| history::decode_outcome(result.outcome)).collect();
     let count = u32::try_from(seen.len() + missing.len()).unwrap_or(u32::MAX);
     let verdict = predict_verdict(monitor.spec.policy.quorum, count, &outcomes).into();
     let trace_url = monitor.spec.trace_url.as_deref();
@@ -115,7 +115,7 @@ async fn arrived(api: &Api, organisation: OrganisationId, id: MonitorId) -> Resu
     while began.elapsed() < CHANGE_ARRIVES {
         let mut tx = api.shared.store.read().await?;
         let since = tx.now().await? - millis(MINUTE);
-        if !assignments::is_on_its_way(&mut tx, organisation, id, since).await? {
+        if !assignments::is_change_propagating(&mut tx, organisation, id, since).await? {
             break;
         }
         drop(tx);

@@ -68,7 +68,7 @@ async fn original(
     let monitor = monitors::get(&mut tx, caller.organisation, id).await?;
     let monitor =
         monitor.ok_or_else(|| Problem::field("clone_of", "must be the id of a monitor"))?;
-    Ok(monitor.whole_spec(&api.shared.keys, caller.organisation).ok())
+    Ok(monitor.decrypt_spec(&api.shared.keys, caller.organisation).ok())
 }
 
 /// Validates and stores a new monitor.
@@ -105,7 +105,7 @@ pub(super) async fn admit(
 
     let id = hyperverge_control_base::clock::new_id();
     if !filled.secrets.is_empty() {
-        uses::set(tx, organisation, id, &filled.secrets).await?;
+        uses::replace(tx, organisation, id, &filled.secrets).await?;
     }
     Ok((id, spec))
 }
@@ -122,7 +122,7 @@ pub(super) async fn store(
     for &(id, spec) in all {
         heartbeat::expect(tx, api, (organisation, id), spec, now).await?;
         if !spec.agree.is_empty() {
-            comparisons::expect(tx, (organisation, id), true).await?;
+            comparisons::set_enabled(tx, (organisation, id), true).await?;
         }
     }
     Ok(())

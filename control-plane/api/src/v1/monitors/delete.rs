@@ -11,7 +11,7 @@ use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::incident::ClosureReason;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::evaluation;
-use hyperverge_control_store::audit::{self, Act, Diff};
+use hyperverge_control_store::audit::{self, AuditEvent, Diff};
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::{Tx, references};
 
@@ -46,7 +46,7 @@ pub(super) async fn delete(
 
 /// Deletes a monitor that the caller has already locked.
 pub(super) async fn end(tx: &mut Tx, caller: &Caller, monitor: &Monitor) -> Result<(), Problem> {
-    let dependents = references::dependents(tx, caller.organisation, &monitor.spec.name).await?;
+    let dependents = references::find_dependents(tx, caller.organisation, &monitor.spec.name).await?;
     if !dependents.is_empty() {
         return Err(needed_by(dependents.iter().map(|(_, name)| &**name)));
     }
@@ -68,7 +68,7 @@ pub(super) async fn end_all(tx: &mut Tx, caller: &Caller, all: &[Monitor]) -> Re
     monitors::delete_all(tx, caller.organisation, all, now).await?;
     let acts = all.iter().map(|monitor| {
         let (id, name) = (monitor.id.to_string(), &*monitor.spec.name);
-        Act { action: "deleted", kind: "monitor", id, name, changes: Diff::default() }
+        AuditEvent { action: "deleted", kind: "monitor", id, name, changes: Diff::default() }
     });
     Ok(audit::record_all(tx, caller, acts.collect()).await?)
 }

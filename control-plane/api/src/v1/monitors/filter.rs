@@ -56,10 +56,10 @@ impl MonitorsQuery {
         };
 
         let mut found = match filter.is_empty() {
-            true => monitors::page(tx, organisation, &after, rows).await?,
-            false => monitors_found::page(tx, organisation, &filter, &after, rows).await?,
+            true => monitors::list_page(tx, organisation, &after, rows).await?,
+            false => monitors_found::list_page(tx, organisation, &filter, &after, rows).await?,
         };
-        hyperverge_control_store::states::show(tx, organisation, &mut found).await?;
+        hyperverge_control_store::states::apply_display_verdicts(tx, organisation, &mut found).await?;
         Ok((page, found))
     }
 }

@@ -30,11 +30,11 @@ pub(super) async fn heartbeat(
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let monitor = with_job(monitors::get(&mut tx, organisation, id).await?)?;
-    let key = heartbeats::key(&mut tx, &api.shared.keys, (organisation, id)).await?;
+    let key = heartbeats::load_key(&mut tx, &api.shared.keys, (organisation, id)).await?;
     let now = tx.now().await?;
-    let known = heartbeats::reported(&mut tx, organisation, vec![id]).await?;
+    let known = heartbeats::load_states(&mut tx, organisation, vec![id]).await?;
     let known = known.into_values().next().unwrap_or_default();
-    let reports = heartbeats::reports(&mut tx, organisation, id).await?;
+    let reports = heartbeats::list_reports(&mut tx, organisation, id).await?;
     Ok(Json(types::Heartbeat {
         url: key.filter(|_| caller.role >= Role::Editor).map(|key| url(&api, &key)),
         due_at: ApiTimestamp::from(job_status(&monitor.spec, &known, now).due_at),
@@ -64,7 +64,7 @@ pub(super) async fn rotate_key(
     let monitor = with_job(monitors::lock(&mut tx, caller.organisation, id).await?)?;
     let key = new_key();
     heartbeats::set_key(&mut tx, &api.shared.keys, (caller.organisation, id), &key).await?;
-    audit::note(&mut tx, &caller, "made a new key for", ("monitor", id, &monitor.spec.name))
+    audit::record_action(&mut tx, &caller, "made a new key for", ("monitor", id, &monitor.spec.name))
         .await?;
     tx.commit().await?;
     Ok(Json(types::NewHeartbeatUrl { url: url(&api, &key) }))
@@ -97,7 +97,7 @@ pub(super) async fn expect(
     if spec.kind != Kind::Heartbeat {
         return Ok(());
     }
-    heartbeats::expect(tx, &api.shared.keys, job, &new_key(), now).await
+    heartbeats::register(tx, &api.shared.keys, job, &new_key(), now).await
 }
 
 /// Carries a heartbeat monitor's state over to its new specification. Must be called before the
@@ -112,11 +112,11 @@ pub(super) async fn edit(
         return Ok(());
     }
 
-    let wait = api.shared.settings().correlator.group_wait_ms();
+    let wait = api.shared.settings().correlator.group_wait();
     let now = tx.now().await?;
     let Some(LockedJob { spec, mut reported, .. }) = lock_job(tx, job, wait, now).await? else {
         return Ok(());
     };
     reported.apply_edit(&spec, after, tx.now().await?);
-    heartbeats::put(tx, job, &reported).await
+    heartbeats::save_state(tx, job, &reported).await
 }

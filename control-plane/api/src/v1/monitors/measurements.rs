@@ -54,18 +54,18 @@ pub(super) async fn measurements(
 ) -> Result<Json<MeasurementsView>, Problem> {
     let (organisation, region) = (caller.organisation, query.region.as_deref());
     let mut tx = api.shared.store.read().await?;
-    if !monitors::existed(&mut tx, organisation, id).await? {
+    if !monitors::ever_existed(&mut tx, organisation, id).await? {
         return Err(Problem::not_found("monitor"));
     }
     named::region(&mut tx, organisation, region).await?;
 
     let Steps { from, step, points } = query.steps(tx.now().await?)?;
     let range = from.to_micros()..=(from + step * points as i64).to_micros() - Micros::MICROSECOND;
-    let regions = series::of_monitor(&mut tx, organisation, id, region).await?;
+    let regions = series::list_for_monitor(&mut tx, organisation, id, region).await?;
     let (most, mut series, mut cut_at) = (MEASURED_CHECKS / regions.len().max(1), Vec::new(), None);
     for one in regions {
         let checks =
-            results::span(&mut tx, &one, range.clone(), Direction::NewestFirst, most).await?;
+            results::load_range(&mut tx, &one, range.clone(), Direction::NewestFirst, most).await?;
         cut_at = cut_at.max(checks.get(most - 1).map(|oldest| oldest.row.due.to_millis()));
         let mut chart = MeasurementChart::new(from, step, points);
         checks.iter().filter(|check| !check.is_undated()).for_each(|check| chart.add(&check.row));

@@ -119,7 +119,7 @@ fn judge(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<Monit
         Err(broken) => (spec, merge_problems(problems, broken)),
     };
     let problems = validate_monitor(&value, stored, problems);
-    let problems = merge_problems(problems, feasible::problems(&value, stored));
+    let problems = merge_problems(problems, feasible::validate(&value, stored));
     Draft { problems, value }
 }
 

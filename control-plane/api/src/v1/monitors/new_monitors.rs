@@ -6,7 +6,7 @@ use crate::v1::apply::Put;
 use crate::{Api, Problem};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_store::audit::{self, Act, Diff};
+use hyperverge_control_store::audit::{self, AuditEvent, Diff};
 use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -57,7 +57,7 @@ impl NewMonitors {
         for (id, spec, changes) in &mut waiting {
             specs.push((*id, &*spec));
             let (id, changes) = (id.to_string(), std::mem::take(changes));
-            acts.push(Act { action: "created", kind: "monitor", id, name: &spec.name, changes });
+            acts.push(AuditEvent { action: "created", kind: "monitor", id, name: &spec.name, changes });
         }
 
         create::store(tx, api, caller.organisation, &specs).await?;

@@ -42,7 +42,7 @@ pub(super) async fn overview(
         Paged::new(rows, &query, |monitor| monitor.spec.name.clone())?.0;
 
     let ids: Vec<MonitorId> = items.iter().map(|monitor| monitor.id).collect();
-    let seen = states::overview(&mut tx, caller.organisation, &ids, now).await?;
+    let seen = states::load_overviews(&mut tx, caller.organisation, &ids, now).await?;
     let mut seen: BTreeMap<MonitorId, types::MonitorRegions> =
         seen.into_iter().map(|seen| (seen.monitor_id, FromStored::from_stored(seen))).collect();
     let items = items.into_iter().filter_map(|monitor| {

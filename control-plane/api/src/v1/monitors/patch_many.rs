@@ -130,7 +130,7 @@ impl SelectMonitors {
             let filter = Filter { labels, ..Filter::default() };
             let limit = i64::try_from(most + 1).unwrap_or(i64::MAX);
             let mut tx = api.shared.store.read().await?;
-            let found = monitors_found::page(&mut tx, organisation, &filter, "", limit).await?;
+            let found = monitors_found::list_page(&mut tx, organisation, &filter, "", limit).await?;
             ids = found.into_iter().map(|monitor| monitor.id).collect();
         }
 

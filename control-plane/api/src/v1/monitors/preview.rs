@@ -88,7 +88,7 @@ impl Drop for PreviewReader {
                 tx.commit().await
             };
             if let Err(error) = deleted.await {
-                let error = telemetry::chain(&error);
+                let error = telemetry::error_chain(&error);
                 warn!(trial = %id, error, "a preview stays until its trial is deleted");
             }
         });

@@ -23,7 +23,7 @@ pub(in crate::v1) async fn prune(
     ids: Vec<MonitorId>,
 ) -> Result<Vec<Pruned>, Problem> {
     let locked = monitors::lock_all(tx, caller.organisation, ids).await?;
-    let parents = references::parents(tx, caller.organisation).await?;
+    let parents = references::load_dependencies(tx, caller.organisation).await?;
     let needed = needed(&parents, locked.iter().map(|(_, name)| name.as_str()).collect());
     let pruned = locked.into_iter().map(|(id, name)| {
         let refusal = needed.get(name.as_str()).map(|children| needed_by(children.iter().copied()));
@@ -33,7 +33,7 @@ pub(in crate::v1) async fn prune(
 
     for batch in pruned.chunks(BULK_BATCH) {
         let ids = batch.iter().filter(|one| one.refusal.is_none()).map(|one| one.id).collect();
-        let batch = monitors::these(tx, caller.organisation, ids).await?;
+        let batch = monitors::get_many(tx, caller.organisation, ids).await?;
         end_all(tx, &caller, &batch).await?;
     }
     Ok(pruned)

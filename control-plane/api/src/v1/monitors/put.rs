@@ -21,7 +21,7 @@ use hyperverge_control_core::incident::ClosureReason;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::{redact, restore};
 use hyperverge_control_services::evaluation;
-use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::audit::{self, AuditEvent};
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::named_secrets::uses;
 use hyperverge_control_store::{Tx, comparisons};
@@ -65,7 +65,7 @@ pub(super) async fn replace(
     seen.require(monitor.revision)?;
 
     let mut revised = revise(&mut tx, api, caller, monitor, change).await?;
-    hyperverge_control_store::states::show(
+    hyperverge_control_store::states::apply_display_verdicts(
         &mut tx,
         organisation,
         std::slice::from_mut(&mut revised.monitor),
@@ -101,8 +101,8 @@ pub(super) async fn revise(
     change: impl FnOnce(&MonitorSpec) -> Result<Draft<MonitorSpec>, Problem>,
 ) -> Result<Revised, Problem> {
     let (id, organisation, keys) = (monitor.id, caller.organisation, &api.shared.keys);
-    let present = monitor.whole_spec(keys, organisation).inspect_err(|error| {
-        let error = telemetry::chain(error);
+    let present = monitor.decrypt_spec(keys, organisation).inspect_err(|error| {
+        let error = telemetry::error_chain(error);
         error!(monitor = %id, error, "the stored secrets cannot be decrypted; enter them again");
     });
     let present = present.ok();
@@ -125,7 +125,7 @@ pub(super) async fn revise(
 
     let before = monitor.spec.clone();
     monitor.revision += 1;
-    uses::set(tx, organisation, id, &filled.secrets).await?;
+    uses::replace(tx, organisation, id, &filled.secrets).await?;
     monitors::replace(tx, keys, organisation, id, monitor.revision, &spec, now)
         .await
         .map_err(name_taken)?;
@@ -133,7 +133,7 @@ pub(super) async fn revise(
         rename.follow(&mut Context { tx, caller, now }, keys).await?;
     }
     heartbeat::expect(tx, api, (organisation, id), &spec, now).await?;
-    comparisons::expect(tx, (organisation, id), !spec.agree.is_empty()).await?;
+    comparisons::set_enabled(tx, (organisation, id), !spec.agree.is_empty()).await?;
     let monitor =
         monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))?;
 
@@ -145,7 +145,7 @@ pub(super) async fn revise(
     }
 
     let (id, name) = (id.to_string(), &monitor.spec.name);
-    let act = Act { action: "changed", kind: "monitor", id, name, changes: changes.clone() };
+    let act = AuditEvent { action: "changed", kind: "monitor", id, name, changes: changes.clone() };
     audit::record(tx, &caller, act).await?;
     let warnings = ability::warnings(tx, organisation, &monitor.spec).await?;
     Ok(Revised { monitor, warnings, is_new: true, changes })

@@ -24,7 +24,7 @@ pub(super) async fn require(
     let mut problems = Vec::new();
     if !spec.runs_in_all_regions() {
         for (index, name) in names(&spec.regions, limits::MAX_REGIONS) {
-            let rule = match regions::by_name(tx, organisation, name).await? {
+            let rule = match regions::find_by_name(tx, organisation, name).await? {
                 Some(region) if region.retired_at.is_none() => continue,
                 Some(_) => "names a retired region",
                 None => "names a region that does not exist",
@@ -33,7 +33,7 @@ pub(super) async fn require(
         }
     }
 
-    for index in channels::lock_names(tx, organisation, &spec.notify).await? {
+    for index in channels::lock_by_names(tx, organisation, &spec.notify).await? {
         let rule = "names a channel that does not exist";
         problems.push(FieldProblem::new(format!("notify[{index}]"), rule));
     }
@@ -41,11 +41,11 @@ pub(super) async fn require(
     let parents = || names(&spec.depends_on, limits::MAX_DEPENDENCIES);
     let is_new = |name: &&String| stored.is_none_or(|stored| !stored.depends_on.contains(name));
     let new = parents().map(|(_, name)| name).filter(is_new).cloned().collect();
-    references::hold(tx, organisation, new).await?;
+    references::lock_referenced_monitors(tx, organisation, new).await?;
     for (index, name) in parents() {
         // A monitor that is being renamed can't depend on its old name, which will no longer exist.
         let is_given_up = stored.is_some_and(|stored| stored.name == *name && spec.name != *name);
-        if is_given_up || monitors::by_name(tx, organisation, name).await?.is_none() {
+        if is_given_up || monitors::find_by_name(tx, organisation, name).await?.is_none() {
             problems.push(unknown_parent(index));
         }
     }

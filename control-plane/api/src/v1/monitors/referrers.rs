@@ -32,7 +32,7 @@ pub(super) async fn references(
     let name = monitor.ok_or_else(|| Problem::not_found("monitor"))?.spec.name;
 
     let referrers = Referrers::read(&mut tx, organisation, Some(&name)).await?;
-    let dependents = stored::dependents(&mut tx, organisation, &name).await?;
+    let dependents = stored::find_dependents(&mut tx, organisation, &name).await?;
     let truncated = dependents.len() > LISTED_DEPENDENTS;
     let dependents = dependents.into_iter().take(LISTED_DEPENDENTS);
     let dependents = dependents.map(|(id, name)| reference("monitor", id, name));
@@ -52,7 +52,7 @@ impl Referrers {
         name: Option<&str>,
     ) -> Result<Self, StoreError> {
         let now = tx.now().await?;
-        let found = stored::candidates(tx, organisation, name, now).await?;
+        let found = stored::find_candidates(tx, organisation, name, now).await?;
         let pages = found.pages.into_iter().map(|row| {
             let monitors = row.page.monitor_names();
             (reference("status-page", row.id, row.page.name), monitors)

@@ -35,7 +35,7 @@ impl FromStored<RegionItem> for types::RegionState {
             ),
             reason: item.reason,
             message: item.message,
-            no_vote: item.no_vote.map(|why| why.description().to_owned()),
+            no_vote: item.no_vote_reason.map(|why| why.description().to_owned()),
             duration: item.phases.map(|phases| millis(phases.total())),
             phases: item.phases.map(phases),
             details: item.details.as_deref().and_then(read_details),

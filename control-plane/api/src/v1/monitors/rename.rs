@@ -12,7 +12,7 @@ use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, StatusPageId};
 use hyperverge_control_core::notification::name_changes::replace_name;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
-use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::audit::{self, AuditEvent};
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::status_pages::STATUS_PAGES;
 use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
@@ -40,7 +40,7 @@ impl Rename {
             return Ok(None);
         }
 
-        let found = references::dependents(tx, organisation, &from).await?;
+        let found = references::find_dependents(tx, organisation, &from).await?;
         let mut ids: Vec<MonitorId> = found.into_iter().map(|(id, _)| id).collect();
         // Lock in ID order, as bulk updates do, to avoid deadlocks.
         ids.sort_unstable();
@@ -64,7 +64,7 @@ impl Rename {
         for dependent in &self.dependents {
             self.in_dependent(at, keys, dependent).await?;
         }
-        let found = references::candidates(at.tx, organisation, Some(&self.from), at.now).await?;
+        let found = references::find_candidates(at.tx, organisation, Some(&self.from), at.now).await?;
         for row in &found.suppressions {
             self.in_suppression(at, row).await?;
         }
@@ -83,7 +83,7 @@ impl Rename {
         dependent: &Monitor,
     ) -> Result<(), Problem> {
         let (organisation, id, name) = (at.caller.organisation, dependent.id, &dependent.spec.name);
-        let mut spec = dependent.whole_spec(keys, organisation).map_err(|_| {
+        let mut spec = dependent.decrypt_spec(keys, organisation).map_err(|_| {
             let rule = format!(
                 "is in `depends_on` of {name}, whose secrets cannot be decrypted; enter them again"
             );
@@ -97,7 +97,7 @@ impl Rename {
 
         let changes =
             Diff::between(&Field::DependsOn(&before), &Field::DependsOn(&spec.depends_on));
-        let act = Act { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
+        let act = AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
         Ok(audit::record(at.tx, &at.caller, act).await?)
     }
 

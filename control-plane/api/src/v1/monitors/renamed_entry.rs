@@ -6,7 +6,7 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::name_changes::replace_name;
-use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::audit::{self, AuditEvent};
 use hyperverge_control_store::{monitors, states};
 use hyperverge_protocol::monitor::MonitorSpec;
 
@@ -32,7 +32,7 @@ pub(in crate::v1) async fn rename_entry(
 
     for (id, name) in &locked {
         let Some(monitor) = monitors::get(at.tx, organisation, *id).await? else { continue };
-        let mut spec = monitor.whole_spec(keys, organisation).map_err(|_| {
+        let mut spec = monitor.decrypt_spec(keys, organisation).map_err(|_| {
             Problem::conflict(format!(
                 "the secrets of {name} cannot be decrypted; enter them again"
             ))
@@ -43,7 +43,7 @@ pub(in crate::v1) async fn rename_entry(
         let changes = Diff::between(&field(&before), &field(list(&mut spec).as_slice()));
         let revision = monitor.revision + 1;
         monitors::replace(at.tx, keys, organisation, *id, revision, &spec, at.now).await?;
-        let act = Act { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
+        let act = AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
         audit::record(at.tx, &at.caller, act).await?;
     }
     Ok(())

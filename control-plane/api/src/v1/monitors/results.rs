@@ -11,7 +11,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
-use hyperverge_control_store::results::{self, Filter, Outcomes, Position, StoredResult};
+use hyperverge_control_store::results::{self, Filter, OutcomeSet, Position, StoredResult};
 use hyperverge_control_store::{Tx, history, monitors};
 use hyperverge_protocol::failure::FailureDetails;
 use hyperverge_protocol::monitor::trace_link;
@@ -51,16 +51,16 @@ impl ResultsQuery {
         if from >= to {
             return Err(Problem::field("from", "must be before to"));
         }
-        let outcomes = self.outcome.as_deref().map_or(Ok(Outcomes::ALL), outcomes)?;
+        let outcomes = self.outcome.as_deref().map_or(Ok(OutcomeSet::ALL), outcomes)?;
         Ok(Filter {
             region: self.region.as_deref(),
             outcomes,
-            due_us: from..=to - Micros::MICROSECOND,
+            due: from..=to - Micros::MICROSECOND,
         })
     }
 }
 
-fn outcomes(list: &str) -> Result<Outcomes, Problem> {
+fn outcomes(list: &str) -> Result<OutcomeSet, Problem> {
     const RULE: &str = "must be ok, degraded, fail, policy or unsupported, or a list with commas";
     let outcome = |word: &str| match word.trim().to_ascii_lowercase().as_str() {
         "ok" => Ok(Outcome::Ok),
@@ -70,7 +70,7 @@ fn outcomes(list: &str) -> Result<Outcomes, Problem> {
         "unsupported" => Ok(Outcome::Unsupported),
         _ => Err(Problem::field("outcome", RULE)),
     };
-    list.split(',').map(outcome).collect::<Result<Vec<_>, _>>().map(Outcomes::of)
+    list.split(',').map(outcome).collect::<Result<Vec<_>, _>>().map(OutcomeSet::new)
 }
 
 /// Lists a monitor's check results, newest first. Results of deleted monitors remain available
@@ -91,7 +91,7 @@ pub(super) async fn results(
     let limit = usize::try_from(page.limit()?).unwrap_or(0);
 
     let mut tx = api.shared.store.read().await?;
-    if !monitors::existed(&mut tx, organisation, id).await? {
+    if !monitors::ever_existed(&mut tx, organisation, id).await? {
         return Err(Problem::not_found("monitor"));
     }
     named::region(&mut tx, organisation, filter.region).await?;
@@ -103,7 +103,7 @@ pub(super) async fn results(
 }
 
 fn key(position: Position) -> String {
-    let Position { due_us, region_id, burst_id, burst_index } = position;
+    let Position { due: due_us, region_id, burst_id, burst_index } = position;
     format!(
         "{due_us}.{}.{}.{burst_index}",
         region_id.as_uuid().simple(),
@@ -116,7 +116,7 @@ fn position(key: &str) -> Result<Position, Problem> {
     let read = || {
         let [due_us, region_id, burst_id, burst_index] = parts.as_slice() else { return None };
         Some(Position {
-            due_us: TimestampMicros::from_micros(due_us.parse().ok()?),
+            due: TimestampMicros::from_micros(due_us.parse().ok()?),
             region_id: region_id.parse().ok()?,
             burst_id: burst_id.parse().ok()?,
             burst_index: burst_index.parse().ok()?,
@@ -157,10 +157,10 @@ pub(in crate::v1) fn result_view(
         // ID in this column.
         burst_id: (result.burst_index > 0).then_some(result.position.burst_id.as_uuid()),
         burst_index: result.burst_index,
-        due_at: ApiTimestamp::from(result.due_us.to_millis()),
-        started_at: ApiTimestamp::from(result.started_us.to_millis()),
-        ended_at: ApiTimestamp::from(result.ended_us.to_millis()),
-        outcome: history::outcome(result.outcome).into(),
+        due_at: ApiTimestamp::from(result.due.to_millis()),
+        started_at: ApiTimestamp::from(result.started.to_millis()),
+        ended_at: ApiTimestamp::from(result.ended.to_millis()),
+        outcome: history::decode_outcome(result.outcome).into(),
         blocked_destination: blocked_destination(
             result.reason.as_deref(),
             result.message.as_deref(),
@@ -192,7 +192,7 @@ mod tests {
     #[test]
     fn a_key_is_read_back_as_the_position_it_was_made_of() {
         let made = Position {
-            due_us: TimestampMicros::from_micros(1_700_000_000_000_001),
+            due: TimestampMicros::from_micros(1_700_000_000_000_001),
             region_id: RegionId::from_u128(5),
             burst_id: ConfirmationId::nil(),
             burst_index: 2,

@@ -63,7 +63,7 @@ pub(super) async fn require_with(
     {
         return Err(Problem::forbidden_field(problem));
     }
-    match feasible::key_problems(&filled) {
+    match feasible::validate_tls_key(&filled) {
         problems if problems.is_empty() => Ok(Filled { spec: filled, secrets: ids }),
         problems => Err(Problem::invalid(problems)),
     }

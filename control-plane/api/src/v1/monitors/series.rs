@@ -117,7 +117,7 @@ pub(super) async fn series(
 ) -> Result<Json<SeriesView>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    if !monitors::existed(&mut tx, organisation, id).await? {
+    if !monitors::ever_existed(&mut tx, organisation, id).await? {
         return Err(Problem::not_found("monitor"));
     }
     let region = query.region.as_deref();
@@ -126,9 +126,9 @@ pub(super) async fn series(
     let now = tx.now().await?;
     let Steps { from, step, points } = query.steps(now)?;
     let mut regions = Vec::new();
-    for series in series::of_monitor(&mut tx, organisation, id, region).await? {
+    for series in series::list_for_monitor(&mut tx, organisation, id, region).await? {
         let (from_us, step_us) = (from.to_micros(), step.to_micros());
-        let chart = charts::chart(&mut tx, &series, from_us, step_us, points).await?;
+        let chart = charts::load_chart(&mut tx, &series, from_us, step_us, points).await?;
         let (good, all) = chart.success_and_total_counts();
         regions.push(RegionSeriesView {
             region: series.region,

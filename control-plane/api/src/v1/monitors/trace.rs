@@ -34,8 +34,8 @@ pub(super) async fn trace(
     loop {
         let mut tx = api.shared.store.read().await?;
         let now = tx.now().await?;
-        let found = traces::of_request(&mut tx, caller.organisation, request, now).await?;
-        if traces::have_ended(&found) {
+        let found = traces::list_for_request(&mut tx, caller.organisation, request, now).await?;
+        if traces::all_finished(&found) {
             return Ok(Json(types::Paths {
                 items: found.into_iter().map(FromStored::from_stored).collect(),
             }));
@@ -62,11 +62,11 @@ async fn ask(
     }
 
     let (request_id, now) = (clock::new_id(), tx.now().await?);
-    if traces::requests(&mut tx, organisation, now - millis(MINUTE)).await? >= TRACES_A_MINUTE {
+    if traces::count_requests(&mut tx, organisation, now - millis(MINUTE)).await? >= TRACES_A_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
 
-    let Some(sources) = traces::sources(&mut tx, organisation, vec![id]).await?.remove(&id) else {
+    let Some(sources) = traces::load_sources(&mut tx, organisation, vec![id]).await?.remove(&id) else {
         return Err(Problem::conflict(
             "no region has checked the monitor since its last change, so its address is unknown",
         ));

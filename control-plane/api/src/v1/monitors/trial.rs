@@ -56,7 +56,7 @@ pub(super) async fn check(
         Some(id) => monitors::get(&mut tx, organisation, id).await?,
         None => None,
     };
-    let stored = stored.and_then(|monitor| monitor.whole_spec(keys, organisation).ok());
+    let stored = stored.and_then(|monitor| monitor.decrypt_spec(keys, organisation).ok());
 
     let sent = draft.value.clone();
     let draft = judge(draft, stored.as_ref());
@@ -71,26 +71,26 @@ pub(super) async fn check(
     }
 
     let (now, minute) = (tx.now().await?, millis(MINUTE));
-    if trials::recent(&mut tx, organisation, caller.user, now - minute).await? >= TRIALS_A_MINUTE {
+    if trials::count_recent_by_user(&mut tx, organisation, caller.user, now - minute).await? >= TRIALS_A_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
 
-    let fleet = assignments::fleet(&mut tx, organisation).await?;
+    let fleet = assignments::load_fleet(&mut tx, organisation).await?;
     let (agents, missing) = choose(&fleet, &spec);
     let wait = spec.timeout().0 + TRIAL_GRACE;
     let (id, spec_json) = (clock::new_id(), json(&spec)?);
     let new = NewTrial {
         organisation_id: organisation,
         id,
-        asked_by: caller.user,
-        asked_at: now,
+        requested_by: caller.user,
+        requested_at: now,
         expires_at: now + millis(wait),
         test: None,
         preview: query.preview,
         spec_json: &spec_json,
     };
-    trials::forget(&mut tx, organisation, now - minute).await?;
-    trials::ask(&mut tx, keys, &new, &agents).await?;
+    trials::delete_expired(&mut tx, organisation, now - minute).await?;
+    trials::enqueue(&mut tx, keys, &new, &agents).await?;
     tx.commit().await?;
     api.shared.wake.trials.notify_one();
 

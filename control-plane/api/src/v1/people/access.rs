@@ -9,7 +9,7 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::UserId;
-use hyperverge_control_store::access::{self, Issued};
+use hyperverge_control_store::access::{self, IssuedCredentials};
 use hyperverge_control_store::{self as store, login_sessions, users};
 
 /// Lists the sessions, tokens and invitations that would be revoked by removing a user.
@@ -25,11 +25,11 @@ pub(super) async fn access(
     let now = tx.now().await?;
     let user = users::get(&mut tx, organisation, id).await?;
     let user = user.ok_or_else(|| Problem::not_found("person"))?;
-    let mut tokens = store::api_tokens::all(&mut tx, organisation).await?;
+    let mut tokens = store::api_tokens::list(&mut tx, organisation).await?;
     tokens.retain(|token| token.person_id == id && token.expires_at.is_none_or(|at| at > now));
-    let Issued { invitations, enrollment_tokens } = access::issued(&mut tx, &user).await?;
+    let IssuedCredentials { invitations, enrollment_tokens } = access::issued_credentials(&mut tx, &user).await?;
     Ok(Json(types::PersonAccess {
-        sessions: login_sessions::of_user(&mut tx, organisation, id, now).await?.len(),
+        sessions: login_sessions::list_for_user(&mut tx, organisation, id, now).await?.len(),
         api_tokens: api_tokens::views(&mut tx, organisation, tokens).await?,
         invitations: invitations.into_iter().map(types::OpenInvitation::from_stored).collect(),
         enrollment_tokens: enrollment_tokens.into_iter().map(FromStored::from_stored).collect(),

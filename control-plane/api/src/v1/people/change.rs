@@ -32,12 +32,12 @@ pub(super) async fn change(
 
     require_another_owner(&mut tx, &user).await?;
     access::change_role(&mut tx, &user, role).await?;
-    identities::note_role_by_admin(&mut tx, (user.organisation, id)).await?;
+    identities::mark_role_set_by_admin(&mut tx, (user.organisation, id)).await?;
     if role == Role::Owner {
         // Lift any SSO suspension. Owners can't be suspended, so that someone always has access.
         access::resume(&mut tx, &user).await?;
     }
-    audit::role_change(&mut tx, &(&caller).into(), &user, role).await?;
+    audit::record_role_change(&mut tx, &(&caller).into(), &user, role).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

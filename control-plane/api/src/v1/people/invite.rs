@@ -12,7 +12,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::people::email;
 use hyperverge_control_services::auth::{methods, opaque};
 use hyperverge_control_services::notify::{AccountMail, send_account_mail};
-use hyperverge_control_store::audit::{self, Act, Diff, Field};
+use hyperverge_control_store::audit::{self, AuditEvent, Diff, Field};
 use hyperverge_control_store::links::{self, INVITATION, Link};
 use hyperverge_control_store::{accounts, organisations, users};
 
@@ -32,10 +32,10 @@ pub(super) async fn invite(
     Grantor::lock(&mut tx, &caller).await?.require_at_most(role)?;
     let now = tx.now().await?;
 
-    if users::by_email(&mut tx, &email).await?.is_some() {
+    if users::find_by_email(&mut tx, &email).await?.is_some() {
         return Err(Problem::taken("email", "already has an account"));
     }
-    let open = links::invitations(&mut tx, organisation, now).await?.len();
+    let open = links::list_invitations(&mut tx, organisation, now).await?.len();
     if accounts::count(&mut tx, organisation).await? + open >= PEOPLE {
         return Err(Problem::conflict(format!("an organisation may have at most {PEOPLE} people")));
     }
@@ -49,13 +49,13 @@ pub(super) async fn invite(
         created_at: now,
         expires_at: now + INVITATION_LIFE_MS,
     };
-    links::put(&mut tx, INVITATION, &link, hash).await?;
+    links::replace(&mut tx, INVITATION, &link, hash).await?;
     let changes = Diff::added(&Field::Role(role));
-    let act = Act { action: "invited", kind: "person", id: String::new(), name: &email, changes };
+    let act = AuditEvent { action: "invited", kind: "person", id: String::new(), name: &email, changes };
     audit::record(&mut tx, &caller, act).await?;
 
     let name = organisations::name(&mut tx, organisation).await?.unwrap_or_default();
-    let inviter = links::author(&mut tx, &link).await?.unwrap_or_else(|| "An admin".to_owned());
+    let inviter = links::creator_email(&mut tx, &link).await?.unwrap_or_else(|| "An admin".to_owned());
     let settings = api.shared.settings();
     let step = match methods::allows_passwords(&mut tx, &settings.oidc, organisation).await? {
         true => "choose a password",
@@ -97,10 +97,10 @@ pub(super) async fn withdraw(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let email = email.trim().to_lowercase();
-    if !links::forget(&mut tx, caller.organisation, INVITATION, &email).await? {
+    if !links::delete(&mut tx, caller.organisation, INVITATION, &email).await? {
         return Err(Problem::not_found("invitation"));
     }
-    audit::note(&mut tx, &caller, "withdrew the invitation of", ("person", "", &email)).await?;
+    audit::record_action(&mut tx, &caller, "withdrew the invitation of", ("person", "", &email)).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -25,14 +25,14 @@ pub(super) async fn list(
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let has_provider = methods::has_provider(&mut tx, oidc, organisation).await?;
-    let linked = identities::all(&mut tx, &oidc.issuer, organisation).await?;
+    let linked = identities::list(&mut tx, &oidc.issuer, organisation).await?;
     let mut linked: BTreeMap<UserId, Identity> =
         linked.into_iter().map(|one| (one.user_id, one)).collect();
 
     let member = |account: Account| {
         let identity = linked.remove(&account.user.id);
         let confirmed_at = identity.as_ref().and_then(|identity| identity.confirmed_at);
-        let may_be_theirs = !account.has_password || account.may_be_of_provider();
+        let may_be_theirs = !account.has_password || account.may_be_legacy_sso_account();
         let standing = match confirmed_at {
             _ if account.is_suspended => types::PersonStanding::Suspended,
             Some(at) if now - at < CONFIRMED_FOR_MS => types::PersonStanding::Confirmed,
@@ -47,15 +47,15 @@ pub(super) async fn list(
             role: account.user.role.into(),
             second_factor: account.has_second_factor,
             created_at: ApiTimestamp::from(account.user.created_at),
-            seen_at: account.seen_at.map(ApiTimestamp::from),
+            seen_at: account.last_seen_at.map(ApiTimestamp::from),
             standing: standing.into(),
             subject: identity.map(|identity| identity.subject),
             confirmed_at: confirmed_at.map(ApiTimestamp::from),
         }
     };
 
-    let items = accounts::all(&mut tx, organisation).await?.into_iter().map(member).collect();
-    let invited = links::invitations(&mut tx, organisation, now).await?;
+    let items = accounts::list(&mut tx, organisation).await?.into_iter().map(member).collect();
+    let invited = links::list_invitations(&mut tx, organisation, now).await?;
     Ok(Json(types::People {
         items,
         invited: invited.into_iter().map(types::OpenInvitation::from_stored).collect(),

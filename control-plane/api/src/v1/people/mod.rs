@@ -45,8 +45,8 @@ impl Grantor {
             match api_tokens::get(tx, organisation, ApiTokenId::from_uuid(caller.user.as_uuid()))
                 .await?
             {
-                Some(token) => (token.person_id, token.present_role()),
-                None => (caller.user, users::present_role(tx, organisation, caller.user).await?),
+                Some(token) => (token.person_id, token.effective_role()),
+                None => (caller.user, users::active_role(tx, organisation, caller.user).await?),
             };
         let role = role.filter(|role| *role >= Role::Admin);
         let role = role
@@ -97,7 +97,7 @@ async fn governed_other(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<User
 }
 
 async fn require_another_owner(tx: &mut Tx, user: &User) -> Result<(), Problem> {
-    if user.role == Role::Owner && users::owners(tx, user.organisation).await? == 1 {
+    if user.role == Role::Owner && users::count_owners(tx, user.organisation).await? == 1 {
         return Err(Problem::conflict("this is the only owner; make somebody else an owner first"));
     }
     Ok(())

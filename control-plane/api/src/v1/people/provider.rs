@@ -54,7 +54,7 @@ pub(super) async fn unlink(
     access::end_sessions(&mut tx, &user, None).await?;
     access::resume(&mut tx, &user).await?;
     let about = ("person", id, user.email.as_str());
-    audit::note(&mut tx, &caller, "unlinked the sign-in provider from", about).await?;
+    audit::record_action(&mut tx, &caller, "unlinked the sign-in provider from", about).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

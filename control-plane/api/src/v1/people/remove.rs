@@ -21,7 +21,7 @@ pub(super) async fn remove(
     let mut tx = api.shared.store.begin().await?;
     let (_, user) = governed(&mut tx, &caller, id).await?;
     require_another_owner(&mut tx, &user).await?;
-    audit::note(&mut tx, &caller, "removed", ("person", id, &user.email)).await?;
+    audit::record_action(&mut tx, &caller, "removed", ("person", id, &user.email)).await?;
     access::remove(&mut tx, &user).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)

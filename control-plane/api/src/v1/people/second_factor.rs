@@ -29,7 +29,7 @@ pub(super) async fn reset(
 
     second_factors::remove(&mut tx, user.organisation, id).await?;
     access::end_sessions(&mut tx, &user, None).await?;
-    audit::note(&mut tx, &caller, "reset the second factor of", ("person", id, &user.email))
+    audit::record_action(&mut tx, &caller, "reset the second factor of", ("person", id, &user.email))
         .await?;
     tx.commit().await?;
 

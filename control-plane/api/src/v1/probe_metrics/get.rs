@@ -63,12 +63,12 @@ async fn readings(
     let mut info = Gauge::new("probe_monitor_info", "An enabled monitor, with its labels.");
 
     loop {
-        let page = monitors::page(&mut tx, organisation, &after, SCRAPED_MONITORS).await?;
+        let page = monitors::list_page(&mut tx, organisation, &after, SCRAPED_MONITORS).await?;
         let Some(last) = page.last() else { break };
         after.clone_from(&last.spec.name);
         let ids: Vec<MonitorId> = page.iter().map(|monitor| monitor.id).collect();
-        let mut recent = states::recent(&mut tx, organisation, &ids).await?;
-        let results = results::current(&mut tx, organisation, ids).await?;
+        let mut recent = states::load_recent_checks(&mut tx, organisation, &ids).await?;
+        let results = results::load_current(&mut tx, organisation, ids).await?;
 
         for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
             let own = [("monitor", &*monitor.spec.name), ("kind", monitor.spec.kind.as_str())];

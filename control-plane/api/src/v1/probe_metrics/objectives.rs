@@ -25,7 +25,7 @@ pub(super) async fn gauges(
     now: Timestamp,
 ) -> Result<Vec<Gauge>, StoreError> {
     let all: Vec<StoredObjective> = definitions::find(tx, organisation, None).await?;
-    let states = objectives::states(tx, organisation, &all, now).await?;
+    let states = objectives::load_states(tx, organisation, &all, now).await?;
     let mut info =
         Gauge::new("probe_objective_info", "An objective, with the labels that it selects.");
     let mut target = Gauge::new("probe_objective_target_ratio", "Share of time that must be good.");

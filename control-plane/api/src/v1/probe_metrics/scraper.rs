@@ -36,7 +36,7 @@ impl FromRequestParts<Api> for Scraper {
 async fn sign_in(api: &Api, network: Network, credentials: Credentials) -> Result<User, Problem> {
     let email = email::normalise(&credentials.email).unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
-    let known = users::by_email(&mut tx, &email).await?;
+    let known = users::find_by_email(&mut tx, &email).await?;
     let is_barred = match &known {
         Some((user, _)) => password_barrier(api, &mut tx, user).await?.is_some(),
         None => true,

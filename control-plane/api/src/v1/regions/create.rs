@@ -52,7 +52,7 @@ pub(super) async fn create(
     }
 
     let id = hyperverge_control_base::clock::new_id();
-    let mut region = regions::ensure(tx, organisation, id, &name, now)
+    let mut region = regions::get_or_insert(tx, organisation, id, &name, now)
         .await?
         .ok_or_else(|| Problem::not_found("region"))?;
     if region.id != id {

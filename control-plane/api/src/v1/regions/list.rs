@@ -19,6 +19,6 @@ pub(super) async fn list(
 ) -> Result<Paged<types::Region>, Problem> {
     let after = query.after()?.unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
-    let rows = regions::page(&mut tx, caller.organisation, &after, query.rows()?).await?;
+    let rows = regions::list_page(&mut tx, caller.organisation, &after, query.rows()?).await?;
     Ok(Paged::new(rows, &query, |region| region.name.clone())?.map(types::Region::from_stored))
 }

@@ -11,7 +11,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::{Diff, Field};
 use hyperverge_control_core::ids::RegionId;
-use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::audit::{self, AuditEvent};
 use hyperverge_control_store::monitors;
 use hyperverge_control_store::regions::{self, Region};
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
@@ -50,13 +50,13 @@ pub(super) async fn patch(
     let now = tx.now().await?;
     regions::set_private(&mut tx, organisation, id, after.is_private, now).await?;
     if after.name != before.name {
-        if regions::by_name(&mut tx, organisation, &after.name).await?.is_some() {
+        if regions::find_by_name(&mut tx, organisation, &after.name).await?.is_some() {
             return Err(Problem::taken(
                 "name",
                 "is the name of another region, perhaps a retired one",
             ));
         }
-        let naming = monitors::naming_region(&mut tx, organisation, &before.name).await?;
+        let naming = monitors::referencing_region(&mut tx, organisation, &before.name).await?;
         let mut at = Context { tx: &mut tx, caller, now };
         rename_entry(&mut at, &api.shared.keys, &naming, REGIONS, (&before.name, &after.name))
             .await?;
@@ -69,7 +69,7 @@ pub(super) async fn patch(
         .map(|region| [Field::Name(&region.name), Field::Private(region.is_private)]);
     let changes = Diff::between(&old, &new);
     let act =
-        Act { action: "changed", kind: "region", id: id.to_string(), name: &after.name, changes };
+        AuditEvent { action: "changed", kind: "region", id: id.to_string(), name: &after.name, changes };
     audit::record(&mut tx, &caller, act).await?;
     tx.commit().await?;
     api.shared.wake.planner.notify_one();

@@ -31,7 +31,7 @@ pub(super) async fn retire(
         return Err(Problem::conflict(format!("it has {agents} agents; revoke them first")));
     }
 
-    let naming = monitors::naming_region(&mut tx, organisation, &region.name).await?;
+    let naming = monitors::referencing_region(&mut tx, organisation, &region.name).await?;
     let naming: Vec<String> = naming.into_iter().take(NAMED).map(|(_, name)| name).collect();
     if !naming.is_empty() {
         return Err(Problem::conflict(format!("monitors name it: {}", naming.join(", "))));
@@ -39,7 +39,7 @@ pub(super) async fn retire(
 
     let now = tx.now().await?;
     regions::set_retired(&mut tx, organisation, id, Some(now)).await?;
-    audit::note(&mut tx, &caller, "retired", ("region", id, &region.name)).await?;
+    audit::record_action(&mut tx, &caller, "retired", ("region", id, &region.name)).await?;
     tx.commit().await?;
     api.shared.wake.planner.notify_one();
     Ok(StatusCode::NO_CONTENT)

@@ -102,7 +102,7 @@ impl View for types::Route {
 
     const TABLE: &'static Table<StoredRoute> = &ROUTES;
     const NAME: &'static str = "route";
-    const LIMIT: (i64, &'static str) = (limits::ROUTES, "routes");
+    const LIMIT: (i64, &'static str) = (limits::MAX_ROUTES, "routes");
 
     async fn create(at: &mut Context<'_>, new: RouteBody) -> Result<StoredRoute, Problem> {
         let RouteBody { name, matches, channels, escalate, hours } = new;
@@ -136,7 +136,7 @@ impl View for types::Route {
         let mut unknown = Vec::new();
         let lists: Vec<_> = row.route.channel_lists().take(MAX_ESCALATION_STEPS + 1).collect();
         for (field, names) in lists {
-            for index in channels::lock_names(at.tx, at.caller.organisation, names).await? {
+            for index in channels::lock_by_names(at.tx, at.caller.organisation, names).await? {
                 let field = format!("{field}[{index}]");
                 unknown.push(FieldProblem::new(field, "names a channel that does not exist"));
             }
@@ -284,7 +284,7 @@ impl Applied for Routes {
     ) -> Result<Put, Problem> {
         let mut wanted: Value = body.read()?;
         let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
-        let present = ROUTES.lock_some(tx, caller.organisation, present).await?;
+        let present = ROUTES.lock_optional(tx, caller.organisation, present).await?;
 
         // Reset fields that the file omits to their defaults.
         for field in ["match", "escalate", "hours"] {

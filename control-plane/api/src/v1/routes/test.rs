@@ -36,8 +36,8 @@ pub(super) async fn test(
     let at = asked.value.at;
     let (facts, notify) = facts(&mut tx, organisation, asked).await?;
     let now = at.map_or(tx.now().await?, Timestamp::from);
-    let suppressions = suppressions::active(&mut tx, organisation, now).await?;
-    let mut routes = routes::all(&mut tx, organisation).await?;
+    let suppressions = suppressions::list_active(&mut tx, organisation, now).await?;
+    let mut routes = routes::list_all(&mut tx, organisation).await?;
 
     // Latency anomalies open a separate incident for each route's label set. Adjust the matching
     // routes so that one test incident represents all of those incidents.
@@ -55,7 +55,7 @@ pub(super) async fn test(
         Recipients::Channels(names) => (RouteRecipients::Channels, names, None),
         Recipients::Nobody { reason: why } => (RouteRecipients::Nobody, Vec::new(), Some(why)),
         Recipients::Defaults => {
-            let defaults = channels::defaults(&mut tx, organisation).await?;
+            let defaults = channels::list_defaults(&mut tx, organisation).await?;
             let names: Vec<String> = defaults.into_iter().map(|channel| channel.name).collect();
             let why = names.is_empty().then(|| "there is no default channel".to_owned());
             (RouteRecipients::Defaults, names, why)
@@ -63,7 +63,7 @@ pub(super) async fn test(
     };
 
     let disabled =
-        channels::all(&mut tx, organisation).await?.into_iter().filter(|it| it.disabled.is_some());
+        channels::list_all(&mut tx, organisation).await?.into_iter().filter(|it| it.disabled_reason.is_some());
     let disabled: Vec<String> =
         disabled.map(|it| it.name).filter(|name| channels.contains(name)).collect();
     if !disabled.is_empty() {
@@ -99,7 +99,7 @@ async fn facts(
     let mut broken = Vec::new();
     let named = match &asked.value.monitor {
         None => None,
-        Some(name) => monitors::by_name(tx, organisation, name).await?,
+        Some(name) => monitors::find_by_name(tx, organisation, name).await?,
     };
     let is_named = asked.value.monitor.is_some();
     if is_named && named.is_none() {

@@ -29,7 +29,7 @@ impl Secrets {
     ) -> Result<Put, Problem> {
         let (organisation, draft) =
             (caller.organisation, body.copied::<types::NewNamedSecret>(&returned::SECRET)?);
-        if let Some(before) = SECRETS.lock_some(tx, organisation, present).await? {
+        if let Some(before) = SECRETS.lock_optional(tx, organisation, present).await? {
             let change = (draft.map(SecretChange::from), values);
             let (secret, changes) = revise(tx, api, caller, before, change).await?;
             return Ok(Put { id: Some(secret.id), name: secret.name, is_new: false, changes });

@@ -62,8 +62,8 @@ pub(super) async fn insert(
     };
 
     let row = changed(api, organisation, empty, draft.map(SecretChange::from), (values, now))?;
-    if SECRETS.count(tx, organisation, Vec::new()).await? >= limits::SECRETS {
-        let detail = format!("an organisation may have at most {} secrets", limits::SECRETS);
+    if SECRETS.count(tx, organisation, Vec::new()).await? >= limits::MAX_SECRETS {
+        let detail = format!("an organisation may have at most {} secrets", limits::MAX_SECRETS);
         return Err(Problem::conflict(detail));
     }
     SECRETS.insert(tx, organisation, &row).await.map_err(name_taken)?;

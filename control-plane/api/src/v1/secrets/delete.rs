@@ -35,5 +35,5 @@ pub(super) async fn delete(
 pub(super) async fn end(tx: &mut Tx, caller: &Caller, row: &StoredSecret) -> Result<(), Problem> {
     require_unused(tx, caller.organisation, row.id, "deleted").await?;
     named_secrets::delete(tx, caller.organisation, row.id).await?;
-    Ok(audit::note(tx, caller, "deleted", ("secret", row.id, &row.name)).await?)
+    Ok(audit::record_action(tx, caller, "deleted", ("secret", row.id, &row.name)).await?)
 }

@@ -45,7 +45,7 @@ async fn show(
     organisation: OrganisationId,
     row: StoredSecret,
 ) -> Result<types::Secret, StoreError> {
-    let owners = uses::owners(tx, organisation, row.id, LISTED_USES).await?.into_iter();
+    let owners = uses::list_owners(tx, organisation, row.id, LISTED_USES).await?.into_iter();
     let used_by = owners.map(|uses::Owner { kind, id, name }| types::SecretUse { kind, id, name });
     Ok(types::Secret {
         id: row.id.as_uuid(),
@@ -101,7 +101,7 @@ async fn require_unused(
     what: &str,
 ) -> Result<(), Problem> {
     const SHOWN: i64 = 5;
-    let owners = uses::owners(tx, organisation, id, SHOWN).await?;
+    let owners = uses::list_owners(tx, organisation, id, SHOWN).await?;
     let names: Vec<String> = owners.iter().map(|it| format!("{} {}", it.kind, it.name)).collect();
     match names.is_empty() {
         true => Ok(()),

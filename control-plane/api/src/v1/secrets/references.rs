@@ -32,7 +32,7 @@ pub(in crate::v1) async fn used(
 ) -> Result<Used, StoreError> {
     let mut used = Used::default();
     let known = match &stored {
-        Some((owner, _)) if !wanted.is_empty() => uses::of(tx, organisation, *owner).await?,
+        Some((owner, _)) if !wanted.is_empty() => uses::list_secrets(tx, organisation, *owner).await?,
         _ => Vec::new(),
     };
 
@@ -43,11 +43,11 @@ pub(in crate::v1) async fn used(
         let row = match known.iter().find(|row| row.name.eq_ignore_ascii_case(name)) {
             Some(row) => Some(row.clone()),
             None if was_there => continue,
-            None if is_valid_name(name) => named_secrets::hold(tx, organisation, name).await?,
+            None if is_valid_name(name) => named_secrets::lock_shared(tx, organisation, name).await?,
             None => None,
         };
 
-        match row.map(|row| (row.id, row.open(keys, organisation))) {
+        match row.map(|row| (row.id, row.decrypt(keys, organisation))) {
             _ if used.ids.len() == MAX_SECRETS_PER_RESOURCE => refuse(&format!("uses more than {MAX_SECRETS_PER_RESOURCE} secrets")),
             None => refuse("names a secret that does not exist"),
             Some((_, Err(_))) => {

@@ -12,7 +12,7 @@ use hyperverge_control_core::secrets::named::{NAME_RULE, is_valid_name, normalis
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::secrets::{RenewError, SourceValues, renew_owners};
-use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::audit::{self, AuditEvent, Changes};
 use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret};
 use hyperverge_control_store::{Record, Tx};
 use hyperverge_protocol::json::Draft;
@@ -74,7 +74,7 @@ pub(super) async fn revise(
         require_unused(tx, organisation, row.id, "renamed").await?;
     }
 
-    row.revise(now);
+    row.bump_revision(now);
     SECRETS.update(tx, organisation, &row).await.map_err(name_taken)?;
     let has_new_value = row.sealed_value != before.sealed_value;
     let new = show(tx, organisation, row).await?;
@@ -85,7 +85,7 @@ pub(super) async fn revise(
     }
     let id = new.id.to_string();
     let act =
-        Act { action: "changed", kind: "secret", id, name: &new.name, changes: changes.clone() };
+        AuditEvent { action: "changed", kind: "secret", id, name: &new.name, changes: changes.clone() };
     audit::record(tx, &caller, act).await?;
     Ok((new, changes.into()))
 }

@@ -19,8 +19,8 @@ pub(in crate::v1) async fn unstored(
     caller: Caller,
     given: Vec<NewNamedSecret>,
 ) -> Result<NamedSecrets, Problem> {
-    if i64::try_from(given.len()).is_ok_and(|count| count > limits::SECRETS) {
-        return Err(Problem::field("secrets", format!("must be at most {}", limits::SECRETS)));
+    if i64::try_from(given.len()).is_ok_and(|count| count > limits::MAX_SECRETS) {
+        return Err(Problem::field("secrets", format!("must be at most {}", limits::MAX_SECRETS)));
     }
 
     let read = fetch(api, caller, given.iter().filter_map(|it| it.source.clone()).collect()).await;

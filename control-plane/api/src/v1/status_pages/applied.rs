@@ -49,7 +49,7 @@ impl Applied for StatusPages {
             }
         }
 
-        let present = STATUS_PAGES.lock_some(tx, caller.organisation, present).await?;
+        let present = STATUS_PAGES.lock_optional(tx, caller.organisation, present).await?;
         let Some(row) = present else {
             let new = new_page(api, &body).await;
             let body = (|| new, |_| Err(Problem::not_found("status page")));

@@ -32,5 +32,5 @@ pub(super) async fn hashed(
     }
 
     let hash = api.passwords.hash(text).await?;
-    Ok(Some(PagePassword { hash, set_at: clock::wall_ms() }))
+    Ok(Some(PagePassword { hash, set_at: clock::wall() }))
 }

@@ -23,7 +23,7 @@ impl View for types::StatusPage {
 
     const TABLE: &'static Table<StoredPage> = &STATUS_PAGES;
     const NAME: &'static str = "status page";
-    const LIMIT: (i64, &'static str) = (limits::STATUS_PAGES, "status pages");
+    const LIMIT: (i64, &'static str) = (limits::MAX_STATUS_PAGES, "status pages");
 
     async fn create(at: &mut Context<'_>, new: PageBody) -> Result<StoredPage, Problem> {
         let (id, now) = (hyperverge_control_base::clock::new_id(), at.now);
@@ -56,7 +56,7 @@ impl View for types::StatusPage {
         }
 
         if let Some(host) = &row.page.host
-            && status_pages::at_host(at.tx, host).await?.is_some_and(|id| id != row.id)
+            && status_pages::find_id_by_host(at.tx, host).await?.is_some_and(|id| id != row.id)
         {
             problems.push(FieldProblem::new("host", "is the host of another status page"));
         }
@@ -72,10 +72,10 @@ impl View for types::StatusPage {
         before: Option<&StoredPage>,
         row: &StoredPage,
     ) -> Result<(), StoreError> {
-        former_names::release(at.tx, &row.page.name).await?;
+        former_names::remove_redirect(at.tx, &row.page.name).await?;
         let Some(before) = before else { return Ok(()) };
         if before.page.name != row.page.name {
-            former_names::keep(at.tx, at.caller.organisation, before).await?;
+            former_names::add_redirect(at.tx, at.caller.organisation, before).await?;
         }
         let renamed = renamed_components(&before.page, &row.page);
         status_pages::rename_parts(at.tx, at.caller.organisation, row.id, &renamed).await
@@ -84,7 +84,7 @@ impl View for types::StatusPage {
     async fn show(at: &mut Context<'_>, rows: Vec<StoredPage>) -> Result<Vec<Self>, StoreError> {
         let named: BTreeSet<String> = rows.iter().flat_map(|row| row.page.monitor_names()).collect();
         let known =
-            monitors::ids_of(at.tx, at.caller.organisation, named.into_iter().collect()).await?;
+            monitors::ids_by_name(at.tx, at.caller.organisation, named.into_iter().collect()).await?;
         let is_unknown = |name: &String| !known.contains_key(name);
         let owners = at.owners("StatusPage", &rows).await?;
 
@@ -131,8 +131,8 @@ async fn unknown_names(
     stored: &StatusPage,
 ) -> Result<Vec<FieldProblem>, StoreError> {
     let (organisation, named, kept) = (at.caller.organisation, page.monitor_names(), stored.monitor_names());
-    references::hold(at.tx, organisation, named.difference(&kept).cloned().collect()).await?;
-    let known = monitors::ids_of(at.tx, organisation, named.into_iter().collect()).await?;
+    references::lock_referenced_monitors(at.tx, organisation, named.difference(&kept).cloned().collect()).await?;
+    let known = monitors::ids_by_name(at.tx, organisation, named.into_iter().collect()).await?;
 
     let mut problems = Vec::new();
     for (field, part) in page.components_with_paths() {
@@ -146,7 +146,7 @@ async fn unknown_names(
 
     for (place, one) in page.response_times.iter().enumerate() {
         let is_kept = stored.response_times.iter().any(|it| it.region == one.region);
-        if !is_kept && regions::by_name(at.tx, organisation, &one.region).await?.is_none() {
+        if !is_kept && regions::find_by_name(at.tx, organisation, &one.region).await?.is_none() {
             let rule = "names a region that does not exist";
             problems.push(FieldProblem::new(format!("response_times[{place}].region"), rule));
         }
@@ -162,7 +162,7 @@ pub(in crate::v1) async fn follow_region(
 ) -> Result<(), Problem> {
     let (organisation, now) = (caller.organisation, tx.now().await?);
     let mut pages =
-        STATUS_PAGES.list(tx, organisation, None, limits::STATUS_PAGES, Vec::new()).await?;
+        STATUS_PAGES.list(tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new()).await?;
     pages.retain(|one| one.page.response_times.iter().any(|it| it.region == from));
 
     for listed in pages {

@@ -3,7 +3,7 @@
 use crate::support::people::sign_in;
 use crate::support::provider::{Company, OWNER};
 use hyperverge_control_store::audit::{self, Author};
-use hyperverge_control_store::limits::REFUSALS_AN_HOUR;
+use hyperverge_control_store::limits::MAX_AUDITED_REJECTIONS_PER_HOUR;
 use hyperverge_test_fixtures::app::App;
 use serde_json::Value;
 use std::net::IpAddr;
@@ -14,11 +14,11 @@ async fn audit_log_has_sign_ins_and_a_bounded_number_of_refusals() {
     sign_in(&company.app, OWNER, "not the password", "").await.expect(401);
     let expected = [format!("{OWNER} signed in {OWNER}"), format!("{OWNER} was refused {OWNER}")];
     assert_eq!(company.audit_log().await, expected);
-    for _ in 0..=REFUSALS_AN_HOUR {
+    for _ in 0..=MAX_AUDITED_REJECTIONS_PER_HOUR {
         company.sign_in(crate::support::provider::person("eve", &[])).await.unwrap_err();
     }
     let refusals = company.audit_log().await.iter().filter(|line| line.starts_with("eve")).count();
-    assert_eq!(i64::try_from(refusals), Ok(REFUSALS_AN_HOUR));
+    assert_eq!(i64::try_from(refusals), Ok(MAX_AUDITED_REJECTIONS_PER_HOUR));
 }
 
 #[tokio::test]
@@ -28,8 +28,8 @@ async fn export_has_each_entry_of_several_parts_once() {
     let mut tx = app.shared.store.begin().await.unwrap();
     for number in 0..450 {
         let author =
-            Author::visitor(organisation, number.to_string(), IpAddr::from([192, 0, 2, 1]).into());
-        audit::refused_sign_in(&mut tx, &author, audit::Diff::default()).await.unwrap();
+            Author::unauthenticated(organisation, number.to_string(), IpAddr::from([192, 0, 2, 1]).into());
+        audit::record_rejected_sign_in(&mut tx, &author, audit::Diff::default()).await.unwrap();
     }
     tx.commit().await.unwrap();
 

@@ -142,7 +142,7 @@ async fn owner_stays_when_the_provider_refuses() {
 #[tokio::test]
 async fn short_lived_refresh_token_is_not_used() {
     let company = Company::new(App::new().await).await;
-    let claims = json!({ "exp": clock::wall_ms().as_secs() + 1_800 }).to_string();
+    let claims = json!({ "exp": clock::wall().as_secs() + 1_800 }).to_string();
     company.script().refresh_token = Some(format!("e30.{}.c2ln", URL_SAFE_NO_PAD.encode(claims)));
     company.sign_in(person("ann", &["ops"])).await.unwrap();
     company.next_day().await;

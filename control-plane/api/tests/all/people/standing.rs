@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::{EnrollmentTokenId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::auth::opaque;
-use hyperverge_control_store::links::{self, Link, RESET};
+use hyperverge_control_store::links::{self, Link, PASSWORD_RESET};
 use hyperverge_control_store::tokens;
 use hyperverge_test_fixtures::app::{App, PASSWORD};
 use hyperverge_test_servers::back_ends::on_both;
@@ -83,7 +83,7 @@ async fn issue_everything(company: &Company, id: UserId, email: &str) -> Credent
         expires_at: Timestamp::MAX,
     };
     let mut tx = app.shared.store.begin().await.unwrap();
-    links::put(&mut tx, RESET, &link, hash).await.unwrap();
+    links::replace(&mut tx, PASSWORD_RESET, &link, hash).await.unwrap();
     tx.commit().await.unwrap();
     Credentials { session, tokens: [first, second], invitations, enrollment_tokens, reset }
 }
@@ -151,7 +151,7 @@ async fn try_everything(company: &Company, held: &Credentials) -> Vec<String> {
 
     let mut tx = app.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
-    let open = tokens::open(&mut tx, company.organisation, now).await.unwrap();
+    let open = tokens::list_usable(&mut tx, company.organisation, now).await.unwrap();
     drop(tx);
     found
         .extend(held.enrollment_tokens.iter().map(|id| word(open.iter().any(|one| one.id == *id))));

@@ -19,10 +19,10 @@ impl Session<'_> {
 
         let kept = async {
             let mut tx = shared.store.begin().await?;
-            trials::answer(&mut tx, agent.organisation_id, &agent.id, id, &row).await?;
+            trials::record_result(&mut tx, agent.organisation_id, &agent.id, id, &row).await?;
             if let Some(preview) = answer.preview.as_ref().filter(|it| !it.answers.is_empty()) {
                 let (keys, organisation) = (&shared.keys, agent.organisation_id);
-                trials::previews::put(&mut tx, keys, organisation, id, &agent.id, preview).await?;
+                trials::previews::save(&mut tx, keys, organisation, id, &agent.id, preview).await?;
             }
             tx.commit().await
         };
@@ -38,7 +38,7 @@ impl Session<'_> {
         let path = NetworkPath::from_wire(&answer);
         let kept = async {
             let mut tx = shared.store.begin().await?;
-            traces::answer(&mut tx, agent.organisation_id, &agent.id, id, &path).await?;
+            traces::record_result(&mut tx, agent.organisation_id, &agent.id, id, &path).await?;
             tx.commit().await
         };
         log_loss(id, kept.await);
@@ -48,7 +48,7 @@ impl Session<'_> {
 
 fn log_loss(order: impl Id, kept: Result<(), StoreError>) {
     if let Err(error) = kept {
-        warn!(%order, error = telemetry::chain(&error), "the answer of an agent is lost");
+        warn!(%order, error = telemetry::error_chain(&error), "the answer of an agent is lost");
     }
 }
 

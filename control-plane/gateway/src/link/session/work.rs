@@ -17,7 +17,7 @@ impl Session<'_> {
         let keys = &self.gateway.shared.keys;
         let mut tx = self.gateway.shared.store.read().await?;
         let set =
-            assignments::newest_set(&mut tx, keys, agent.organisation_id, &agent.id, held).await?;
+            assignments::load_set_if_newer(&mut tx, keys, agent.organisation_id, &agent.id, held).await?;
         drop(tx);
         let Some(set) = set else {
             self.sets.handle_gone();

@@ -29,7 +29,7 @@ async fn unknown_monitor_is_up_when_the_backlog_ends_or_stalls() {
 
         fleet.execute("UPDATE agent_batches SET received_at = received_at - 31000").await;
         assert_eq!(verdict_after(&mut fleet, Lane::Live, 2, stalled, old + 1).await, Verdict::Up);
-        let new = clock::wall_ms().as_secs() - 1;
+        let new = clock::wall().as_secs() - 1;
         assert_eq!(verdict_after(&mut fleet, Lane::Backlog, 2, ended, new).await, Verdict::Up);
     })
     .await;
@@ -95,14 +95,14 @@ async fn record_task_skips_a_mark_that_is_being_renewed() {
         let claimed = async || {
             let mut tx = store.begin().await.unwrap();
             let found =
-                record::still_claimed(&mut tx, fleet.organisation, false, vec![monitor]).await;
+                record::lock_valid_claims(&mut tx, fleet.organisation, false, vec![monitor]).await;
             tx.commit().await.unwrap();
             found.unwrap().len()
         };
 
         assert_eq!(claimed().await, 1);
         let mut renewal = store.begin().await.unwrap();
-        record::mark_all(&mut renewal, Timestamp::UNIX_EPOCH, clock::wall_ms()).await.unwrap();
+        record::mark_all_outdated(&mut renewal, Timestamp::UNIX_EPOCH, clock::wall()).await.unwrap();
         if renewal.dialect() == Dialect::Sqlite {
             renewal.commit().await.unwrap();
         }

@@ -30,7 +30,7 @@ pub(crate) async fn fleet(store: hyperverge_control_store::Store, regions: usize
 async fn asked(fleet: &Fleet, monitor: MonitorId) -> Vec<ConfirmationRound> {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let range = (Timestamp::UNIX_EPOCH, Timestamp::MAX);
-    confirmations::confirmation(&mut tx, fleet.organisation, monitor, range, 50)
+    confirmations::load_history(&mut tx, fleet.organisation, monitor, range, 50)
         .await
         .unwrap()
         .rounds

@@ -74,7 +74,7 @@ async fn one_region_is_quiet_all_regions_page_once_and_recovery_resolves() {
         assert_eq!(wide[0].summary, "shop is down in 3 of 3 regions: connection refused");
 
         let mut tx = fleet.shared.store.read().await.unwrap();
-        let waiting = intents::waiting(&mut tx, fleet.organisation, 10).await.unwrap();
+        let waiting = intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
         drop(tx);
         let asked: Vec<_> = waiting.iter().map(|i| (i.intent.kind, i.intent.quiet)).collect();
         let (quietly, loudly) = ((NoticeKind::Opened, true), (NoticeKind::Opened, false));
@@ -234,13 +234,13 @@ async fn completeness_under_an_older_set_is_no_success_of_what_is_asked_now() {
             issued_at: Timestamp::from_millis(1),
         };
         let mut tx = fleet.shared.store.begin().await.unwrap();
-        assignments::put_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &set)
+        assignments::replace_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &set)
             .await
             .unwrap();
 
         // Re-signing the set with identical content doesn't change the agent's assignments.
         let renewed = StoredSet { version: 9_000, ..set };
-        assignments::put_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &renewed)
+        assignments::replace_set(&mut tx, &fleet.shared.keys, fleet.organisation, &agent_id, &renewed)
             .await
             .unwrap();
         tx.commit().await.unwrap();

@@ -9,7 +9,7 @@ use hyperverge_control_core::history::{Replay, ReplayPolicy};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_store::history::{self, Depth};
+use hyperverge_control_store::history::{self, LoadOptions};
 use hyperverge_control_store::{incidents, params};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_fixtures::app::App;
@@ -146,9 +146,9 @@ async fn what_is_rebuilt_is_what_was_decided() {
                     .unwrap();
                 for event in events {
                     let input = stored_planner_input(&event.evidence).unwrap();
-                    let depth = Depth { results: 10_000, ranges: 1_000, messages: true };
+                    let depth = LoadOptions { max_results: 10_000, max_missed_ranges: 1_000, include_messages: true };
                     let (_, past, _) =
-                        history::moment(&mut tx, organisation_id, monitor, event.at, depth)
+                        history::load_as_of(&mut tx, organisation_id, monitor, event.at, depth)
                             .await
                             .unwrap();
                     let mut replay = Replay::new(&past, ReplayPolicy::Historical);

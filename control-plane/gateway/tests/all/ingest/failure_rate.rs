@@ -48,7 +48,7 @@ async fn every_third_failure_is_one_warning_until_it_ends() {
         let mut tx = fleet.shared.store.read().await.unwrap();
         let range = Timestamp::from_secs(fleet.slot)..Timestamp::from_secs(fleet.slot + 90);
         let counts =
-            charts::counts(&mut tx, (fleet.organisation, monitor), &range, Timestamp::MAX).await;
+            charts::count_checks(&mut tx, (fleet.organisation, monitor), &range, Timestamp::MAX).await;
         assert_eq!(counts.unwrap(), (270, 60));
     })
     .await;

@@ -6,7 +6,7 @@ use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::evaluation::evaluate_and_recheck;
-use hyperverge_control_store::states::{self, Outlook};
+use hyperverge_control_store::states::{self, EvaluationHints};
 use hyperverge_control_store::{Dialect, monitors};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
@@ -134,10 +134,10 @@ async fn repeated_failures_count_as_in_an_evaluation() {
                 let mut tx = fleet.shared.store.begin().await.unwrap();
                 let until = tx.now().await.unwrap() + TimeDelta::from_secs(50);
                 if time > 2 {
-                    states::set_outlooks(
+                    states::save_evaluation_hints(
                         &mut tx,
                         fleet.organisation,
-                        &[Outlook::unchanged(pair[0], until)],
+                        &[EvaluationHints::unchanged(pair[0], until)],
                     )
                     .await
                     .unwrap();
@@ -151,7 +151,7 @@ async fn repeated_failures_count_as_in_an_evaluation() {
                 fleet.slot += 1;
 
                 let mut tx = fleet.shared.store.read().await.unwrap();
-                let both = states::watched(&mut tx, fleet.organisation, &pair).await.unwrap();
+                let both = states::load_monitors(&mut tx, fleet.organisation, &pair).await.unwrap();
                 assert_eq!((&both[0].regions, &both[0].recent_checks), (&both[1].regions, &both[1].recent_checks));
                 let (marked, evaluated) = (fleet.state(pair[0]).await, fleet.state(pair[1]).await);
                 assert_eq!((marked.verdict, marked.scope), (evaluated.verdict, evaluated.scope));
@@ -173,7 +173,7 @@ async fn repeated_failure_does_not_read_its_monitor() {
         fleet.execute("UPDATE monitors SET open_spec = '{}'").await;
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let until = tx.now().await.unwrap() + TimeDelta::from_secs(50);
-        states::set_outlooks(&mut tx, fleet.organisation, &[Outlook::unchanged(shop[0], until)])
+        states::save_evaluation_hints(&mut tx, fleet.organisation, &[EvaluationHints::unchanged(shop[0], until)])
             .await
             .unwrap();
         tx.commit().await.unwrap();

@@ -56,13 +56,13 @@ pub(super) async fn spent(fleet: &Fleet, monitor: MonitorId) -> TimeSpent {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let start = Timestamp::from_secs(fleet.slot) + TimeDelta::MILLISECOND;
     let range = start..start + TimeDelta::from_secs(90);
-    let changes = uptime::changes(&mut tx, fleet.organisation, vec![monitor], &range).await;
+    let changes = uptime::load_changes(&mut tx, fleet.organisation, vec![monitor], &range).await;
     Timeline::from_verdicts(&changes.unwrap().remove(&monitor).unwrap_or_default()).time_spent(range)
 }
 
 async fn waiting(fleet: &Fleet) -> Vec<(NoticeKind, bool)> {
     let mut tx = fleet.shared.store.read().await.unwrap();
-    let waiting = intents::waiting(&mut tx, fleet.organisation, 10).await.unwrap();
+    let waiting = intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
     let loud = waiting.into_iter().filter(|one| !one.intent.quiet);
     let mut found: Vec<_> =
         loud.map(|one| (one.intent.kind, one.suppression_reason.is_some())).collect();
@@ -353,9 +353,9 @@ async fn upgrade_corrects_what_the_results_cover_and_notifies_nobody() {
 /// Compacts all eligible checks into segments.
 async fn pack(fleet: &Fleet) {
     let mut tx = fleet.shared.store.begin().await.unwrap();
-    for series in compaction::due(&mut tx, Timestamp::MAX, 100).await.unwrap() {
+    for series in compaction::list_due(&mut tx, Timestamp::MAX, 100).await.unwrap() {
         let packed = compaction::pack(&mut tx, &series, TimestampMicros::MAX, 1_000).await.unwrap();
-        compaction::write(&mut tx, packed, clock::wall_ms()).await.unwrap();
+        compaction::write(&mut tx, packed, clock::wall()).await.unwrap();
     }
     tx.commit().await.unwrap();
 }

@@ -38,7 +38,7 @@ async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() 
         let agents: Vec<_> = fleet.probes.iter().map(|it| it.source.agent_id.clone()).collect();
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
-        let orders = traces::open_orders(&mut tx, agents.clone(), now).await.unwrap();
+        let orders = traces::list_open_orders(&mut tx, agents.clone(), now).await.unwrap();
         assert_eq!(orders.len(), 2);
         assert!(orders.iter().all(|order| order.agent_id != agents[2]));
 
@@ -46,7 +46,7 @@ async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() 
         // One agent responds to both orders, but only the first order belongs to it.
         for order in &orders {
             let agent = &orders[0].agent_id;
-            traces::answer(&mut tx, fleet.organisation, agent, TraceId::from_uuid(order.id), &path)
+            traces::record_result(&mut tx, fleet.organisation, agent, TraceId::from_uuid(order.id), &path)
                 .await
                 .unwrap();
         }

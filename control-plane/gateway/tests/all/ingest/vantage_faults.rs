@@ -11,7 +11,7 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator::{Correlator, round};
 use hyperverge_control_services::backtest::backtest;
-use hyperverge_control_store::history::{self, Depth};
+use hyperverge_control_store::history::{self, LoadOptions};
 use hyperverge_control_store::{monitors, params, states};
 use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use hyperverge_protocol::wire::Outcome;
@@ -117,7 +117,7 @@ impl Broken {
         let mut tx = self.fleet.shared.store.read().await.unwrap();
         let now = tx.now().await.unwrap();
         let organisation = self.fleet.organisation;
-        for monitor in states::watched(&mut tx, organisation, &self.monitors).await.unwrap() {
+        for monitor in states::load_monitors(&mut tx, organisation, &self.monitors).await.unwrap() {
             self.seen.push((now, monitor.monitor_id, monitor.compute_verdict(now, Verdict::Up)));
         }
         drop(tx);
@@ -161,9 +161,9 @@ async fn what_is_rebuilt_knows_whom_nobody_believed() {
         let organisation_id = broken.fleet.organisation;
         let mut tx = broken.fleet.shared.store.read().await.unwrap();
         for (at, monitor, stood) in &broken.seen {
-            let depth = Depth { results: 10_000, ranges: 1_000, messages: true };
+            let depth = LoadOptions { max_results: 10_000, max_missed_ranges: 1_000, include_messages: true };
             let (_, past, _) =
-                history::moment(&mut tx, organisation_id, *monitor, *at, depth).await.unwrap();
+                history::load_as_of(&mut tx, organisation_id, *monitor, *at, depth).await.unwrap();
             let mut replay = Replay::new(&past, ReplayPolicy::Historical);
             replay.run_until(*at);
             assert_eq!(replay.evaluation().as_ref(), Some(stood));

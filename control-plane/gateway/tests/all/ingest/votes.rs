@@ -13,8 +13,8 @@ use hyperverge_test_servers::back_ends::on_both;
 async fn no_votes(fleet: &Fleet, monitor: MonitorId) -> Vec<Option<VoteExclusion>> {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
-    let seen = states::monitor_regions(&mut tx, fleet.organisation, monitor, now).await.unwrap();
-    seen.unwrap().items.iter().map(|item| item.no_vote).collect()
+    let seen = states::load_overview(&mut tx, fleet.organisation, monitor, now).await.unwrap();
+    seen.unwrap().items.iter().map(|item| item.no_vote_reason).collect()
 }
 
 async fn refuse(fleet: &mut Fleet, monitor: MonitorId, seconds: std::ops::Range<i64>) {

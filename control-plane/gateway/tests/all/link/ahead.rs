@@ -121,7 +121,7 @@ async fn an_agent_with_an_unknown_set_gets_a_new_one() {
             issued_at: Timestamp::from_millis(70),
         };
         let (organisation, id) = (site.organisation, agent.id());
-        assignments::put_set(&mut tx, &site.shared.keys, organisation, &id, &set).await.unwrap();
+        assignments::replace_set(&mut tx, &site.shared.keys, organisation, &id, &set).await.unwrap();
         tx.commit().await.unwrap();
 
         for (held, due, known_from) in [(70, false, 70), (90, true, 91), (90, true, 91)] {
@@ -148,7 +148,7 @@ async fn an_agent_with_an_unknown_set_gets_a_new_one() {
         let mut tx = store.begin().await.unwrap();
         let renewed =
             assignments::StoredSet { version: 200, issued_at: Timestamp::from_millis(200), ..set };
-        assignments::put_set(&mut tx, &site.shared.keys, organisation, &id, &renewed)
+        assignments::replace_set(&mut tx, &site.shared.keys, organisation, &id, &renewed)
             .await
             .unwrap();
         let lanes = lock_lanes(&mut tx, vec![id.clone()]).await.unwrap();

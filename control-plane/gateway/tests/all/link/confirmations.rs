@@ -28,7 +28,7 @@ async fn order(site: &Site, agents: &[&FakeAgent]) -> ConfirmationId {
         expires_at: now + TimeDelta::from_mins(1),
     };
     let regions: Vec<_> = agents.iter().map(|agent| (clock::new_id(), agent.id())).collect();
-    confirmations::ask(&mut tx, site.organisation, &new, &regions).await.unwrap();
+    confirmations::start_round(&mut tx, site.organisation, &new, &regions).await.unwrap();
     tx.commit().await.unwrap();
 
     tasks::confirmations::round(&site.shared).await.unwrap();
@@ -37,7 +37,7 @@ async fn order(site: &Site, agents: &[&FakeAgent]) -> ConfirmationId {
 
 fn opened(site: &Site, agent: &FakeAgent, body: Option<Body>) -> ConfirmationId {
     let Some(Body::Burst(sealed)) = body else { panic!("an order: {body:?}") };
-    let key = &site.shared.keys.for_token().assignment;
+    let key = &site.shared.keys.enrolment_keys().assignment;
     let payload = envelope::open(Purpose::BurstOrder, &sealed, key).unwrap();
     let order = BurstOrder::decode(payload.clone()).unwrap();
     assert_eq!(hex::encode(&order.agent_id), agent.id());

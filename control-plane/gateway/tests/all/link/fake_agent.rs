@@ -66,7 +66,7 @@ impl FakeAgent {
             boot_id: vec![1; 16].into(),
             process_id: self.process_id.to_vec().into(),
             boot_time_ms: 77,
-            wall_time_ms: clock::wall_ms().as_millis(),
+            wall_time_ms: clock::wall().as_millis(),
             host_name: "probe-1".into(),
             ..Hello::default()
         }

@@ -63,7 +63,7 @@ async fn heartbeats_are_answered_with_the_databases_time_and_noted() {
 
     let heartbeat = Heartbeat {
         boot_time_ms: 123,
-        wall_time_ms: (clock::wall_ms() - TimeDelta::from_hours(1)).as_millis(),
+        wall_time_ms: (clock::wall() - TimeDelta::from_hours(1)).as_millis(),
         ..Heartbeat::default()
     };
     link.send(agent_frame::Body::Heartbeat(heartbeat)).await;

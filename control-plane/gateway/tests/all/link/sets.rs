@@ -11,7 +11,7 @@ use prost::Message;
 
 async fn store_set(site: &Site, agent_id: &str, version: i64, parts: &[&[u8]]) {
     let set = AssignmentSet { version: version as u64, ..AssignmentSet::default() };
-    let key = &site.shared.keys.assignment(&site.shared.keys.held()).unwrap();
+    let key = &site.shared.keys.assignment_key(&site.shared.keys.all_fingerprints()).unwrap();
     let envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
     let stored = StoredSet {
         version,
@@ -23,7 +23,7 @@ async fn store_set(site: &Site, agent_id: &str, version: i64, parts: &[&[u8]]) {
 
     let mut tx = site.shared.store.begin().await.unwrap();
     assert!(
-        assignments::put_set(&mut tx, &site.shared.keys, site.organisation, agent_id, &stored)
+        assignments::replace_set(&mut tx, &site.shared.keys, site.organisation, agent_id, &stored)
             .await
             .unwrap()
     );
@@ -40,7 +40,7 @@ async fn a_new_set_is_sent_whole_and_its_acceptance_noted() {
         store_set(&site, &agent.id(), version, &[b"first", b"second"]).await;
         site.shared.wake.gateway.notify_one();
         let Some(Body::SetManifest(manifest)) = link.receive().await else { panic!() };
-        let key = &site.shared.keys.for_token().assignment;
+        let key = &site.shared.keys.enrolment_keys().assignment;
         let envelope = manifest.envelope.unwrap();
         let payload = envelope::open(Purpose::AssignmentSet, &envelope, key).unwrap();
         let set = AssignmentSet::decode(payload.clone()).unwrap();

@@ -85,7 +85,7 @@ impl Site {
 
     /// Returns the public key that agents must pin.
     pub(crate) fn pin(&self) -> VerifyingKey {
-        self.shared.keys.link().verifying_key()
+        self.shared.keys.link_key().verifying_key()
     }
 
     /// Creates an enrolment token and returns its secret.
@@ -96,9 +96,9 @@ impl Site {
         let mut tx = self.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let region_id = clock::new_id();
-        let ensured = regions::ensure(&mut tx, self.organisation, region_id, region, now);
+        let ensured = regions::get_or_insert(&mut tx, self.organisation, region_id, region, now);
         ensured.await.unwrap();
-        let known = regions::by_name(&mut tx, self.organisation, region).await.unwrap().unwrap();
+        let known = regions::find_by_name(&mut tx, self.organisation, region).await.unwrap().unwrap();
 
         let token = NewToken {
             trusted_keys: Default::default(),
@@ -109,7 +109,7 @@ impl Site {
             created_at: now,
             expires_at: now + lifetime_ms,
             is_ephemeral: false,
-            uses: 1,
+            max_uses: 1,
         };
         tokens::insert(&mut tx, self.organisation, token).await.unwrap();
         tx.commit().await.unwrap();

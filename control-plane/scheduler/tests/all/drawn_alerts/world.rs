@@ -146,8 +146,8 @@ impl World {
         self.broken.remove(channel);
         let (mut tx, organisation) =
             (self.asked.scene.begin().await, self.asked.scene.organisation());
-        let id = channels::by_name(&mut tx, organisation, channel).await.unwrap().unwrap().id;
-        channels::note_health(&mut tx, organisation, id, None).await.unwrap();
+        let id = channels::find_by_name(&mut tx, organisation, channel).await.unwrap().unwrap().id;
+        channels::update_health(&mut tx, organisation, id, None).await.unwrap();
         tx.commit().await.unwrap();
     }
 
@@ -212,7 +212,7 @@ impl World {
 
             let is_broken = self.broken.contains(&*channel);
             if is_broken {
-                channels::note_health(
+                channels::update_health(
                     &mut tx,
                     organisation,
                     row.get("channel_id").unwrap(),

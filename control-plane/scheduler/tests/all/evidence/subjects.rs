@@ -64,7 +64,7 @@ impl Subject {
 async fn fail_a_third(checked: &Checked, now: Timestamp) {
     let (monitor, organisation) = (checked.monitors[0], checked.scene.organisation());
     let mut tx = checked.scene.begin().await;
-    let (.., spec) = states::specs(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
+    let (.., spec) = states::load_specs(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
     let regions = [0, 1, 2].map(|index| checked.scene.seat(index).0);
     let (rule, mut recent) =
         (FailureRateRule::new(&spec, &regions.map(Some)).unwrap(), RecentChecks::default());
@@ -86,7 +86,7 @@ async fn fail_a_third(checked: &Checked, now: Timestamp) {
         }
     }
 
-    states::set_outlooks(&mut tx, organisation, &[states::Outlook::with_recent(monitor, recent)])
+    states::save_evaluation_hints(&mut tx, organisation, &[states::EvaluationHints::with_recent(monitor, recent)])
         .await
         .unwrap();
     checked.scene.saw(&mut tx, &[monitor], &[]).await;

@@ -10,7 +10,7 @@ use crate::limits::{PROVIDER_CHECKS, PROVIDER_RETRY_MS};
 use crate::notify::send_account_mail_later;
 use crate::shared::Shared;
 use hyperverge_control_core::people::{AccessDecision, Membership};
-use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place};
+use hyperverge_control_store::identities::{self, Identity, refresh_token_encryption_context};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{StoreError, Tx, organisations};
 use hyperverge_logging::warn;
@@ -52,8 +52,8 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
     let Some(token) = refresh_token(provider, &identity) else {
         warn!(%person, "a refresh token is not usable; the person is not checked until they sign in");
         let Some((mut tx, _, mut identity)) = lock(shared, &identity).await? else { return Ok(()) };
-        identity.forget_refresh_token();
-        identities::put(&mut tx, &identity).await?;
+        identity.clear_refresh_token();
+        identities::upsert(&mut tx, &identity).await?;
         return tx.commit().await;
     };
 
@@ -77,7 +77,7 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
         let Some((mut tx, _, stored)) = lock(shared, &identity).await? else { return Ok(()) };
         identity = stored;
         keep_refresh_token(shared, &provider.settings, &mut identity, next.secret());
-        identities::put(&mut tx, &identity).await?;
+        identities::upsert(&mut tx, &identity).await?;
         tx.commit().await?;
     }
 
@@ -102,8 +102,8 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
 fn refresh_token(provider: &Provider, identity: &Identity) -> Option<String> {
     let is_ours = identity.client_id.as_ref() == Some(&provider.settings.client_id);
     let sealed = identity.sealed_refresh.as_ref().filter(|_| is_ours)?;
-    let place = sealed_refresh_place(identity.organisation_id, identity.user_id);
-    String::from_utf8(provider.shared.keys.open_sealed(place.as_bytes(), sealed).ok()?).ok()
+    let place = refresh_token_encryption_context(identity.organisation_id, identity.user_id);
+    String::from_utf8(provider.shared.keys.decrypt(place.as_bytes(), sealed).ok()?).ok()
 }
 
 /// Locks the organisation and reloads the user and their identity. Returns `None` if a sign-in or
@@ -115,7 +115,7 @@ async fn lock(
     let mut tx = shared.store.begin().await?;
     organisations::lock(&mut tx, checked.organisation_id).await?;
     let user = users::get(&mut tx, checked.organisation_id, checked.user_id).await?;
-    let stored = identities::by_subject(&mut tx, &checked.issuer, &checked.subject).await?;
+    let stored = identities::find_by_subject(&mut tx, &checked.issuer, &checked.subject).await?;
     let stored = stored.filter(|stored| {
         stored.sealed_refresh == checked.sealed_refresh
             && stored.confirmed_at == checked.confirmed_at

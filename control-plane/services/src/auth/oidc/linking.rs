@@ -5,7 +5,7 @@ use crate::notify::AccountMail;
 use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::identities::{self, Identity};
-use hyperverge_control_store::links::{self, RESET};
+use hyperverge_control_store::links::{self, PASSWORD_RESET};
 use hyperverge_control_store::users::User;
 use hyperverge_control_store::{StoreError, Tx, access, accounts};
 use hyperverge_protocol::problem::FieldProblem;
@@ -22,13 +22,13 @@ pub(super) async fn link(
     user: &User,
     identity: &Identity,
 ) -> Result<AccountMail, StoreError> {
-    identities::put(tx, identity).await?;
-    accounts::end_transition(tx, user).await?;
-    links::forget(tx, user.organisation, RESET, &user.email).await?;
+    identities::upsert(tx, identity).await?;
+    accounts::disable_unverified_linking(tx, user).await?;
+    links::delete(tx, user.organisation, PASSWORD_RESET, &user.email).await?;
 
     let Identity { issuer, subject, .. } = identity;
     let changes = Diff::added(&[Field::Issuer(issuer), Field::Subject(subject)]);
-    audit::about_person(tx, author, "linked the sign-in provider to", user, changes).await?;
+    audit::record_user_action(tx, author, "linked the sign-in provider to", user, changes).await?;
 
     let what =
         format!("Your account is linked to an account at {issuer}, which can sign in as you.");
@@ -53,7 +53,7 @@ pub async fn link_subject(
     if !is_subject(subject) {
         return refused("must be 1 to 255 characters of one line");
     }
-    match identities::by_subject(tx, issuer, subject).await? {
+    match identities::find_by_subject(tx, issuer, subject).await? {
         Some(linked) if linked.user_id == user.id => return Ok(Ok(None)),
         Some(_) => return refused("is linked to another person; remove or unlink them first"),
         None => {}
@@ -61,7 +61,7 @@ pub async fn link_subject(
 
     let whose = (user.organisation, user.id);
     let mut identity = Identity::new(whose, issuer, subject);
-    if let Some(earlier) = identities::of_user(tx, issuer, whose).await? {
+    if let Some(earlier) = identities::find_by_user(tx, issuer, whose).await? {
         identity.role_source = earlier.role_source;
         access::end_sessions(tx, user, None).await?;
     }

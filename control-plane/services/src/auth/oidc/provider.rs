@@ -7,7 +7,7 @@ use crate::notify::{FetchError, fetch};
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::OidcSettings;
-use hyperverge_control_base::telemetry::chain;
+use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_logging::warn;
@@ -68,7 +68,7 @@ impl Provider {
         let all = shared.settings();
         let settings = all.oidc.clone();
         let failed = |error: &dyn std::error::Error| {
-            let error = chain(error);
+            let error = error_chain(error);
             warn!(issuer = settings.issuer, error, "discovery of the sign-in provider failed");
             OidcError::Discovery(error)
         };
@@ -110,7 +110,7 @@ impl Provider {
             state: state.secret().clone(),
             nonce: nonce.secret().clone(),
             verifier: verifier.secret().clone(),
-            began_at: clock::wall_ms(),
+            began_at: clock::wall(),
             linking: None,
         };
         (url.to_string(), journey)
@@ -123,7 +123,7 @@ impl Provider {
             .exchange_code(AuthorizationCode::new(code))?
             .set_pkce_verifier(PkceCodeVerifier::new(journey.verifier.clone()));
         let answer = request.request_async(&http_client(self.shared.clone())).await;
-        let answer = answer.map_err(|error| OidcError::TokenRequest(chain(&error)))?;
+        let answer = answer.map_err(|error| OidcError::TokenRequest(error_chain(&error)))?;
 
         let token = answer.id_token().ok_or(OidcError::MissingIdToken)?;
         let (subject, claims) = self.verify(token, &Nonce::new(journey.nonce.clone()))?;
@@ -146,7 +146,7 @@ impl Journey {
     /// Returns `true` if a callback's `state` parameter matches this flow and the flow hasn't
     /// expired.
     pub fn is_answered_by(&self, state: &str) -> bool {
-        let age = clock::wall_ms().saturating_since(self.began_at);
+        let age = clock::wall().saturating_since(self.began_at);
         state == self.state && age.as_millis().unsigned_abs() < JOURNEY.as_secs() * 1_000
     }
 }

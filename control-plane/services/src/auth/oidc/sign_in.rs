@@ -42,7 +42,7 @@ pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<Account
     let Statement { subject, claims, .. } = arrival.statement;
     let (issuer, policy) = (&arrival.settings.issuer, arrival.settings.policy());
 
-    if let Some(identity) = identities::by_subject(tx, issuer, subject).await? {
+    if let Some(identity) = identities::find_by_subject(tx, issuer, subject).await? {
         if arrival.linking.as_ref().is_some_and(|user| user.id != identity.user_id) {
             return Ok(Err(DenialReason::LinkedToAnother));
         }
@@ -63,11 +63,11 @@ pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<Account
     }
 
     let Some(address) = arrival.address() else { return Ok(Err(DenialReason::MissingEmail)) };
-    let Some(account) = accounts::by_email(tx, &address).await? else {
+    let Some(account) = accounts::find_by_email(tx, &address).await? else {
         return create(tx, arrival, address).await;
     };
     let user = &account.user;
-    let is_linked = identities::of_user(tx, issuer, (user.organisation, user.id)).await?.is_some();
+    let is_linked = identities::find_by_user(tx, issuer, (user.organisation, user.id)).await?.is_some();
     if is_linked || account.is_suspended {
         return Ok(Err(DenialReason::NotLinked));
     }
@@ -84,7 +84,7 @@ pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<Account
 
 async fn create(tx: &mut Tx, arrival: &Arrival<'_>, email: String) -> Outcome {
     let (organisation, now) = (arrival.organisation, tx.now().await?);
-    let invitations = links::invitations(tx, organisation, now).await?;
+    let invitations = links::list_invitations(tx, organisation, now).await?;
     let invitation = invitations.iter().find(|link| link.email == email && arrival.is_verified());
     let invited = invitation.map(|link| Membership { role: link.role, source: RoleSource::Admin });
     let membership = match arrival.settings.policy().evaluate(&arrival.statement.claims, invited) {
@@ -98,9 +98,9 @@ async fn create(tx: &mut Tx, arrival: &Arrival<'_>, email: String) -> Outcome {
     let (id, role) = (hyperverge_control_base::clock::new_id(), membership.role);
     let user = User { organisation, id, email, role, generation: 1, created_at: now };
     users::insert(tx, &user, users::NO_PASSWORD).await?;
-    links::forget(tx, organisation, INVITATION, &user.email).await?;
-    let author = Author::person(&user, arrival.network);
-    audit::about_person(tx, &author, "joined", &user, Diff::added(&Field::Role(role))).await?;
+    links::delete(tx, organisation, INVITATION, &user.email).await?;
+    let author = Author::from_user(&user, arrival.network);
+    audit::record_user_action(tx, &author, "joined", &user, Diff::added(&Field::Role(role))).await?;
     settle(tx, arrival, &user, arrival.new_identity(&user), AccessDecision::Allow(membership)).await
 }
 
@@ -123,7 +123,7 @@ async fn link_and_settle(
         AccessDecision::Revoke(_) => identity.role_source = RoleSource::Group,
         AccessDecision::Allow(_) => {}
     }
-    mails.push(link(tx, &Author::person(user, arrival.network), user, &identity).await?);
+    mails.push(link(tx, &Author::from_user(user, arrival.network), user, &identity).await?);
     settle(tx, arrival, user, identity, decision).await
 }
 
@@ -157,14 +157,14 @@ async fn follow_address(
 ) -> Result<(), StoreError> {
     let address = arrival.address().filter(|_| arrival.is_verified() && !account.has_password);
     let Some(address) = address else { return Ok(()) };
-    if users::by_email(tx, &address).await?.is_some() {
+    if users::find_by_email(tx, &address).await?.is_some() {
         return Ok(());
     }
 
     accounts::change_email(tx, &account.user, &address).await?;
-    let author = Author::provider(arrival.organisation);
+    let author = Author::sso_provider(arrival.organisation);
     let changes = Diff::added(&Field::Email(&address));
-    audit::about_person(tx, &author, "changed", &account.user, changes).await
+    audit::record_user_action(tx, &author, "changed", &account.user, changes).await
 }
 
 impl Arrival<'_> {

@@ -1,13 +1,13 @@
 //! Applies SSO access decisions to user accounts and records them in the audit log.
 
-use crate::limits::PROVIDER_CHECK_MS;
+use crate::limits::SSO_REVALIDATION_INTERVAL;
 use crate::notify::AccountMail;
 use crate::shared::Shared;
 use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::{AccessDecision, Membership, Role};
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
-use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place};
+use hyperverge_control_store::identities::{self, Identity, refresh_token_encryption_context};
 use hyperverge_control_store::users::User;
 use hyperverge_control_store::{StoreError, Tx, access, organisations};
 
@@ -17,7 +17,7 @@ pub async fn organisation(
     settings: &OidcSettings,
 ) -> Result<Option<OrganisationId>, StoreError> {
     match settings.organisation.trim() {
-        "" => organisations::first(tx).await,
+        "" => organisations::primary_id(tx).await,
         named => organisations::find(tx, named).await,
     }
 }
@@ -29,8 +29,8 @@ pub(super) fn keep_refresh_token(
     identity: &mut Identity,
     token: &str,
 ) {
-    let place = sealed_refresh_place(identity.organisation_id, identity.user_id);
-    identity.sealed_refresh = Some(shared.keys.seal(place.as_bytes(), token.as_bytes()));
+    let place = refresh_token_encryption_context(identity.organisation_id, identity.user_id);
+    identity.sealed_refresh = Some(shared.keys.encrypt(place.as_bytes(), token.as_bytes()));
     identity.client_id = Some(settings.client_id.clone());
 }
 
@@ -42,33 +42,33 @@ pub(super) async fn apply(
     mut identity: Identity,
     decision: AccessDecision,
 ) -> Result<(), StoreError> {
-    let author = Author::provider(user.organisation);
+    let author = Author::sso_provider(user.organisation);
     match decision {
         AccessDecision::Allow(Membership { role, source }) => {
             let now = tx.now().await?;
             identity.role_source = source;
             identity.confirmed_at = Some(now);
-            identity.check_at = identity.sealed_refresh.as_ref().map(|_| now + PROVIDER_CHECK_MS);
+            identity.check_at = identity.sealed_refresh.as_ref().map(|_| now + SSO_REVALIDATION_INTERVAL);
 
             if access::resume(tx, user).await? {
-                audit::about_person(tx, &author, "restored the access of", user, Diff::default())
+                audit::record_user_action(tx, &author, "restored the access of", user, Diff::default())
                     .await?;
             }
             if role != user.role {
                 access::change_role(tx, user, role).await?;
-                audit::role_change(tx, &author, user, role).await?;
+                audit::record_role_change(tx, &author, user, role).await?;
             }
         }
         AccessDecision::Revoke(why) => {
-            identity.forget_refresh_token();
+            identity.clear_refresh_token();
             if access::revoke(tx, user).await? {
                 let changes = Diff::added(&Field::Reason(&why.to_string()));
-                audit::about_person(tx, &author, "ended the access of", user, changes).await?;
+                audit::record_user_action(tx, &author, "ended the access of", user, changes).await?;
             }
         }
         AccessDecision::Deny(_) => return Ok(()),
     }
-    identities::put(tx, &identity).await
+    identities::upsert(tx, &identity).await
 }
 
 /// Suspends a user whose refresh token was rejected, and returns the email to send them.
@@ -84,16 +84,16 @@ pub(super) async fn pause(
     // demoted.
     let is_owner = user.role == Role::Owner;
     match is_owner {
-        true => identity.check_at = Some(tx.now().await? + PROVIDER_CHECK_MS),
-        false => identity.forget_refresh_token(),
+        true => identity.check_at = Some(tx.now().await? + SSO_REVALIDATION_INTERVAL),
+        false => identity.clear_refresh_token(),
     }
-    identities::put(tx, &identity).await?;
+    identities::upsert(tx, &identity).await?;
     if is_owner || !access::suspend(tx, user).await? {
         return Ok(None);
     }
 
     let changes = Diff::added(&Field::Reason("the sign-in provider refused the refresh token"));
-    audit::about_person(tx, &Author::provider(user.organisation), "suspended", user, changes)
+    audit::record_user_action(tx, &Author::sso_provider(user.organisation), "suspended", user, changes)
         .await?;
     Ok(Some(AccountMail {
         to: user.email.clone(),

@@ -8,7 +8,7 @@ use crate::notify::fetch;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hyperverge_control_base::clock;
-use hyperverge_control_base::telemetry::chain;
+use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_core::people::{Claims, GroupsClaim, EmailVerification};
 use hyperverge_logging::warn;
 use openidconnect::core::{CoreIdToken, CoreTokenResponse};
@@ -43,7 +43,7 @@ impl Provider {
         let verifier = self.client.id_token_verifier().set_other_audience_verifier_fn(|_| true);
         let claims = token
             .claims(&verifier, nonce)
-            .map_err(|error| OidcError::InvalidIdToken(chain(&error)))?;
+            .map_err(|error| OidcError::InvalidIdToken(error_chain(&error)))?;
         let is_ours =
             claims.authorized_party().is_some_and(|party| party == self.client.client_id());
         if claims.audiences().len() > 1 && !is_ours {
@@ -130,7 +130,7 @@ impl Provider {
             {
                 Ok(None)
             }
-            Err(error) => Err(OidcError::TokenRequest(chain(&error))),
+            Err(error) => Err(OidcError::TokenRequest(error_chain(&error))),
         }
     }
 
@@ -156,7 +156,7 @@ impl Provider {
 pub(super) fn lasts(refresh_token: &str) -> bool {
     let ends_at = payload(refresh_token)["exp"].as_i64().filter(|seconds| *seconds > 0);
     ends_at.is_none_or(|seconds| {
-        seconds.saturating_mul(1_000) > (clock::wall_ms() + CONFIRMED_FOR_MS).as_millis()
+        seconds.saturating_mul(1_000) > (clock::wall() + CONFIRMED_FOR_MS).as_millis()
     })
 }
 

@@ -49,7 +49,7 @@ pub(super) fn begin(
     (id, recipient, subject): (DeliveryId, &str, &str),
     from: &Mailbox,
 ) -> Result<MessageBuilder, LetterError> {
-    let wall_ms = u64::try_from(clock::wall_ms().as_millis()).unwrap_or(0);
+    let wall_ms = u64::try_from(clock::wall().as_millis()).unwrap_or(0);
     Ok(Message::builder()
         .from(from.clone())
         .to(Mailbox::new(None, recipient.parse()?))

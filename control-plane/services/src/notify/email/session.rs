@@ -10,7 +10,7 @@ use crate::notify::connect::{ConnectError, Connector, Stream, is_untrusted};
 use crate::notify::sender::Progress;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hyperverge_control_base::settings::smtp_url::{SmtpServer, Tls};
+use hyperverge_control_base::settings::smtp_url::{SmtpServer, SmtpTlsMode};
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_logging::debug;
 use hyperverge_trust::Roots;
@@ -115,15 +115,15 @@ async fn hand_over(
     let tcp = connector.plainly(&server.url, server.port).await?;
     let hello = own_name(tcp.local_addr().ok());
     let stream: Box<dyn Stream> = match server.tls {
-        Tls::FromTheStart => Box::new(connector.encrypt(server.host(), tcp).await?),
-        Tls::Never | Tls::IfOffered | Tls::Upgraded => Box::new(tcp),
+        SmtpTlsMode::Implicit => Box::new(connector.encrypt(server.host(), tcp).await?),
+        SmtpTlsMode::Disabled | SmtpTlsMode::Opportunistic | SmtpTlsMode::StartTls => Box::new(tcp),
     };
     let stream = Box::new(Capped { inner: stream, left: RECEIVER_ANSWER_BYTES });
     let connecting = AsyncSmtpConnection::connect_with_transport(stream, &hello);
     let mut connection = within("hello", HELLO_WAIT, connecting).await?;
 
     let upgrade =
-        server.tls == Tls::Upgraded || (server.tls == Tls::IfOffered && connection.can_starttls());
+        server.tls == SmtpTlsMode::StartTls || (server.tls == SmtpTlsMode::Opportunistic && connection.can_starttls());
     if upgrade {
         let tls = tls_parameters(server.host(), connector.roots()).map_err(at("TLS"))?;
         let upgraded = within("STARTTLS", COMMAND_WAIT, connection.starttls(tls, &hello)).await;

@@ -69,7 +69,7 @@ impl Dispatcher<'_> {
     async fn start_due(&mut self) -> Result<(), DispatchError> {
         let mut tx = self.shared.store.read().await?;
         let now = tx.now().await?;
-        let pages = status_subscribers::due(&mut tx, self.queue, now).await?;
+        let pages = status_subscribers::list_due_pages(&mut tx, self.queue, now).await?;
         drop(tx);
 
         for page in pages {
@@ -93,7 +93,7 @@ impl Dispatcher<'_> {
             .mail
             .bulk_budget()
             .filter(|_| self.queue.kind == SubscriberKind::Email);
-        let limit = limit.min(bulk_mails::left(&mut tx, budget, now).await?);
+        let limit = limit.min(bulk_mails::remaining_budget(&mut tx, budget, now).await?);
         if limit == 0 {
             return Ok(());
         }
@@ -103,14 +103,14 @@ impl Dispatcher<'_> {
             match write(shared, &mut tx, &letter).await? {
                 Some(message) => messages.push((letter, message)),
                 None => {
-                    status_subscribers::settle(&mut tx, &letter, None).await?;
+                    status_subscribers::finish_attempt(&mut tx, &letter, None).await?;
                     // Wake the dispatcher explicitly, because there is no attempt whose completion
                     // would trigger the next claim.
                     shared.wake.tell_subscribers();
                 }
             }
         }
-        bulk_mails::spend(&mut tx, budget, messages.len(), now).await?;
+        bulk_mails::consume_budget(&mut tx, budget, messages.len(), now).await?;
         tx.commit().await?;
 
         for (letter, message) in messages {

@@ -14,7 +14,7 @@ use hyperverge_control_core::notification::{
 use hyperverge_control_core::status_page::{
     Post, StatusPage, SubscriberKind, build_post_email, find_update,
 };
-use hyperverge_control_store::status_subscribers::Letter;
+use hyperverge_control_store::status_subscribers::QueuedUpdate;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -36,26 +36,26 @@ impl ToSubscriber {
         shared: &Shared,
         page: &StatusPage,
         (post, shown): (&Post, Value),
-        to: &Letter,
+        to: &QueuedUpdate,
     ) -> Self {
-        let page = &shared.settings().server.served(page);
+        let page = &shared.settings().server.effective_page(page);
         let (public_url, subscriber) = (&shared.settings().server.public_url, &to.subscriber);
         let leaving =
             Leaving { organisation: subscriber.organisation_id, subscriber: subscriber.id };
         let url = page.url(public_url);
         let unsubscribe_url = format!("{url}/unsubscribe/{}", leaving.seal(&shared.keys));
 
-        let mut mail = build_post_email(page, post, to.said_at, public_url);
+        let mut mail = build_post_email(page, post, to.posted_at, public_url);
         mail.actions = vec![Link { label: "Unsubscribe", url: unsubscribe_url.clone() }];
         let key = Sha256::digest(
             [
                 subscriber.id.as_bytes(),
                 to.post_id.as_bytes(),
-                &to.said_at.as_millis().to_be_bytes()[..],
+                &to.posted_at.as_millis().to_be_bytes()[..],
             ]
             .concat(),
         );
-        let update = find_update(post, to.said_at);
+        let update = find_update(post, to.posted_at);
 
         Self {
             id: DeliveryId::from_slice(&key[..16]).unwrap_or_default(),
@@ -89,7 +89,7 @@ impl ToSubscriber {
         asked: &PendingSubscription,
     ) -> Self {
         let server = &shared.settings().server;
-        let url = server.served(page).url(&server.public_url);
+        let url = server.effective_page(page).url(&server.public_url);
         let confirm_url = format!("{url}/confirm/{}", asked.seal(&shared.keys));
         let title = &page.title;
 
@@ -137,7 +137,7 @@ impl ToSubscriber {
             id: self.id,
             channel_name: String::new(),
             recipient: self.address,
-            content: Content::Test { at: hyperverge_control_base::clock::wall_ms() },
+            content: Content::Test { at: hyperverge_control_base::clock::wall() },
             message: self.mail,
             channel_id: None,
             opening_id: None,

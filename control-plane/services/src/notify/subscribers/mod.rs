@@ -21,7 +21,7 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::notification::{AttemptResult, NextStep, plan_after_attempt};
 use hyperverge_control_core::status_page::{StatusPage, SubscriberKind};
 use hyperverge_control_store::status_pages::{STATUS_PAGES, STATUS_POSTS};
-use hyperverge_control_store::status_subscribers::{self, Letter};
+use hyperverge_control_store::status_subscribers::{self, QueuedUpdate};
 use hyperverge_control_store::{StoreError, Tx, bulk_mails};
 use hyperverge_logging::warn;
 use message::ToSubscriber;
@@ -53,8 +53,8 @@ pub async fn ask(
 async fn take_mail(shared: &Shared) -> Result<bool, StoreError> {
     let (budget, mut tx) = (shared.settings().mail.bulk_budget(), shared.store.begin().await?);
     let now = tx.now().await?;
-    let has_one = bulk_mails::left(&mut tx, budget, now).await? > 0;
-    bulk_mails::spend(&mut tx, budget, usize::from(has_one), now).await?;
+    let has_one = bulk_mails::remaining_budget(&mut tx, budget, now).await? > 0;
+    bulk_mails::consume_budget(&mut tx, budget, usize::from(has_one), now).await?;
     tx.commit().await.map(|()| has_one)
 }
 
@@ -70,7 +70,7 @@ fn for_visitors(shared: &Shared) -> Result<Senders, NotifyError> {
 async fn attempt(
     shared: Arc<Shared>,
     senders: Arc<Senders>,
-    letter: Letter,
+    letter: QueuedUpdate,
     message: ToSubscriber,
 ) {
     let result = tokio::time::timeout(STATUS_LETTER, message.send(&senders)).await;
@@ -85,7 +85,7 @@ async fn attempt(
 async fn write(
     shared: &Shared,
     tx: &mut Tx,
-    letter: &Letter,
+    letter: &QueuedUpdate,
 ) -> Result<Option<ToSubscriber>, StoreError> {
     let organisation = letter.subscriber.organisation_id;
     let post = STATUS_POSTS.get(tx, organisation, letter.post_id).await?;
@@ -96,7 +96,7 @@ async fn write(
     Ok(Some(ToSubscriber::update(shared, &page.page, (&post.post, shown), letter)))
 }
 
-async fn record(shared: &Shared, letter: &Letter, result: AttemptResult) -> Result<(), StoreError> {
+async fn record(shared: &Shared, letter: &QueuedUpdate, result: AttemptResult) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
     let (subscriber, is_gone) = (&letter.subscriber, matches!(result, AttemptResult::Gone { .. }));
@@ -105,11 +105,11 @@ async fn record(shared: &Shared, letter: &Letter, result: AttemptResult) -> Resu
     let is_moved = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
 
     match plan_after_attempt(letter.attempts, false, result, now, &mut clock::rng()).next {
-        NextStep::Delivered => status_subscribers::settle(&mut tx, letter, None).await?,
-        NextStep::RetryAt(at) => status_subscribers::settle(&mut tx, letter, Some(at)).await?,
+        NextStep::Delivered => status_subscribers::finish_attempt(&mut tx, letter, None).await?,
+        NextStep::RetryAt(at) => status_subscribers::finish_attempt(&mut tx, letter, Some(at)).await?,
         NextStep::DeadLetter => {
             warn!(subscriber = %subscriber.id, reason, "a subscriber of a status page is not notified");
-            status_subscribers::settle(&mut tx, letter, None).await?;
+            status_subscribers::finish_attempt(&mut tx, letter, None).await?;
         }
     }
 

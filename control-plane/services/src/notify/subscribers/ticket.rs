@@ -51,11 +51,11 @@ impl Leaving {
 fn seal<T: Serialize>(keys: &Keys, place: &[u8], ticket: &T) -> String {
     // Serialisation can't fail, because tickets contain no maps.
     let plain = serde_json::to_vec(ticket).unwrap_or_default();
-    URL_SAFE_NO_PAD.encode(keys.seal_repeatably(place, &plain))
+    URL_SAFE_NO_PAD.encode(keys.encrypt_deterministic(place, &plain))
 }
 
 fn open<T: DeserializeOwned>(keys: &Keys, place: &[u8], token: &str) -> Option<T> {
-    let plain = keys.open_sealed(place, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
+    let plain = keys.decrypt(place, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
     serde_json::from_slice(&plain).ok()
 }
 

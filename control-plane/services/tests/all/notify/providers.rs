@@ -369,7 +369,7 @@ async fn refusals_are_explained_and_final_ones_disable_the_channel() {
         assert!(error.contains(why), "{kind}: {error}");
         let state = if is_final { DeliveryState::Dead } else { DeliveryState::Pending };
         assert_eq!(tried.state, state, "{kind} {status}");
-        assert_eq!(stage.channel(channel).await.disabled.is_some(), is_final, "{kind} {status}");
+        assert_eq!(stage.channel(channel).await.disabled_reason.is_some(), is_final, "{kind} {status}");
         if status == 429 {
             assert!(
                 tried.next_at >= tried.created_at + TimeDelta::from_secs(30),

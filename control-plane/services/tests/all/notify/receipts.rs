@@ -60,7 +60,7 @@ async fn message_that_reaches_nobody_is_a_dead_letter_at_once() {
             "{why:?}"
         );
         assert_eq!(receiver.received().len(), answers.len());
-        assert!(stage.channel(channel).await.disabled.is_none());
+        assert!(stage.channel(channel).await.disabled_reason.is_none());
     }
 }
 
@@ -101,7 +101,7 @@ async fn nobody_is_reached_until_a_receiver_accepts_something() {
     let reaches_nobody = async |later: TimeDelta| {
         let mut tx = stage.shared.store.read().await.unwrap();
         let now = tx.now().await.unwrap();
-        pulse::read(&mut tx, now + later).await.unwrap().all_deliveries_failing
+        pulse::load(&mut tx, now + later).await.unwrap().all_deliveries_failing
     };
     let (broken, working) =
         (Receiver::start(vec![Answer::status(500); 99]).await, Receiver::start([]).await);

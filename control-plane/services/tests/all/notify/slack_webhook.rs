@@ -130,7 +130,7 @@ async fn slacks_refusals_are_explained_and_final_ones_disable_the_channel() {
         assert_eq!(tried.last_error.as_deref(), Some(why));
         let state = if is_final { DeliveryState::Dead } else { DeliveryState::Pending };
         assert_eq!(tried.state, state, "{word}");
-        let disabled = stage.channel(channel).await.disabled;
+        let disabled = stage.channel(channel).await.disabled_reason;
         assert_eq!(disabled.as_deref(), is_final.then_some(why));
     }
 }

@@ -67,7 +67,7 @@ async fn gone_switches_the_channel_off_and_what_follows_is_a_dead_letter() {
     let _running = stage.run(QUICK);
     let id = stage.tell_one(channel, &opened(clock::new_id())).await;
     stage.until(id, |d| d.state == DeliveryState::Dead).await;
-    let disabled = stage.channel(channel).await.disabled;
+    let disabled = stage.channel(channel).await.disabled_reason;
     assert_eq!(disabled.as_deref(), Some("answered 410 Gone"));
 
     let later = stage.tell_one(channel, &opened(clock::new_id())).await;

@@ -15,7 +15,7 @@ mod pages;
 mod trees;
 
 use super::Database;
-use crate::limits::{UNUSED_LOOK, UNUSED_TRUNCATE, UNUSED_TURN};
+use crate::limits::{MAX_SCRUB_SCAN_TIME, WAL_TRUNCATE_TIMEOUT, MAX_SCRUB_WRITE_TIME};
 use crate::params;
 use crate::{StoreError, Tx};
 use hyperverge_control_base::clock;
@@ -24,12 +24,12 @@ use sqlx::ConnectOptions;
 use sqlx::sqlite::SqlitePoolOptions;
 use std::time::{Duration, Instant};
 
-const NAME: &str = "overwrite_unused";
-const PASSES: [Pass; 4] = [Pass::Free, Pass::Trees, Pass::Free, Pass::Trees];
+const TASK_NAME: &str = "overwrite_unused";
+const PASSES: [Pass; 4] = [Pass::Freelist, Pass::BTree, Pass::Freelist, Pass::BTree];
 
 /// The progress made by one call to [`crate::Store::overwrite_unused`].
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-pub struct Overwritten {
+pub struct OverwriteProgress {
     /// Whether the whole file has been processed.
     pub is_done: bool,
     pub pages_read: u64,
@@ -41,32 +41,32 @@ pub struct Overwritten {
 enum Pass {
     /// Freelist pages. The cursor counts trunk pages from the end of the freelist, which changes
     /// least often.
-    Free,
+    Freelist,
     /// B-tree pages and each row's last overflow page. The cursor is a page number.
-    Trees,
+    BTree,
 }
 
 /// The result of scanning a range of pages.
 #[derive(Debug, Default)]
-struct Found {
+struct ScanResult {
     /// Pages that contain leftover data. In a freelist pass, these are the trunk pages that list
     /// them.
-    work: Vec<u32>,
+    dirty_pages: Vec<u32>,
     /// Where the next scan should start, or `None` if the pass is complete.
-    next: Option<u32>,
-    pages: u64,
+    next_cursor: Option<u32>,
+    pages_read: u64,
 }
 
 /// A time limit for holding a snapshot or the write lock.
 #[derive(Debug, Clone, Copy)]
-struct Limit(Instant, Duration);
+struct Deadline(Instant, Duration);
 
-impl Limit {
-    fn of(time: Duration) -> Self {
-        Self(clock::monotonic(), time)
+impl Deadline {
+    fn after(duration: Duration) -> Self {
+        Self(clock::monotonic(), duration)
     }
 
-    fn is_over(&self) -> bool {
+    fn is_expired(&self) -> bool {
         self.0.elapsed() >= self.1
     }
 }
@@ -84,45 +84,45 @@ impl Database {
     pub(crate) async fn overwrite_unused(
         &self,
         budget: Duration,
-    ) -> Result<Overwritten, StoreError> {
-        let mut done = Overwritten::default();
-        let Some(begin) = position(&mut self.read().await?).await? else {
-            return Ok(Overwritten { is_done: true, ..done });
+    ) -> Result<OverwriteProgress, StoreError> {
+        let mut progress = OverwriteProgress::default();
+        let Some(start_position) = load_position(&mut self.begin_read_only().await?).await? else {
+            return Ok(OverwriteProgress { is_done: true, ..progress });
         };
 
-        let (limit, mut position) = (Limit::of(budget), begin);
-        let worker = self.beside().await?;
-        while !limit.is_over() {
-            let (pass, place) = ((position >> 32) as usize, position as u32);
-            let Some(pass) = PASSES.get(pass) else {
-                done.is_done = worker.truncate_log().await?;
+        let (deadline, mut position) = (Deadline::after(budget), start_position);
+        let worker = self.open_background_writer().await?;
+        while !deadline.is_expired() {
+            let (pass_index, cursor) = ((position >> 32) as usize, position as u32);
+            let Some(pass) = PASSES.get(pass_index) else {
+                progress.is_done = worker.truncate_wal().await?;
                 break;
             };
 
-            let mut found = worker.look(*pass, place).await?;
-            done.pages_read += found.pages;
-            while !found.work.is_empty() {
-                done.pages_overwritten += worker.turn(*pass, &mut found.work).await?;
+            let mut scan = worker.scan_pages(*pass, cursor).await?;
+            progress.pages_read += scan.pages_read;
+            while !scan.dirty_pages.is_empty() {
+                progress.pages_overwritten += worker.overwrite_batch(*pass, &mut scan.dirty_pages).await?;
             }
 
-            position = match found.next {
-                Some(place) => position >> 32 << 32 | i64::from(place),
+            position = match scan.next_cursor {
+                Some(cursor) => position >> 32 << 32 | i64::from(cursor),
                 None => ((position >> 32) + 1) << 32,
             };
         }
 
-        if done.is_done || position != begin {
-            worker.save((!done.is_done).then_some(position)).await?;
+        if progress.is_done || position != start_position {
+            worker.save_position((!progress.is_done).then_some(position)).await?;
         }
         worker.writer.close().await;
-        Ok(done)
+        Ok(progress)
     }
 
     /// Opens a second writer connection that shares the write lock.
     ///
     /// Automatic checkpoints are disabled, so that [`Self::overwrite_batch`] can checkpoint after
     /// releasing the lock.
-    async fn beside(&self) -> Result<Self, StoreError> {
+    async fn open_background_writer(&self) -> Result<Self, StoreError> {
         let options = (*self.writer.connect_options()).clone().pragma("wal_autocheckpoint", "0");
         // Don't log slow statements: a checkpoint can take seconds on a busy disk, but blocks
         // nothing.
@@ -132,26 +132,26 @@ impl Database {
         Ok(Self { writer, ..self.clone() })
     }
 
-    async fn look(&self, pass: Pass, place: u32) -> Result<Found, StoreError> {
-        let (mut tx, limit) = (self.read().await?, Limit::of(UNUSED_LOOK));
+    async fn scan_pages(&self, pass: Pass, cursor: u32) -> Result<ScanResult, StoreError> {
+        let (mut tx, deadline) = (self.begin_read_only().await?, Deadline::after(MAX_SCRUB_SCAN_TIME));
         match pass {
-            Pass::Free => free::look(&mut tx, place, limit).await,
-            Pass::Trees => trees::look(&mut tx, place, limit).await,
+            Pass::Freelist => free::scan(&mut tx, cursor, deadline).await,
+            Pass::BTree => trees::scan(&mut tx, cursor, deadline).await,
         }
     }
 
     /// Overwrites some of `dirty_pages` in one transaction, then sleeps for the same duration to
     /// let other writers run.
-    async fn turn(&self, pass: Pass, work: &mut Vec<u32>) -> Result<u64, StoreError> {
+    async fn overwrite_batch(&self, pass: Pass, dirty_pages: &mut Vec<u32>) -> Result<u64, StoreError> {
         let mut tx = self.begin().await?;
-        let limit = Limit::of(UNUSED_TURN);
+        let deadline = Deadline::after(MAX_SCRUB_WRITE_TIME);
         let overwritten = match pass {
-            Pass::Free => free::overwrite(&mut tx, work, limit).await?,
-            Pass::Trees => trees::overwrite(&mut tx, work, limit).await?,
+            Pass::Freelist => free::overwrite(&mut tx, dirty_pages, deadline).await?,
+            Pass::BTree => trees::overwrite(&mut tx, dirty_pages, deadline).await?,
         };
         tx.commit().await?;
 
-        let waited = limit.0.elapsed();
+        let waited = deadline.0.elapsed();
         debug!(?waited, overwritten, "overwrote unused bytes");
         sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&self.writer).await?;
         tokio::time::sleep(waited).await;
@@ -160,35 +160,35 @@ impl Database {
 
     /// Truncates the WAL, which contains old versions of pages. Returns `false` if a reader is
     /// still using it.
-    async fn truncate_log(&self) -> Result<bool, StoreError> {
+    async fn truncate_wal(&self) -> Result<bool, StoreError> {
         // Checkpoint most of the WAL before taking the write lock, to avoid blocking writers.
         sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&self.writer).await?;
 
-        let _turn = self.take_turn().await?;
+        let _guard = self.acquire_write_lock().await?;
         let mut connection = self.writer.acquire().await?;
-        let wait = format!("PRAGMA busy_timeout = {}", UNUSED_TRUNCATE.as_millis());
-        sqlx::raw_sql(sqlx::AssertSqlSafe(wait)).execute(&mut *connection).await?;
+        let set_timeout = format!("PRAGMA busy_timeout = {}", WAL_TRUNCATE_TIMEOUT.as_millis());
+        sqlx::raw_sql(sqlx::AssertSqlSafe(set_timeout)).execute(&mut *connection).await?;
         let truncate = sqlx::query_scalar("PRAGMA wal_checkpoint(TRUNCATE)");
         let is_busy: i64 = truncate.fetch_one(&mut *connection).await?;
         Ok(is_busy == 0)
     }
 
     /// Saves the current position, or marks the task as complete if `position` is `None`.
-    async fn save(&self, position: Option<i64>) -> Result<(), StoreError> {
+    async fn save_position(&self, position: Option<i64>) -> Result<(), StoreError> {
         // Only move the position forwards, because another process may have made more progress.
-        const MOVE: &str = "UPDATE upkeep SET position = $2 WHERE name = $1 AND position < $2";
-        const END: &str = "DELETE FROM upkeep WHERE name = $1";
+        const ADVANCE_POSITION: &str = "UPDATE upkeep SET position = $2 WHERE name = $1 AND position < $2";
+        const DELETE_TASK: &str = "DELETE FROM upkeep WHERE name = $1";
         let mut tx = self.begin().await?;
         match position {
-            Some(position) => tx.execute(MOVE, params![NAME, position]).await?,
-            None => tx.execute(END, params![NAME]).await?,
+            Some(position) => tx.execute(ADVANCE_POSITION, params![TASK_NAME, position]).await?,
+            None => tx.execute(DELETE_TASK, params![TASK_NAME]).await?,
         };
         tx.commit().await
     }
 }
 
 /// Returns the saved position, or `None` if the task is complete.
-async fn position(tx: &mut Tx) -> Result<Option<i64>, StoreError> {
+async fn load_position(tx: &mut Tx) -> Result<Option<i64>, StoreError> {
     const SQL: &str = "SELECT position FROM upkeep WHERE name = $1";
-    tx.fetch_optional(SQL, params![NAME]).await?.map(|row| row.get("position")).transpose()
+    tx.fetch_optional(SQL, params![TASK_NAME]).await?.map(|row| row.get("position")).transpose()
 }

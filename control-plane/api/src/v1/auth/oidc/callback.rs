@@ -106,7 +106,7 @@ async fn finish(
     let mut mails = Vec::new();
     let outcome = match oidc::sign_in(&mut tx, &arrival, &mut mails).await? {
         Ok(user) => {
-            audit::sign_in(&mut tx, &user, network, "provider").await?;
+            audit::record_sign_in(&mut tx, &user, network, "provider").await?;
             let pair = issue(
                 &mut tx,
                 api,
@@ -131,7 +131,7 @@ async fn linking_person(
     linking: Option<(OrganisationId, UserId, SessionId)>,
 ) -> Result<Option<User>, Problem> {
     let Some((organisation, user, family)) = linking else { return Ok(None) };
-    let standing = login_sessions::standing(tx, organisation, user, family).await?;
+    let standing = login_sessions::validate_session(tx, organisation, user, family).await?;
     let account = users::get(tx, organisation, user).await?;
     Ok(if standing.is_some() { account } else { None })
 }
@@ -147,9 +147,9 @@ async fn record_refusal(
     let reason = why.to_string();
     let changes =
         Diff::added(&[Field::Method("provider"), Field::Reason(&reason), Field::Subject(subject)]);
-    audit::refused_sign_in(
+    audit::record_rejected_sign_in(
         tx,
-        &Author::visitor(arrival.organisation, name, arrival.network),
+        &Author::unauthenticated(arrival.organisation, name, arrival.network),
         changes,
     )
     .await?;

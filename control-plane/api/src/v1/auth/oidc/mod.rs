@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::HeaderMap;
-use hyperverge_control_base::one_host::OneHost;
+use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_services::auth::oidc::{Journey, Provider};
 use hyperverge_control_store::organisations;
@@ -39,7 +39,7 @@ pub(super) async fn methods(State(api): State<Api>) -> Result<Json<SignInMethods
     let mut tx = api.shared.store.read().await?;
     let first_user = !organisations::is_installed(&mut tx).await?;
     let settings = api.shared.settings();
-    let needs_setup_code = first_user && OneHost::of(&settings).is_some();
+    let needs_setup_code = first_user && SingleHostSetup::detect(&settings).is_some();
     let oidc = &settings.oidc;
     let provider = (!oidc.issuer.is_empty()).then(|| oidc.name.clone());
     Ok(Json(SignInMethods { provider, passwords: oidc.passwords, first_user, needs_setup_code }))
@@ -67,12 +67,12 @@ pub(in crate::v1) async fn begin_journey(
     let (url, mut journey) = provider.begin();
     journey.linking = linking;
     let journey = serde_json::to_vec(&journey).map_err(Problem::internal)?;
-    let sealed = URL_SAFE_NO_PAD.encode(api.shared.keys.seal(PLACE, &journey));
+    let sealed = URL_SAFE_NO_PAD.encode(api.shared.keys.encrypt(PLACE, &journey));
     Ok((cookie::journey(&sealed, JOURNEY, api.is_https()), url))
 }
 
 /// Decrypts the sign-in state from a callback request's cookie.
 fn journey_of(api: &Api, headers: &HeaderMap) -> Option<Journey> {
     let sealed = URL_SAFE_NO_PAD.decode(cookie::read_journey(headers)?).ok()?;
-    serde_json::from_slice(&api.shared.keys.open_sealed(PLACE, &sealed).ok()?).ok()
+    serde_json::from_slice(&api.shared.keys.decrypt(PLACE, &sealed).ok()?).ok()
 }

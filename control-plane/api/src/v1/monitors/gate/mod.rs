@@ -58,13 +58,13 @@ pub(super) async fn test(
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let selected = select(&mut tx, &api, organisation, wanted).await?;
     let (now, total) = (tx.now().await?, selected.len());
-    let recent = trials::recently_tested(&mut tx, organisation, now - millis(MINUTE)).await?;
+    let recent = trials::count_recent_automated(&mut tx, organisation, now - millis(MINUTE)).await?;
     if recent + i64::try_from(total).unwrap_or(TESTED_A_MINUTE) > TESTED_A_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
-    trials::forget(&mut tx, organisation, now - millis(MINUTE)).await?;
+    trials::delete_expired(&mut tx, organisation, now - millis(MINUTE)).await?;
 
-    let fleet = assignments::fleet(&mut tx, organisation).await?;
+    let fleet = assignments::load_fleet(&mut tx, organisation).await?;
     let (mut ended, mut waiting) = (Vec::new(), Vec::new());
     for one in selected {
         let (item, spec) = prepare(&mut tx, &api, caller, one, (base.as_ref(), &given)).await?;
@@ -77,14 +77,14 @@ pub(super) async fn test(
         let new = NewTrial {
             organisation_id: organisation,
             id: clock::new_id(),
-            asked_by: caller.user,
-            asked_at: now,
+            requested_by: caller.user,
+            requested_at: now,
             expires_at: now + millis(TEST_QUEUE),
             test: Some((test_id, millis(spec.max_check_duration() + TRIAL_GRACE))),
             preview: false,
             spec_json: &serde_json::to_string(&spec).map_err(Problem::internal)?,
         };
-        trials::ask(&mut tx, &api.shared.keys, &new, &agents).await?;
+        trials::enqueue(&mut tx, &api.shared.keys, &new, &agents).await?;
         waiting.push(Waiting {
             id: new.id,
             item,

@@ -61,11 +61,11 @@ impl Progress {
             tokio::time::sleep(TEST_POLL).await;
             let mut tx = self.api.shared.store.read().await?;
             let now = tx.now().await?;
-            let open = trials::unanswered(&mut tx, self.organisation, self.test_id, now).await?;
+            let open = trials::list_pending(&mut tx, self.organisation, self.test_id, now).await?;
             let ended: Vec<_> =
                 self.waiting.extract_if(.., |one| !open.contains(&one.id)).collect();
             for Waiting { id, item, quorum, trace_url, missing } in ended {
-                let answers = trials::answers(&mut tx, self.organisation, id).await?;
+                let answers = trials::list_results(&mut tx, self.organisation, id).await?;
                 let check = Some(view(quorum, trace_url.as_deref(), missing, answers, true));
                 self.ended.push(TestedMonitor { check, ..item });
             }

@@ -53,12 +53,12 @@ pub(super) async fn select(
             .map(|(name, value)| (name, Some(value).filter(|it| it != ANY)));
         let filter = Filter { labels: labels.collect(), ..Filter::default() };
         let limit = i64::try_from(TESTED_MONITORS + 1).unwrap_or(i64::MAX);
-        let page = monitors_found::page(tx, organisation, &filter, "", limit).await?;
+        let page = monitors_found::list_page(tx, organisation, &filter, "", limit).await?;
         found.extend(page.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)));
     }
 
     let whole = |monitor: &Monitor| {
-        Some((monitor.id, monitor.whole_spec(&api.shared.keys, organisation).ok()?))
+        Some((monitor.id, monitor.decrypt_spec(&api.shared.keys, organisation).ok()?))
     };
     let mut selected = Vec::new();
     for (name, monitor) in found {
@@ -92,7 +92,7 @@ async fn find(
     organisation: OrganisationId,
     named: &str,
 ) -> Result<Option<Monitor>, Problem> {
-    let id = names::MONITORS.id(tx, organisation, named).await?.or(named.parse().ok());
+    let id = names::MONITORS.find_id(tx, organisation, named).await?.or(named.parse().ok());
     let Some(id) = id else { return Ok(None) };
     Ok(monitors::get(tx, organisation, id).await?)
 }
