@@ -91,7 +91,7 @@ pub fn serve(
 
 async fn release_leases(shared: &Shared) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    leases::release(&mut tx, shared.run).await?;
+    leases::release(&mut tx, shared.instance_id).await?;
     tx.commit().await
 }
 
@@ -155,9 +155,9 @@ impl App {
         let readiness = Arc::new(Readiness::new(roles));
         let live = bound.apply_to(settings.clone(), &sources);
         let shared = Arc::new(Shared::new(store, keys, live));
-        shared.change_roots(roots.with_host_store());
+        shared.set_roots(roots.with_host_store());
         collector::start(&shared);
-        shared.metrics.describe_process(&roles.names());
+        shared.metrics.set_process_info(&roles.names());
 
         info!(
             address = %server,
@@ -178,7 +178,7 @@ impl App {
         if roles.contains(Role::Api) {
             // Record the API's downtime before any heartbeat monitor is evaluated. Errors are
             // ignored here because the periodic task logs them.
-            presence::round(shared, shared.run).await.ok();
+            presence::round(shared, shared.instance_id).await.ok();
         }
         tasks.spawn_periodic(&process, Some(Role::Api));
         if let Some(host) = SingleHostSetup::detect(&shared.settings()).filter(|_| roles.contains(Role::Api)) {

@@ -6,7 +6,7 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::people::email;
 use hyperverge_control_services::auth::password::{self, Passwords};
 use hyperverge_control_services::auth::{methods, oidc};
-use hyperverge_control_services::notify::{AccountMail, send_account_mail};
+use hyperverge_control_services::notify::{AccountEmail, send_account_email};
 use hyperverge_control_store::audit::{self, Author, Diff};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, Tx, access, organisations, second_factors};
@@ -21,7 +21,7 @@ pub async fn recover(
     email: &str,
     password: String,
 ) -> Result<Vec<String>> {
-    password::check(&password).map_err(|problem| anyhow!("{problem}"))?;
+    password::validate(&password).map_err(|problem| anyhow!("{problem}"))?;
     let password_hash = Passwords::default().hash(password).await?;
 
     let mut tx = store.begin().await?;
@@ -42,7 +42,7 @@ pub async fn recover(
     tx.commit().await?;
 
     let what = "An operator gave your account a new password, and removed its second factor.";
-    let mail = AccountMail::about_change(&user, "Your HyperVerge account was recovered", what);
+    let mail = AccountEmail::security_notice(&user, "Your HyperVerge account was recovered", what);
     let mut warnings = Vec::from_iter(send(settings, mail).await);
     if is_suspended {
         warnings.push(
@@ -84,9 +84,9 @@ async fn lock(tx: &mut Tx, email: &str) -> Result<User> {
 }
 
 /// Sends an account email, and returns a warning if that fails.
-async fn send(settings: &Settings, mail: AccountMail) -> Option<String> {
+async fn send(settings: &Settings, mail: AccountEmail) -> Option<String> {
     let sent = match Roots::default().with_file(&settings.tls.ca_file) {
-        Ok(roots) => send_account_mail(settings, Arc::new(roots.with_host_store()), mail)
+        Ok(roots) => send_account_email(settings, Arc::new(roots.with_host_store()), mail)
             .await
             .map_err(|error| error.to_string()),
         Err(error) => Err(error.to_string()),

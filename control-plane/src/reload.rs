@@ -88,8 +88,8 @@ impl Reload {
             info!("{RENEWED}");
         }
 
-        shared.change_roots(new.roots.with_host_store());
-        shared.change_settings(self.bound.apply_to(settings.clone(), &new.sources));
+        shared.set_roots(new.roots.with_host_store());
+        shared.set_settings(self.bound.apply_to(settings.clone(), &new.sources));
         self.settings = settings;
         info!(changed, "the configuration was read again");
         if !waiting.is_empty() {

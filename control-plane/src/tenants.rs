@@ -34,7 +34,7 @@ pub async fn create(
 ) -> Result<OrganisationId, CreateError> {
     let name = validate_organisation_name(name).map_err(CreateError::Input)?;
     let email = email::normalise(owner_email).map_err(CreateError::Input)?;
-    password::check(&password).map_err(CreateError::Input)?;
+    password::validate(&password).map_err(CreateError::Input)?;
     let password_hash = Passwords::default().hash(password).await?;
 
     let mut tx = store.begin().await?;

@@ -43,11 +43,11 @@ impl FromRequestParts<Api> for Caller {
         let token = bearer(parts).ok_or_else(|| {
             Problem::unauthenticated("an access token is needed: Authorization: Bearer …")
         })?;
-        if opaque::API.is_one(token) {
+        if opaque::API.matches_prefix(token) {
             return program(api, token, network).await;
         }
 
-        let claims = api.access.read(token).map_err(|error| match error {
+        let claims = api.access.verify(token).map_err(|error| match error {
             AccessError::Expired => Problem::unauthenticated("the access token has expired"),
             AccessError::Invalid | AccessError::Encode(_) => {
                 Problem::unauthenticated("the access token is not valid here")
@@ -70,7 +70,7 @@ impl FromRequestParts<Api> for Caller {
 async fn program(api: &Api, token: &str, network: Network) -> Result<Caller, Problem> {
     let refused =
         || Problem::unauthenticated("the API token is not valid, has expired or is revoked");
-    let hash = opaque::API.hash_of(token).ok_or_else(refused)?;
+    let hash = opaque::API.hash_token(token).ok_or_else(refused)?;
 
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;

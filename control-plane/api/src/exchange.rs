@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, HeaderName, LINK};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use hyperverge_control_services::spans::RequestSpan;
-use hyperverge_control_services::status::{BADGE_TYPE, PagePolicy};
+use hyperverge_control_services::status::{BADGE_CONTENT_TYPE, PagePolicy};
 use hyperverge_logging::{Instrument, debug, error, info_span, warn};
 use uuid::Uuid;
 
@@ -74,7 +74,7 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
 
         // Allow other sites to embed badges.
         let kind = response.headers().get(CONTENT_TYPE);
-        if allowed || kind.is_some_and(|kind| kind == BADGE_TYPE) {
+        if allowed || kind.is_some_and(|kind| kind == BADGE_CONTENT_TYPE) {
             let any = HeaderValue::from_static("cross-origin");
             response.headers_mut().insert(CROSS_ORIGIN_RESOURCE_POLICY, any);
         }

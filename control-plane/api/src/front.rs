@@ -15,7 +15,7 @@ use axum::response::Response;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, ETAG};
 use http::{HeaderValue, Method, StatusCode};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_services::status::at_own_host;
+use hyperverge_control_services::status::rewrite_for_custom_domain;
 use std::sync::Arc;
 use tower::{Layer, ServiceExt};
 use tower_http::compression::CompressionLayer;
@@ -27,7 +27,7 @@ use tower_http::normalize_path::NormalizePath;
 pub fn around(router: Router, shared: &Arc<Shared>) -> Router {
     let (state, shared) = (shared.clone(), shared.clone());
     let router = router.map_request(move |request| {
-        at_own_host(&shared.status_pages, &shared.settings().server, forget_original_uri(request))
+        rewrite_for_custom_domain(&shared.status_pages, &shared.settings().server, forget_original_uri(request))
     });
     Router::new()
         .fallback_service(NormalizePath::trim_trailing_slash(router))

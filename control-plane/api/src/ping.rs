@@ -9,7 +9,7 @@ use axum::routing::get;
 use http_body_util::BodyExt;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::heartbeat::{PingKind, redact_log};
-use hyperverge_control_services::evaluation::add_report;
+use hyperverge_control_services::evaluation::record_ping;
 use hyperverge_control_store::heartbeats::{self, JobReport};
 use hyperverge_control_store::job_spool::{JobSpool, SpooledReport};
 
@@ -75,11 +75,11 @@ async fn take(
     };
 
     let wait = api.shared.settings().correlator.group_wait();
-    let summary = add_report(&mut tx, job, &report, wait).await?;
+    let summary = record_ping(&mut tx, job, &report, wait).await?;
     let summary = summary.ok_or_else(|| Problem::not_found("job"))?;
     tx.commit().await?;
 
-    summary.count(&api.shared.metrics);
+    summary.record_metrics(&api.shared.metrics);
     if summary.intents > 0 {
         api.shared.wake.correlator.notify_one();
     }

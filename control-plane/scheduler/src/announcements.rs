@@ -33,8 +33,8 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         }
         tx.commit().await?;
 
-        shared.status_pages.outdate();
-        shared.wake.tell_subscribers();
+        shared.status_pages.invalidate();
+        shared.wake.notify_subscriber_queues();
     }
     Ok(())
 }

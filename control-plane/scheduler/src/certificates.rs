@@ -50,11 +50,11 @@ pub async fn round(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, Sto
         drop(tx);
         if !changed.is_empty() {
             let ids = changed.iter().map(|one| one.monitor_id).collect();
-            summary.add(write(shared, organisation_id, ids).await?);
+            summary.merge(write(shared, organisation_id, ids).await?);
         }
     }
 
-    summary.count(&shared.metrics);
+    summary.record_metrics(&shared.metrics);
     if summary.intents > 0 {
         shared.wake.correlator.notify_one();
     }
@@ -78,7 +78,7 @@ async fn write(
     let (mut summary, mut changes) = (EvaluationSummary::default(), Vec::new());
     for one in decide(&mut tx, shared, organisation_id, ids).await? {
         certificates::set_warnings(&mut tx, (organisation_id, one.monitor_id), one.warned).await?;
-        changes.extend(one.incident.inspect(|it| summary.note(&it.subject.name, &it.change)));
+        changes.extend(one.incident.inspect(|it| summary.record_change(&it.subject.name, &it.change)));
     }
 
     let now = tx.now().await?;

@@ -40,7 +40,7 @@ pub(crate) struct Compactor(Mutex<Progress>);
 #[async_trait]
 impl Worker for Compactor {
     async fn round(&mut self, process: &Process) -> Outcome {
-        Ok(round(&process.shared, process.shared.run, &self.0).await?.into())
+        Ok(round(&process.shared, process.shared.instance_id, &self.0).await?.into())
     }
 }
 

@@ -48,7 +48,7 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let expired = confirmations::close_expired(&mut tx, now, CONFIRMATIONS_EXPIRED).await?;
     tx.commit().await?;
 
-    shared.metrics.burst_orders_signed_total.inc_by(signed);
+    shared.metrics.confirmation_orders_signed_total.inc_by(signed);
     if signed > 0 {
         shared.wake.gateway.notify_one();
     }

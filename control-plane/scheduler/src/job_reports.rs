@@ -1,6 +1,6 @@
 //! Stores heartbeat pings that were spooled to disk while SQLite's write lock was busy.
 
-use hyperverge_control_services::evaluation::{EvaluationSummary, add_report};
+use hyperverge_control_services::evaluation::{EvaluationSummary, record_ping};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::job_spool::SpooledReport;
 use hyperverge_control_store::{StoreError, heartbeats};
@@ -21,12 +21,12 @@ pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
     for SpooledReport { organisation_id, monitor_id, report } in &reports {
         let job = (*organisation_id, *monitor_id);
         if !heartbeats::has_report(&mut tx, job, report.id).await? {
-            summary.add(add_report(&mut tx, job, report, wait).await?.unwrap_or_default());
+            summary.merge(record_ping(&mut tx, job, report, wait).await?.unwrap_or_default());
         }
     }
     tx.commit().await?;
 
-    summary.count(&shared.metrics);
+    summary.record_metrics(&shared.metrics);
     if summary.intents > 0 {
         shared.wake.correlator.notify_one();
     }

@@ -31,7 +31,7 @@ impl Worker for KeyFollower {
     async fn finish(&mut self, process: &Process) {
         let leave = async {
             let mut tx = process.shared.store.begin().await?;
-            key_holders::remove(&mut tx, process.shared.run).await?;
+            key_holders::remove(&mut tx, process.shared.instance_id).await?;
             tx.commit().await
         };
         if !matches!(tokio::time::timeout(KEYS_POLL, leave).await, Ok(Ok(()))) {
@@ -75,7 +75,7 @@ async fn store(
     }
 
     let mut tx = shared.store.begin().await?;
-    key_holders::upsert(&mut tx, shared.run, &holder).await?;
+    key_holders::upsert(&mut tx, shared.instance_id, &holder).await?;
     if has_next {
         key_holders::promote_ready_keys(&mut tx, &holder.held).await?;
     }

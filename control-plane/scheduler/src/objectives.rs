@@ -13,7 +13,7 @@ use hyperverge_control_core::selection::KnownMonitor;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::time_text::format_elapsed;
-use hyperverge_control_services::objectives::{Audience, past};
+use hyperverge_control_services::objectives::{Audience, load_history};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::objectives::{self, StoredObjective};
@@ -104,15 +104,15 @@ async fn read(
     range: &Range<Timestamp>,
 ) -> Result<(ObjectiveHistory, BTreeSet<ChannelId>), StoreError> {
     let (members, mut audience) =
-        (spec.selection().select(known, range), Audience::of(spec, recipients));
+        (spec.selection().select(known, range), Audience::new(spec, recipients));
     let whole =
-        past(&shared.store, organisation, (spec, &members), range, Some(&mut audience)).await?;
+        load_history(&shared.store, organisation, (spec, &members), range, Some(&mut audience)).await?;
 
     let (mut spared, recent) = (BTreeSet::new(), range.end - MAX_BURN_WINDOW..range.end);
-    let informed = if whole.should_alert(spec, range.end) { audience.informed() } else { Vec::new() };
+    let informed = if whole.should_alert(spec, range.end) { audience.split_notified_channels() } else { Vec::new() };
     for (channel, mut alone) in informed {
         let own =
-            past(&shared.store, organisation, (spec, &members), &recent, Some(&mut alone)).await?;
+            load_history(&shared.store, organisation, (spec, &members), &recent, Some(&mut alone)).await?;
         spared.extend((!own.should_alert(spec, range.end)).then_some(channel));
     }
     Ok((whole, spared))
@@ -122,7 +122,7 @@ async fn read(
 /// process holds it.
 async fn leased(shared: &Shared, organisation: OrganisationId) -> Result<Option<Tx>, StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = OBJECTIVES.lease_of(&mut tx, organisation, shared.run).await?;
+    let lease = OBJECTIVES.lease_of(&mut tx, organisation, shared.instance_id).await?;
     Ok(lease.map(|_| tx))
 }
 

@@ -5,7 +5,7 @@ use hyperverge_control_core::ids::ReportScheduleId;
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_control_core::report::{ScheduleSpec, retry_at};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_services::notify::ReportLetter;
+use hyperverge_control_services::notify::ReportEmail;
 use hyperverge_control_services::reports::{self, ReportRequest};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::definitions::Spec;
@@ -21,7 +21,7 @@ const RECORD_LOOK_MS: TimeDelta = TimeDelta::from_secs(10);
 
 /// The most recently rendered report, keyed by schedule ID, revision and period so that it can be
 /// reused for the next recipient.
-type LastLetter = Option<((ReportScheduleId, i64, Range<Timestamp>), ReportLetter)>;
+type LastLetter = Option<((ReportScheduleId, i64, Range<Timestamp>), ReportEmail)>;
 
 /// Queues the reports that are due, and makes one delivery attempt for each due email.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
@@ -92,12 +92,12 @@ async fn attempt(
     let letter = match last.take().filter(|(known, _)| *known == key) {
         Some((_, letter)) => letter,
         None => {
-            let request = ReportRequest::of_schedule(schedule.spec, mail.period.clone());
-            ReportLetter::new(&reports::build(&shared.store, organisation, &request).await?)
+            let request = ReportRequest::from_schedule(schedule.spec, mail.period.clone());
+            ReportEmail::new(&reports::build(&shared.store, organisation, &request).await?)
         }
     };
 
-    if letter.bytes() > REPORT_MAIL_BYTES {
+    if letter.attachment_bytes() > REPORT_MAIL_BYTES {
         let why = "the report is too large for a mail; select fewer monitors".to_owned();
         return Ok(AttemptResult::Rejected { error: why });
     }

@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::secret::{StaleSecret, condition};
 use hyperverge_control_core::secrets::source::{SecretManagerKind, SecretSource};
 use hyperverge_control_core::subject::SubjectKind;
-use hyperverge_control_services::secrets::{Managers, RenewError, renew_owners};
+use hyperverge_control_services::secrets::{SecretManagers, PropagateError, propagate_to_owners};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::audit::{self, AuditEvent, Author, Diff};
 use hyperverge_control_store::incidents::{self, Subject};
@@ -41,7 +41,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.begin().await?;
     let lease_ms = settings.secrets.refresh() / 2;
-    if leases::acquire(&mut tx, OrganisationId::nil(), table::SECRETS.name, shared.run, lease_ms)
+    if leases::acquire(&mut tx, OrganisationId::nil(), table::SECRETS.name, shared.instance_id, lease_ms)
         .await?
         .is_none()
     {
@@ -50,11 +50,11 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let organisations = organisations::list_ids(&mut tx).await?;
     tx.commit().await?;
 
-    let managers = Managers::new(&settings, shared.roots());
+    let managers = SecretManagers::new(&settings, shared.roots());
     for organisation in organisations {
         let secrets = named_secrets::list_managed(&mut shared.store.read().await?, organisation).await?;
         let values =
-            managers.values(organisation, secrets.iter().filter_map(source).collect()).await;
+            managers.fetch_all(organisation, secrets.iter().filter_map(source).collect()).await;
         for secret in &secrets {
             let Some(value) = source(secret).and_then(|source| values.get(&source)) else {
                 continue;
@@ -99,8 +99,8 @@ async fn store(
     SECRETS.update(&mut tx, organisation, &row).await?;
 
     if is_new {
-        match renew_owners(&mut tx, &shared.keys, (organisation, row.id), true).await {
-            Err(RenewError::Store(error)) => return Err(error),
+        match propagate_to_owners(&mut tx, &shared.keys, (organisation, row.id), true).await {
+            Err(PropagateError::Store(error)) => return Err(error),
             Err(unfit) => return Ok(Some(format!("its new value {unfit}"))),
             Ok(()) => {}
         }

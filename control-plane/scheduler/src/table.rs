@@ -1,6 +1,6 @@
 //! The table of periodic tasks, with the role, period, signal, lease and throttling of each.
 
-use crate::limits::{CONFIRMATION_POLL, KEYS_POLL, STATUS_PAGE_AGE, TRACE_POLL};
+use crate::limits::{CONFIRMATION_POLL, KEYS_POLL, STATUS_PAGE_CACHE_TTL, TRACE_POLL};
 use crate::task::{OnStop, Pause, Process, Rest, Task, Work};
 use crate::{
     announcements, capacity, census, certificates, channels, compaction, confirmations, correlator,
@@ -41,21 +41,21 @@ tasks! {
     KEYS = "keys" every KEYS_POLL, worker!(keys::KeyFollower),
         role: None, on_stop: OnStop::Abandon;
 
-    PRESENCE = "presence" every seconds(2), rounds!(|it| presence::round(&it.shared, it.shared.run)),
+    PRESENCE = "presence" every seconds(2), rounds!(|it| presence::round(&it.shared, it.shared.instance_id)),
         role: Some(Role::Api);
     JOB_REPORTS = "job_reports" every seconds(5), rounds!(|it| job_reports::round(&it.shared)),
         role: Some(Role::Api), signal: Some(|wake| &wake.job_reports),
         is_needed: |it| it.shared.store.dialect() == Dialect::Sqlite;
     /// Pre-renders public status pages, so that they remain available during a database outage.
-    STATUS_PAGES = "status_pages" every STATUS_PAGE_AGE,
+    STATUS_PAGES = "status_pages" every STATUS_PAGE_CACHE_TTL,
         rounds!(|it| it.shared.status_pages.refresh(&it.shared.store, &it.shared.settings().server)),
         role: Some(Role::Api);
     /// Revalidates each user with the SSO provider once a day.
-    PROVIDER = "provider" every seconds(60), rounds!(|it| oidc::daily::round(&it.shared, &it.stop)),
+    PROVIDER = "provider" every seconds(60), rounds!(|it| oidc::daily::run_once(&it.shared, &it.stop)),
         role: Some(Role::Api);
 
     REPORT_MAILS = "report_mails" every seconds(15), rounds!(|it| report_mails::round(&it.shared)),
-        role: Some(Role::Notifier), signal: Some(|wake| &wake.report_mails), on_stop: OnStop::Abandon;
+        role: Some(Role::Notifier), signal: Some(|wake| &wake.report_emails), on_stop: OnStop::Abandon;
 
     CENSUS = "census" every seconds(15), rounds!(|it| census::round(&it.shared));
     PLANNER = "planner" every seconds(5), Work::Worker(planner::worker),
@@ -85,11 +85,11 @@ tasks! {
     OBJECTIVES = "objectives" every seconds(10), rounds!(|it| objectives::round(&it.shared)),
         signal: Some(|wake| &wake.objectives), lease_ms: TimeDelta::from_secs(20), on_stop: OnStop::Abandon,
         pause: Pause::AfterRound(Rest { factor: 19, longest: seconds(120) });
-    RECORD = "record" every seconds(1), rounds!(|it| record::work(&it.shared, it.shared.run)),
+    RECORD = "record" every seconds(1), rounds!(|it| record::work(&it.shared, it.shared.instance_id)),
         lease_ms: TimeDelta::from_secs(15), pause: CATCHING_UP;
-    CAPACITY = "capacity" every seconds(600), rounds!(|it| capacity::round(&it.shared, it.shared.run)),
+    CAPACITY = "capacity" every seconds(600), rounds!(|it| capacity::round(&it.shared, it.shared.instance_id)),
         lease_ms: TimeDelta::from_secs(60);
-    CHANNELS = "channels" every seconds(30), rounds!(|it| channels::round(&it.shared, it.shared.run)),
+    CHANNELS = "channels" every seconds(30), rounds!(|it| channels::round(&it.shared, it.shared.instance_id)),
         lease_ms: TimeDelta::from_secs(60);
     ANNOUNCEMENTS = "announcements" every seconds(15), rounds!(|it| announcements::round(&it.shared));
     /// Checks whether a secret refresh is due. `[secrets] refresh` determines the actual interval
@@ -98,7 +98,7 @@ tasks! {
         on_stop: OnStop::Abandon;
     COMPACTION = "compaction" every seconds(10), worker!(compaction::Compactor),
         lease_ms: TimeDelta::from_secs(15);
-    RETENTION = "retention" every seconds(60), rounds!(|it| retention::round(&it.shared, it.shared.run)),
+    RETENTION = "retention" every seconds(60), rounds!(|it| retention::round(&it.shared, it.shared.instance_id)),
         lease_ms: TimeDelta::from_mins(2);
     /// Keeps PostgreSQL's query planner statistics up to date as tables change size.
     STATISTICS = "statistics" every seconds(3), rounds!(|it| statistics::refresh(&it.shared.store)),

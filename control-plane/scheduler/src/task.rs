@@ -5,7 +5,7 @@ use futures_util::future::BoxFuture;
 use hyperverge_control_base::roles::{Role, Roles};
 use hyperverge_control_core::ids::{OrganisationId, ProcessId};
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_services::shared::{Shared, Wake};
+use hyperverge_control_services::shared::{Shared, WakeSignals};
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, Tx};
 use std::sync::Arc;
@@ -33,7 +33,7 @@ pub struct Task {
     pub(crate) is_needed: fn(&Process) -> bool,
     pub(crate) period: Duration,
     /// Selects the signal that triggers a run before the period has elapsed.
-    pub(crate) signal: Option<fn(&Wake) -> &Notify>,
+    pub(crate) signal: Option<fn(&WakeSignals) -> &Notify>,
     /// Duration of the lease, which is also how long failover takes after a crash. Zero if the task
     /// has no fixed lease.
     pub(crate) lease_ms: TimeDelta,

@@ -2,7 +2,7 @@
 //!
 //! The caller waits for the result, so every query is bounded.
 
-use crate::limits::{BACKTEST_INCIDENTS, BACKTEST_MISSED, BACKTEST_RESULTS};
+use crate::limits::{MAX_BACKTEST_INCIDENTS, MAX_BACKTEST_MISSED_RANGES, MAX_BACKTEST_RESULTS};
 use hyperverge_control_core::backtest::{Outage, BacktestParams, Report, build_report};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::TimeDelta;
@@ -12,10 +12,10 @@ use hyperverge_control_store::{StoreError, Tx};
 /// An error from running a backtest.
 #[derive(Debug, thiserror::Error)]
 pub enum BacktestError {
-    #[error("more than {BACKTEST_RESULTS} results lie in this time")]
-    TooMany,
+    #[error("more than {MAX_BACKTEST_RESULTS} results lie in this time")]
+    TooManyResults,
     #[error("the backtest ended before its answer")]
-    Ended(#[from] tokio::task::JoinError),
+    Interrupted(#[from] tokio::task::JoinError),
     #[error(transparent)]
     Store(#[from] StoreError),
 }
@@ -25,26 +25,26 @@ pub async fn backtest(
     mut tx: Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
-    question: BacktestParams,
+    request: BacktestParams,
 ) -> Result<Report, BacktestError> {
-    let from = question.from.saturating_sub(run_up(&question));
-    let span = MonitorSpan { organisation_id, monitor_id, from, until: question.until };
-    let most = i64::try_from(BACKTEST_RESULTS).unwrap_or(i64::MAX);
-    if history::count_results(&mut tx, span).await? > most {
-        return Err(BacktestError::TooMany);
+    let from = request.from.saturating_sub(warm_up_period(&request));
+    let span = MonitorSpan { organisation_id, monitor_id, from, until: request.until };
+    let max_results = i64::try_from(MAX_BACKTEST_RESULTS).unwrap_or(i64::MAX);
+    if history::count_results(&mut tx, span).await? > max_results {
+        return Err(BacktestError::TooManyResults);
     }
 
-    let depth = LoadOptions { max_results: BACKTEST_RESULTS, max_missed_ranges: BACKTEST_MISSED, include_messages: false };
-    let (history, read) = history::load_span(&mut tx, span, depth).await?;
-    let asked = MonitorSpan { from: question.from, ..span };
-    let sent: Vec<Outage> = history::load_outages(&mut tx, asked, BACKTEST_INCIDENTS).await?;
+    let depth = LoadOptions { max_results: MAX_BACKTEST_RESULTS, max_missed_ranges: MAX_BACKTEST_MISSED_RANGES, include_messages: false };
+    let (history, read_stats) = history::load_span(&mut tx, span, depth).await?;
+    let requested_span = MonitorSpan { from: request.from, ..span };
+    let sent: Vec<Outage> = history::load_outages(&mut tx, requested_span, MAX_BACKTEST_INCIDENTS).await?;
     drop(tx);
 
-    let answer = tokio::task::spawn_blocking(move || build_report(&question, &history, sent, read));
-    Ok(answer.await?)
+    let task = tokio::task::spawn_blocking(move || build_report(&request, &history, sent, read_stats));
+    Ok(task.await?)
 }
 
 /// Returns how far before the requested range results can still affect the monitor's state.
-fn run_up(question: &BacktestParams) -> TimeDelta {
-    history::lookback_period(&question.proposed).max(history::lookback_period(&question.current))
+fn warm_up_period(request: &BacktestParams) -> TimeDelta {
+    history::lookback_period(&request.proposed).max(history::lookback_period(&request.current))
 }

@@ -15,109 +15,109 @@ use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
 /// How long a verified password is cached, for clients that send it with every request.
-pub const RECENT_PASSWORD: Duration = Duration::from_secs(300);
+pub const PASSWORD_CACHE_TTL: Duration = Duration::from_secs(300);
 /// Maximum number of entries in the cache of verified passwords.
-pub const RECENT_PASSWORDS: usize = 1_024;
+pub const PASSWORD_CACHE_CAPACITY: usize = 1_024;
 /// Minimum password length, in characters.
 pub const PASSWORD_MIN_CHARS: usize = 8;
 /// Maximum password length, in bytes.
 pub const PASSWORD_MAX_BYTES: usize = 1_024;
 /// Maximum number of concurrent password hashes. Each uses 19 MiB and a CPU core.
-pub const PARALLEL_PASSWORD_HASHES: usize = 4;
+pub const MAX_CONCURRENT_HASHES: usize = 4;
 /// Maximum number of additional concurrent hashes, reserved for sign-ins from an IP address that
 /// the account has used before.
-pub const KNOWN_ADDRESS_HASHES: usize = 2;
+pub const MAX_KNOWN_ADDRESS_HASHES: usize = 2;
 /// How long a sign-in may wait in the password hashing queue.
-pub const PASSWORD_HASH_WAIT: Duration = Duration::from_secs(5);
+pub const HASH_QUEUE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of accounts or networks tracked by each sign-in rate limiter.
-pub const THROTTLE_ENTRIES: usize = 10_000;
+pub const MAX_THROTTLE_ENTRIES: usize = 10_000;
 /// How long a claim on a delivery lasts unless renewed. After a crash, the delivery is delayed by
 /// this long.
 pub const DELIVERY_LEASE: Duration = Duration::from_secs(5);
 /// Minimum interval between extensions of other processes' leases, so that those leases still
 /// expire when the database is slow.
-pub const LEASE_EXTENSIONS_APART_MS: TimeDelta = TimeDelta::from_mins(1);
+pub const MIN_LEASE_EXTENSION_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 /// Timeout for a single delivery attempt.
-pub const DELIVERY_ATTEMPT: Duration = Duration::from_secs(30);
+pub const DELIVERY_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Overall timeout for an email delivery attempt. Each SMTP step also has its own timeout.
-pub const MAIL_ATTEMPT: Duration = Duration::from_secs(1_800);
+pub const EMAIL_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1_800);
 /// How often the notifier polls the outbox when it isn't signalled.
-pub const DELIVERY_POLL: Duration = Duration::from_secs(1);
+pub const DELIVERY_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long shutdown waits for delivery attempts in progress. This is shorter than the overall
 /// shutdown timeout, to leave time to release unfinished deliveries.
-pub const DELIVERY_GRACE: Duration = Duration::from_secs(6);
+pub const DELIVERY_SHUTDOWN_GRACE: Duration = Duration::from_secs(6);
 /// Maximum number of channels with due deliveries loaded per outbox poll.
-pub const DUE_CHANNELS: i64 = 256;
+pub const MAX_CHANNELS_PER_POLL: i64 = 256;
 /// How long the notifier keeps trying to store an attempt's outcome during database errors.
-pub const DELIVERY_RECORD: Duration = Duration::from_secs(20);
+pub const RECORD_OUTCOME_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long an idle connection to a receiver is kept for reuse. Receivers keep connections open for
 /// at least a few seconds.
-pub const IDLE_RECEIVER_KEPT: Duration = Duration::from_millis(500);
+pub const IDLE_CONNECTION_TIMEOUT: Duration = Duration::from_millis(500);
 /// Maximum number of idle connections to receivers.
-pub const IDLE_RECEIVERS: usize = 64;
+pub const MAX_IDLE_CONNECTIONS: usize = 64;
 /// The timeout for connecting to a receiver, divided equally among the addresses tried.
-pub const DELIVERY_CONNECT: Duration = Duration::from_secs(10);
+pub const DELIVERY_CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of IP addresses tried when connecting to a receiver.
-pub const DELIVERY_ADDRESSES: usize = 4;
+pub const MAX_CONNECT_ADDRESSES: usize = 4;
 /// Maximum number of bytes read from a receiver's response.
-pub const RECEIVER_ANSWER_BYTES: usize = 64 * 1024;
+pub const MAX_RECEIVER_RESPONSE_BYTES: usize = 64 * 1024;
 /// Timeout for editing an incident's original message after a later message has been delivered.
-pub const FOLLOW_UP: Duration = Duration::from_secs(5);
+pub const MESSAGE_UPDATE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Attempt number from which a message is no longer sent as a threaded reply, in case the original
 /// message was deleted.
-pub const ANSWERING_ATTEMPTS: u32 = 4;
+pub const THREADED_REPLY_ATTEMPT_LIMIT: u32 = 4;
 /// The lifetime of an action link in a notification.
-pub const ACTION_LINK: Duration = Duration::from_secs(3 * 86_400);
+pub const ACTION_LINK_LIFETIME: Duration = Duration::from_secs(3 * 86_400);
 /// Maximum length of the error message stored with a delivery.
-pub const DELIVERY_ERROR_CHARS: usize = 200;
+pub const MAX_DELIVERY_ERROR_CHARS: usize = 200;
 /// Timeout for sending a test notification. This is shorter than the API request timeout.
-pub const CHANNEL_TEST: Duration = Duration::from_secs(20);
+pub const CHANNEL_TEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum number of concurrent channel tests per process.
-pub const CHANNEL_TESTS: usize = 8;
+pub const MAX_CONCURRENT_CHANNEL_TESTS: usize = 8;
 /// How often the outbox size metrics are refreshed.
-pub const OUTBOX_COUNT: Duration = Duration::from_secs(10);
+pub const OUTBOX_METRICS_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a status page is cached.
-pub const STATUS_PAGE_AGE: Duration = Duration::from_secs(15);
+pub const STATUS_PAGE_CACHE_TTL: Duration = Duration::from_secs(15);
 /// Timeout for building a status page, after which stale data is served.
-pub const STATUS_PAGE_MAKING: Duration = Duration::from_secs(3);
+pub const STATUS_PAGE_BUILD_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the response times of a status page are cached.
-pub const STATUS_TIMES_AGE: Duration = Duration::from_secs(120);
+pub const RESPONSE_TIMES_CACHE_TTL: Duration = Duration::from_secs(120);
 /// Timeout for loading a status page's response times, after which the page is served without them.
-pub const STATUS_TIMES_READING: Duration = Duration::from_secs(3);
+pub const RESPONSE_TIMES_LOAD_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a visitor keeps access to a status page after entering its password.
-pub const STATUS_PASS: Duration = Duration::from_secs(30 * 86_400);
+pub const STATUS_PASS_LIFETIME: Duration = Duration::from_secs(30 * 86_400);
 /// Maximum number of incorrect passwords per minute, for each status page and client network.
-pub const STATUS_GUESSES: u32 = 10;
+pub const PAGE_PASSWORD_ATTEMPTS_PER_MINUTE: u32 = 10;
 /// Maximum number of status pages cached per process.
-pub const STATUS_PAGES_KEPT: usize = 1_000;
+pub const MAX_CACHED_STATUS_PAGES: usize = 1_000;
 /// Maximum number of results loaded for a backtest.
-pub const BACKTEST_RESULTS: usize = 300_000;
+pub const MAX_BACKTEST_RESULTS: usize = 300_000;
 /// Maximum number of missed slot ranges loaded for a backtest.
-pub const BACKTEST_MISSED: i64 = 20_000;
+pub const MAX_BACKTEST_MISSED_RANGES: i64 = 20_000;
 /// Maximum number of incidents loaded for a backtest.
-pub const BACKTEST_INCIDENTS: i64 = 500;
+pub const MAX_BACKTEST_INCIDENTS: i64 = 500;
 /// Maximum number of concurrent backtests per process.
-pub const BACKTESTS: usize = 2;
+pub const MAX_CONCURRENT_BACKTESTS: usize = 2;
 
 /// Maximum number of monitors loaded when looking for differences between regions.
-pub const DIFFERING_MONITORS: i64 = 5_000;
+pub const MAX_DIFFERING_MONITORS: i64 = 5_000;
 /// Maximum number of monitors listed for each difference between regions.
-pub const LISTED_DIFFERING_MONITORS: usize = 50;
+pub const MAX_MONITORS_PER_DIFFERENCE: usize = 50;
 
 /// When at least this many monitors are evaluated together, each is only re-evaluated on its next
 /// result or when the passage of time could change its state.
-pub const LARGE_OUTAGE: usize = 50;
+pub const LARGE_OUTAGE_THRESHOLD: usize = 50;
 /// Number of failing monitor-region pairs above which an outage is considered huge. At that size,
 /// the rate limits would reject nearly all rechecks.
-pub const HUGE_OUTAGE: i64 = 3_000;
+pub const HUGE_OUTAGE_THRESHOLD: i64 = 3_000;
 
 /// Timeout for reading one value from a secret manager.
-pub const SECRET_READ: Duration = Duration::from_secs(5);
+pub const SECRET_READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of concurrent reads from secret managers.
-pub const SECRET_READS: usize = 16;
+pub const MAX_CONCURRENT_SECRET_READS: usize = 16;
 /// Maximum size of a secret file, which may be a JSON object containing many values.
-pub const SECRET_FILE_BYTES: u64 = 1024 * 1024;
+pub const MAX_SECRET_FILE_BYTES: u64 = 1024 * 1024;
 
 /// How long an agent has to complete a signed traceroute order, which is also how long a user waits
 /// for the result.
-pub const TRACE_ORDER_MS: TimeDelta = TimeDelta::from_secs(8);
+pub const TRACE_ORDER_TIMEOUT: TimeDelta = TimeDelta::from_secs(8);

@@ -19,13 +19,13 @@ use prometheus::{
 };
 
 /// Histogram buckets for HTTP request durations, in seconds.
-const REQUEST_SECONDS: &[f64] =
+const REQUEST_BUCKETS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
 /// Histogram buckets for background work, such as ingest commits and delivery attempts, in seconds.
-const WORK_SECONDS: &[f64] =
+const TASK_BUCKETS: &[f64] =
     &[0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0, 30.0, 60.0];
 /// Histogram buckets for the delay until a notification is delivered, in seconds.
-const PAGE_SECONDS: &[f64] = &[1.0, 2.5, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 300.0, 900.0, 3600.0];
+const NOTIFICATION_DELAY_BUCKETS: &[f64] = &[1.0, 2.5, 5.0, 10.0, 15.0, 30.0, 60.0, 120.0, 300.0, 900.0, 3600.0];
 
 /// All of the control plane's metrics.
 #[derive(Debug, Clone)]
@@ -62,10 +62,10 @@ pub struct Metrics {
     pub results_converted_total: IntCounter,
     pub conversion_monitors_left: IntGauge,
 
-    pub bursts_asked_total: IntCounter,
-    pub bursts_kept_back_total: IntCounterVec,
-    pub burst_orders_signed_total: IntCounter,
-    pub burst_orders_sent_total: IntCounter,
+    pub confirmations_requested_total: IntCounter,
+    pub confirmations_skipped_total: IntCounterVec,
+    pub confirmation_orders_signed_total: IntCounter,
+    pub confirmation_orders_sent_total: IntCounter,
 
     pub incidents_created_total: IntCounterVec,
     pub incidents_reached_total: IntCounterVec,
@@ -101,57 +101,57 @@ impl Metrics {
     pub fn new() -> Self {
         let mut c = Catalogue::default();
         Self {
-            http_requests_total: c.counters("http_requests_total", "HTTP requests answered, by status code.", [("status", labels::statuses())]),
-            http_request_duration_seconds: c.histogram("http_request_duration_seconds", "Time from a request's head to its answer's head.", REQUEST_SECONDS),
-            http_requests_limited_total: c.counters("hyperverge_http_requests_limited_total", "Requests that the rate limit refused, by limit: token, address or memory.", [("limit", labels::words::<labels::RequestLimit>())]),
+            http_requests_total: c.counter_vec("http_requests_total", "HTTP requests answered, by status code.", [("status", labels::statuses())]),
+            http_request_duration_seconds: c.histogram("http_request_duration_seconds", "Time from a request's head to its answer's head.", REQUEST_BUCKETS),
+            http_requests_limited_total: c.counter_vec("hyperverge_http_requests_limited_total", "Requests that the rate limit refused, by limit: token, address or memory.", [("limit", labels::enum_values::<labels::RequestLimit>())]),
 
-            monitor_checks_executed_total: c.counters("monitor_checks_executed_total", "Checks whose result was stored, by outcome.", [("outcome", labels::outcomes())]),
-            ingest_batches_total: c.counters("hyperverge_ingest_batches_total", "Result batches judged: stored, duplicate, or refused and why.", [("outcome", labels::batches())]),
-            ingest_rows_total: c.counters("hyperverge_ingest_rows_total", "Result rows judged: stored, duplicate or refused.", [("outcome", labels::words::<labels::Stored>())]),
-            ingest_commit_duration_seconds: c.histogram("hyperverge_ingest_commit_duration_seconds", "Time from a batch's arrival to the commit that stored it.", WORK_SECONDS),
+            monitor_checks_executed_total: c.counter_vec("monitor_checks_executed_total", "Checks whose result was stored, by outcome.", [("outcome", labels::outcomes())]),
+            ingest_batches_total: c.counter_vec("hyperverge_ingest_batches_total", "Result batches judged: stored, duplicate, or refused and why.", [("outcome", labels::batch_outcomes())]),
+            ingest_rows_total: c.counter_vec("hyperverge_ingest_rows_total", "Result rows judged: stored, duplicate or refused.", [("outcome", labels::enum_values::<labels::IngestOutcome>())]),
+            ingest_commit_duration_seconds: c.histogram("hyperverge_ingest_commit_duration_seconds", "Time from a batch's arrival to the commit that stored it.", TASK_BUCKETS),
             ingest_queue_batches: c.gauge("hyperverge_ingest_queue_batches", "Batches that wait for a commit."),
-            missed_slots_total: c.counters("hyperverge_missed_slots_total", "Slots that agents reported as missed, by reason.", [("reason", labels::missed_reasons())]),
+            missed_slots_total: c.counter_vec("hyperverge_missed_slots_total", "Slots that agents reported as missed, by reason.", [("reason", labels::missed_reasons())]),
 
-            link_handshakes_total: c.counters("hyperverge_link_handshakes_total", "Incoming connections on the link, by result.", [("result", labels::words::<labels::Handshake>())]),
+            link_handshakes_total: c.counter_vec("hyperverge_link_handshakes_total", "Incoming connections on the link, by result.", [("result", labels::enum_values::<labels::Handshake>())]),
             link_agents_connected: c.gauge("hyperverge_link_agents_connected", "Agents with a session on this gateway."),
-            link_refusals_total: c.counters("hyperverge_link_refusals_total", "Refusals sent to agents, by code.", [("code", labels::refusals())]),
+            link_refusals_total: c.counter_vec("hyperverge_link_refusals_total", "Refusals sent to agents, by code.", [("code", labels::rejection_codes())]),
             link_sets_sent_total: c.counter("hyperverge_link_sets_sent_total", "Assignment sets sent to agents."),
-            enrollments_total: c.counters("hyperverge_enrollments_total", "Enrolment requests, by result.", [("result", labels::words::<labels::Enrolment>())]),
+            enrollments_total: c.counter_vec("hyperverge_enrollments_total", "Enrolment requests, by result.", [("result", labels::enum_values::<labels::Enrolment>())]),
 
-            agents: c.gauges("hyperverge_agents", "Agents of this installation, by state; the same from every replica.", ("state", labels::agent_states())),
+            agents: c.gauge_vec("hyperverge_agents", "Agents of this installation, by state; the same from every replica.", ("state", labels::agent_states())),
             scheduler_jobs_scheduled_total: c.counter("scheduler_jobs_scheduled_total", "Assignments made or moved."),
-            planner_duration_seconds: c.histogram("hyperverge_planner_duration_seconds", "Duration of one planner run.", WORK_SECONDS),
-            retention_rows_deleted_total: c.counters("hyperverge_retention_rows_deleted_total", "Rows that were older than the retention allows, by table.", [("table", labels::tables())]),
+            planner_duration_seconds: c.histogram("hyperverge_planner_duration_seconds", "Duration of one planner run.", TASK_BUCKETS),
+            retention_rows_deleted_total: c.counter_vec("hyperverge_retention_rows_deleted_total", "Rows that were older than the retention allows, by table.", [("table", labels::tables())]),
             database_bytes: c.gauge("hyperverge_database_bytes", "Size of the database."),
             results_compacted_total: c.counter("hyperverge_results_compacted_total", "Results packed into a few bytes each."),
             results_converted_total: c.counter("hyperverge_results_converted_total", "Results of version 0.1.0 converted after an upgrade."),
             conversion_monitors_left: c.gauge("hyperverge_conversion_monitors_left", "Monitors whose results of version 0.1.0 are not all converted; 0 when there are none."),
 
-            bursts_asked_total: c.counter("hyperverge_bursts_asked_total", "Rounds of confirmation checks requested, each from all regions of a monitor."),
-            bursts_kept_back_total: c.counters("hyperverge_bursts_kept_back_total", "First failures without confirmation checks, by reason.", [("reason", labels::confirmation_skip_reasons())]),
-            burst_orders_signed_total: c.counter("hyperverge_burst_orders_signed_total", "Requests for confirmation checks that were signed."),
-            burst_orders_sent_total: c.counter("hyperverge_burst_orders_sent_total", "Requests for confirmation checks that were sent to agents."),
+            confirmations_requested_total: c.counter("hyperverge_bursts_asked_total", "Rounds of confirmation checks requested, each from all regions of a monitor."),
+            confirmations_skipped_total: c.counter_vec("hyperverge_bursts_kept_back_total", "First failures without confirmation checks, by reason.", [("reason", labels::confirmation_skip_reasons())]),
+            confirmation_orders_signed_total: c.counter("hyperverge_burst_orders_signed_total", "Requests for confirmation checks that were signed."),
+            confirmation_orders_sent_total: c.counter("hyperverge_burst_orders_sent_total", "Requests for confirmation checks that were sent to agents."),
 
-            incidents_created_total: c.counters("incidents_created_total", "Incidents opened, by scope.", [("scope", labels::scopes())]),
-            incidents_reached_total: c.counters("hyperverge_incidents_reached_total", "Incidents by every scope that they opened with or grew to, each scope once.", [("scope", labels::scopes())]),
-            incidents_open: c.gauges("hyperverge_incidents_open", "Incidents not resolved, by scope; the same from every replica.", ("scope", labels::scopes())),
+            incidents_created_total: c.counter_vec("incidents_created_total", "Incidents opened, by scope.", [("scope", labels::scopes())]),
+            incidents_reached_total: c.counter_vec("hyperverge_incidents_reached_total", "Incidents by every scope that they opened with or grew to, each scope once.", [("scope", labels::scopes())]),
+            incidents_open: c.gauge_vec("hyperverge_incidents_open", "Incidents not resolved, by scope; the same from every replica.", ("scope", labels::scopes())),
             results_behind_seconds: c.gauge("hyperverge_results_behind_seconds", "How far the stored results of the slowest connected agent are behind. Up to 30 is usual; the same from every replica."),
-            correlator_duration_seconds: c.histogram("hyperverge_correlator_duration_seconds", "Duration of one correlator run.", WORK_SECONDS),
-            page_intents_settled_total: c.counters("hyperverge_page_intents_settled_total", "Planned notifications, by outcome: sent, nobody, joined or folded.", [("outcome", labels::words::<labels::Settled>())]),
-            page_intents_held_total: c.counters("hyperverge_page_intents_held_total", "Planned notifications that were suppressed or delayed, by reason: silence, maintenance, parent, votes, notify_after or group.", [("reason", labels::suppression_reasons())]),
-            incident_groups_total: c.counters("hyperverge_incident_groups_total", "Groups formed of incidents that began together, by what they share.", [("cause", labels::causes())]),
-            vantage_faults_total: c.counters("hyperverge_vantage_faults_total", "Agents and regions that became distrusted, because their checks failed while those of others succeeded.", [("subject", labels::voters())]),
+            correlator_duration_seconds: c.histogram("hyperverge_correlator_duration_seconds", "Duration of one correlator run.", TASK_BUCKETS),
+            page_intents_settled_total: c.counter_vec("hyperverge_page_intents_settled_total", "Planned notifications, by outcome: sent, nobody, joined or folded.", [("outcome", labels::enum_values::<labels::Settled>())]),
+            page_intents_held_total: c.counter_vec("hyperverge_page_intents_held_total", "Planned notifications that were suppressed or delayed, by reason: silence, maintenance, parent, votes, notify_after or group.", [("reason", labels::suppression_reasons())]),
+            incident_groups_total: c.counter_vec("hyperverge_incident_groups_total", "Groups formed of incidents that began together, by what they share.", [("cause", labels::causes())]),
+            vantage_faults_total: c.counter_vec("hyperverge_vantage_faults_total", "Agents and regions that became distrusted, because their checks failed while those of others succeeded.", [("subject", labels::distrust_subjects())]),
 
-            notifier_notifications_sent_total: c.counters("notifier_notifications_sent_total", "Delivery attempts, by channel kind and result.", [("kind", labels::channel_kinds()), ("result", labels::words::<labels::Delivery>())]),
-            notifier_attempt_duration_seconds: c.histograms("hyperverge_notifier_attempt_duration_seconds", "Duration of one delivery attempt.", ("kind", labels::channel_kinds()), WORK_SECONDS),
-            notifier_page_delay_seconds: c.histogram("hyperverge_notifier_page_delay_seconds", "Time from creating a delivery until its receiver accepts it.", PAGE_SECONDS),
+            notifier_notifications_sent_total: c.counter_vec("notifier_notifications_sent_total", "Delivery attempts, by channel kind and result.", [("kind", labels::channel_kinds()), ("result", labels::enum_values::<labels::Delivery>())]),
+            notifier_attempt_duration_seconds: c.histogram_vec("hyperverge_notifier_attempt_duration_seconds", "Duration of one delivery attempt.", ("kind", labels::channel_kinds()), TASK_BUCKETS),
+            notifier_page_delay_seconds: c.histogram("hyperverge_notifier_page_delay_seconds", "Time from creating a delivery until its receiver accepts it.", NOTIFICATION_DELAY_BUCKETS),
             deliveries_pending: c.gauge("hyperverge_deliveries_pending", "Deliveries that wait or are being sent."),
             deliveries_dead: c.gauge("hyperverge_deliveries_dead", "Dead letters that are neither resent nor discarded."),
 
-            task_last_success_timestamp_seconds: c.later_gauges("hyperverge_task_last_success_timestamp_seconds", "When a background task last succeeded, Unix time.", &["task"], "0 would say that it last ran in 1970"),
-            store_transactions_retried_total: c.counters("hyperverge_store_transactions_retried_total", "Transactions repeated after a conflict, by part.", [("part", labels::words::<labels::Retrying>())]),
+            task_last_success_timestamp_seconds: c.lazy_gauge_vec("hyperverge_task_last_success_timestamp_seconds", "When a background task last succeeded, Unix time.", &["task"], "0 would say that it last ran in 1970"),
+            store_transactions_retried_total: c.counter_vec("hyperverge_store_transactions_retried_total", "Transactions repeated after a conflict, by part.", [("part", labels::enum_values::<labels::RetrySource>())]),
             start_timestamp_seconds: c.float_gauge("hyperverge_start_timestamp_seconds", "When this process started, Unix time."),
-            build_info: c.later_gauges("hyperverge_build_info", "Always 1; the labels say what runs here.", &["version", "roles"], "the process sets it as it starts"),
+            build_info: c.lazy_gauge_vec("hyperverge_build_info", "Always 1; the labels say what runs here.", &["version", "roles"], "the process sets it as it starts"),
 
             registry: c.registry,
             entries: c.entries,
@@ -159,7 +159,7 @@ impl Metrics {
     }
 
     /// Records the process's start time, version and roles.
-    pub fn describe_process(&self, roles: &[&str]) {
+    pub fn set_process_info(&self, roles: &[&str]) {
         self.start_timestamp_seconds
             .set(hyperverge_control_base::clock::wall().as_millis() as f64 / 1000.0);
         let labels = [env!("CARGO_PKG_VERSION"), &roles.join(",")];
@@ -191,11 +191,11 @@ pub fn documentation() -> String {
 mod tests {
     use super::*;
 
-    const PAGE: &str = include_str!("../../../docs/reference/metrics.md");
+    const METRICS_REFERENCE: &str = include_str!("../../../docs/reference/metrics.md");
 
     #[test]
-    fn the_page_is_the_catalogue() {
-        let (_, rest) = PAGE.split_once("<!-- control plane -->\n").expect("a begin mark");
+    fn metrics_reference_matches_catalogue() {
+        let (_, rest) = METRICS_REFERENCE.split_once("<!-- control plane -->\n").expect("a begin mark");
         let (table, _) = rest.split_once("<!-- /control plane -->").expect("an end mark");
         assert_eq!(
             table,
@@ -205,14 +205,14 @@ mod tests {
     }
 
     #[test]
-    fn every_series_is_there_from_the_start() {
+    fn all_series_are_initialised_unless_lazy() {
         let metrics = Metrics::new();
         let text = metrics.render().expect("written");
-        for Entry { name, labels, later, .. } in metrics.entries() {
-            let begun = [format!("{name}{{"), format!("{name}_bucket{{"), format!("{name} ")];
-            let is_there = text.lines().any(|line| begun.iter().any(|one| line.starts_with(one)));
-            let known = later.is_some_and(|why| !why.is_empty());
-            assert_eq!(is_there, !known, "{name} {labels:?}: series from the start, or why not");
+        for Entry { name, labels, lazy_reason, .. } in metrics.entries() {
+            let prefixes = [format!("{name}{{"), format!("{name}_bucket{{"), format!("{name} ")];
+            let is_present = text.lines().any(|line| prefixes.iter().any(|prefix| line.starts_with(prefix)));
+            let is_lazy = lazy_reason.is_some_and(|reason| !reason.is_empty());
+            assert_eq!(is_present, !is_lazy, "{name} {labels:?}: series from the start, or why not");
         }
 
         let sent =
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_original_system_exposed_keeps_its_name() {
+    fn legacy_metric_names_are_preserved() {
         let metrics = Metrics::new();
         metrics.http_requests_total.with_label_values(&["200"]).inc();
         metrics.http_request_duration_seconds.observe(0.1);
@@ -239,7 +239,7 @@ mod tests {
             "incidents_created_total{scope=\"global\"} 1",
             "notifier_notifications_sent_total{kind=\"webhook\",result=\"accepted\"} 1",
         ] {
-            assert!(text.lines().any(|found| found == line), "{line} is missing");
+            assert!(text.lines().any(|actual| actual == line), "{line} is missing");
         }
     }
 }

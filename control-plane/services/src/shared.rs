@@ -3,7 +3,7 @@
 //! Only public pages are cached here. Replicas share nothing but the database, so all other data
 //! must be read from the store.
 
-use crate::limits::{BACKTESTS, CHANNEL_TESTS};
+use crate::limits::{MAX_CONCURRENT_BACKTESTS, MAX_CONCURRENT_CHANNEL_TESTS};
 use crate::metrics::Metrics;
 use crate::spans::Exporter;
 use crate::status::PageCache;
@@ -22,14 +22,14 @@ use tokio::sync::{Notify, Semaphore, watch};
 #[derive(Debug)]
 pub struct Shared {
     /// Unique ID of this process instance, used to identify the holder of a lease.
-    pub run: ProcessId,
+    pub instance_id: ProcessId,
     /// Path to the running binary, for spawning child processes. Remains valid after an upgrade
     /// replaces the file.
-    pub program: PathBuf,
+    pub executable: PathBuf,
     pub store: Store,
     pub keys: Keys,
     pub metrics: Metrics,
-    pub wake: Wake,
+    pub wake: WakeSignals,
     pub status_pages: PageCache,
     /// The span exporter, set at startup if trace export is enabled.
     pub spans: OnceLock<Exporter>,
@@ -46,19 +46,19 @@ impl Shared {
     /// [`Self::set_roots`] is called.
     pub fn new(store: Store, keys: Keys, settings: Settings) -> Self {
         let settings = watch::Sender::new(Arc::new(settings));
-        let (metrics, wake, roots) = (Metrics::new(), Wake::default(), watch::Sender::default());
-        let (run, status_pages) = (clock::new_id(), PageCache::default());
+        let (metrics, wake, roots) = (Metrics::new(), WakeSignals::default(), watch::Sender::default());
+        let (instance_id, status_pages) = (clock::new_id(), PageCache::default());
         Self {
-            run,
-            program: PathBuf::from("/proc/self/exe"),
+            instance_id,
+            executable: PathBuf::from("/proc/self/exe"),
             store,
             keys,
             metrics,
             wake,
             status_pages,
             spans: OnceLock::new(),
-            backtest_permits: Semaphore::new(BACKTESTS),
-            channel_test_permits: Semaphore::new(CHANNEL_TESTS),
+            backtest_permits: Semaphore::new(MAX_CONCURRENT_BACKTESTS),
+            channel_test_permits: Semaphore::new(MAX_CONCURRENT_CHANNEL_TESTS),
             settings,
             roots,
         }
@@ -72,12 +72,12 @@ impl Shared {
     }
 
     /// Returns a receiver that is notified whenever the settings change.
-    pub fn follow_settings(&self) -> watch::Receiver<Arc<Settings>> {
+    pub fn watch_settings(&self) -> watch::Receiver<Arc<Settings>> {
         self.settings.subscribe()
     }
 
     /// Replaces the settings.
-    pub fn change_settings(&self, settings: Settings) {
+    pub fn set_settings(&self, settings: Settings) {
         self.settings.send_replace(Arc::new(settings));
     }
 
@@ -88,7 +88,7 @@ impl Shared {
 
     /// Replaces the trusted root CAs. Components that watch the settings rebuild their connections
     /// on the next call to [`Self::set_settings`].
-    pub fn change_roots(&self, roots: Roots) {
+    pub fn set_roots(&self, roots: Roots) {
         self.roots.send_replace(Arc::new(roots));
     }
 }
@@ -98,7 +98,7 @@ impl Shared {
 /// Each task also runs on a timer to pick up changes from other replicas, so a lost signal is
 /// harmless.
 #[derive(Debug, Default)]
-pub struct Wake {
+pub struct WakeSignals {
     /// Signalled when monitors, regions or agents change.
     pub planner: Notify,
     /// Signalled when results are stored or a notification becomes due.
@@ -114,18 +114,18 @@ pub struct Wake {
     /// Signalled when a heartbeat ping is spooled to disk.
     pub job_reports: Notify,
     /// Signalled when a report is ready to be emailed.
-    pub report_mails: Notify,
+    pub report_emails: Notify,
     /// Signalled when deliveries are added to the outbox.
     pub delivery: Notify,
     /// Signalled when messages are queued for status page subscribers. One signal per queue.
-    pub(crate) letters: [Notify; Queue::ALL.len()],
+    pub(crate) subscriber_queues: [Notify; Queue::ALL.len()],
     /// Signalled when there are new assignment sets, orders or revocations to send to agents.
     pub gateway: Notify,
 }
 
-impl Wake {
+impl WakeSignals {
     /// Wakes the tasks that deliver messages to status page subscribers.
-    pub fn tell_subscribers(&self) {
-        self.letters.iter().for_each(Notify::notify_one);
+    pub fn notify_subscriber_queues(&self) {
+        self.subscriber_queues.iter().for_each(Notify::notify_one);
     }
 }

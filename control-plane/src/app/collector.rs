@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 pub(super) fn start(shared: &Arc<Shared>) {
     let (runtime, is_failing) = (Handle::current(), AtomicBool::new(false));
     let client = CollectorClient { shared: Arc::downgrade(shared), runtime, is_failing };
-    match Exporter::from_environment(client, shared.run) {
+    match Exporter::from_environment(client, shared.instance_id) {
         Ok(Some(exporter)) => {
             shared.spans.get_or_init(|| exporter);
             info!("spans are exported by OTLP");

@@ -11,7 +11,7 @@ use hyperverge_control_api::create::sealed_answer_place;
 use hyperverge_control_base::keys::{Keys, DecryptError};
 use hyperverge_control_core::ids::{Id, MonitorId, OrganisationId};
 use hyperverge_control_services::notify::{
-    sealed_previous_place, sealed_secret_place, sealed_signer_place,
+    previous_keys_context, signing_secret_context, private_key_context,
 };
 use hyperverge_control_store::assignments::part_encryption_context;
 use hyperverge_control_store::channel_secrets::config_encryption_context;
@@ -81,7 +81,7 @@ const SIGNING_SECRETS: Column = Column {
         WHERE sealed_secret IS NOT NULL",
     write: "UPDATE channels SET sealed_secret = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_secret = $4",
-    place: |organisation, id| sealed_secret_place(organisation, Id::from_uuid(id)),
+    place: |organisation, id| signing_secret_context(organisation, Id::from_uuid(id)),
 };
 const SIGNERS: Column = Column {
     kind: SecretKind::SigningSecret,
@@ -89,7 +89,7 @@ const SIGNERS: Column = Column {
         WHERE sealed_signer IS NOT NULL",
     write: "UPDATE channels SET sealed_signer = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_signer = $4",
-    place: |organisation, id| sealed_signer_place(organisation, Id::from_uuid(id)),
+    place: |organisation, id| private_key_context(organisation, Id::from_uuid(id)),
 };
 const PREVIOUS_KEYS: Column = Column {
     kind: SecretKind::SigningSecret,
@@ -97,7 +97,7 @@ const PREVIOUS_KEYS: Column = Column {
         WHERE sealed_previous IS NOT NULL",
     write: "UPDATE channels SET sealed_previous = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_previous = $4",
-    place: |organisation, id| sealed_previous_place(organisation, Id::from_uuid(id)),
+    place: |organisation, id| previous_keys_context(organisation, Id::from_uuid(id)),
 };
 const CHANNELS: Column = Column {
     kind: SecretKind::Channel,

@@ -92,7 +92,7 @@ async fn end(
             return Ok(());
         };
         let ending = ClosureReason::BackupRestored;
-        evaluation::end(tx, organisation_id, monitor_id, &monitor.spec, ending, now).await?;
+        evaluation::reset_monitor(tx, organisation_id, monitor_id, &monitor.spec, ending, now).await?;
         return Ok(());
     }
 

@@ -42,7 +42,7 @@ impl Installation {
             name: "hook".into(),
             config: ChannelConfig::Webhook(WebhookConfig { url }),
             sealed_config: None,
-            sealed_secret: Some(secret.seal(&keys, organisation, channel)),
+            sealed_secret: Some(secret.encrypt(&keys, organisation, channel)),
             templates: Default::default(),
             signing: Default::default(),
             is_default: true,
@@ -85,7 +85,7 @@ impl Installation {
         let channel = channels::get(&mut tx, self.organisation, self.channel).await.unwrap();
         drop(tx);
         store.close().await;
-        let secret = SigningSecret::open(&keys, &channel.unwrap()).unwrap();
+        let secret = SigningSecret::decrypt(&keys, &channel.unwrap()).unwrap();
         assert_eq!(secret.reveal(), self.secret);
         keys
     }

@@ -159,10 +159,10 @@ async fn find(
     act: Act,
     token: &str,
 ) -> Result<Option<Linked>, Problem> {
-    let Some(ticket) = ActionTicket::open(&api.shared.keys, token) else { return Ok(None) };
+    let Some(ticket) = ActionTicket::decrypt(&api.shared.keys, token) else { return Ok(None) };
     let organisation = ticket.organisation;
     let mut tx = api.shared.store.read().await?;
-    if tx.now().await? >= ticket.until {
+    if tx.now().await? >= ticket.expires_at {
         return Ok(None);
     }
 

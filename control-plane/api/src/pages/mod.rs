@@ -13,7 +13,7 @@ use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use http::StatusCode;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
-use hyperverge_control_services::look::TOKENS;
+use hyperverge_control_services::look::DESIGN_TOKENS;
 use maud::{DOCTYPE, Markup, html};
 
 const STYLE: &str = include_str!("pages.css");
@@ -28,7 +28,7 @@ pub(crate) fn router() -> Router<Api> {
 
 async fn style() -> impl IntoResponse {
     let kind = (CONTENT_TYPE, "text/css; charset=utf-8");
-    ([kind, (CACHE_CONTROL, "public, max-age=3600")], [TOKENS, STYLE].concat())
+    ([kind, (CACHE_CONTROL, "public, max-age=3600")], [DESIGN_TOKENS, STYLE].concat())
 }
 
 /// Renders a complete HTML page. Interpolated values are escaped.

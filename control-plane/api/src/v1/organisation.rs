@@ -40,9 +40,9 @@ async fn change(
 
     // The SSO settings can select an organisation by name, so reject a rename that would change
     // which organisation they select.
-    let served = oidc::organisation(&mut tx, &settings.oidc).await?;
+    let served = oidc::sso_organisation(&mut tx, &settings.oidc).await?;
     organisations::rename(&mut tx, id, name).await?;
-    if oidc::organisation(&mut tx, &settings.oidc).await? != served {
+    if oidc::sso_organisation(&mut tx, &settings.oidc).await? != served {
         let rule =
             "would change whom `[oidc] organisation` names; ask the operator to set it to the id";
         return Err(Problem::field("name", rule));

@@ -102,7 +102,7 @@ impl View for ReportSchedule {
     }
 
     fn committed(api: &Api) {
-        api.shared.wake.report_mails.notify_one();
+        api.shared.wake.report_emails.notify_one();
     }
 
     async fn show(at: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {

@@ -259,8 +259,8 @@ async fn create(
     let new = body.copied(&returned::STATUS_POST)?;
     let response =
         resource::create::<types::StatusPost>(&api, caller, request, &body.0, new).await?;
-    api.shared.status_pages.outdate();
-    api.shared.wake.tell_subscribers();
+    api.shared.status_pages.invalidate();
+    api.shared.wake.notify_subscriber_queues();
     Ok(response)
 }
 
@@ -291,7 +291,7 @@ async fn patch(
     let change = body.returned(&returned::STATUS_POST, id)?;
     let response =
         resource::change::<types::StatusPost>(&api, caller, id, &preconditions, change).await?;
-    api.shared.status_pages.outdate();
+    api.shared.status_pages.invalidate();
     Ok(response)
 }
 
@@ -341,8 +341,8 @@ async fn update(
     tell_subscribers(&mut at, &row, said_at).await?;
     tx.commit().await?;
 
-    api.shared.status_pages.outdate();
-    api.shared.wake.tell_subscribers();
+    api.shared.status_pages.invalidate();
+    api.shared.wake.notify_subscriber_queues();
     resource::get::<types::StatusPost>(&api, caller, row.post.id).await
 }
 
@@ -362,6 +362,6 @@ async fn delete(
     resource::record_end::<types::StatusPost>(&mut tx, caller, row).await?;
     status_pages::delete_post(&mut tx, caller.organisation, id).await?;
     tx.commit().await?;
-    api.shared.status_pages.outdate();
+    api.shared.status_pages.invalidate();
     Ok(StatusCode::NO_CONTENT)
 }

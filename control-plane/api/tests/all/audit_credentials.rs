@@ -47,7 +47,7 @@ async fn enrolment_token_is_audited_without_its_install_command() {
         let mut settings = Settings::clone(&owner.app.shared.settings());
         settings.server.agent_packages = packages.path().display().to_string();
         settings.server.public_url = "https://monitor.example.com".to_owned();
-        owner.app.shared.change_settings(settings);
+        owner.app.shared.set_settings(settings);
         // Drop the trigger that scrubs entries written by older replicas, because it would mask a
         // regression.
         let mut tx = owner.app.shared.store.begin().await.unwrap();

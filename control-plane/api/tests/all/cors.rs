@@ -10,7 +10,7 @@ const PAGE: &str = "https://app.example.com";
 fn allow(app: &App, origins: &[&str]) {
     let mut settings = Settings::clone(&app.shared.settings());
     settings.server.cors_origins = origins.iter().map(|&origin| origin.to_owned()).collect();
-    app.shared.change_settings(settings);
+    app.shared.set_settings(settings);
 }
 
 /// Sends a cross-site browser request from `origin`.

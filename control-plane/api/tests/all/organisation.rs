@@ -41,7 +41,7 @@ async fn name_that_single_sign_on_uses_is_neither_given_up_nor_taken() {
     rename(&owner, "Shop").await.expect(200);
     let mut settings = Settings::clone(&app.shared.settings());
     settings.oidc.organisation = "shop".into();
-    app.shared.change_settings(settings);
+    app.shared.set_settings(settings);
     rename(&owner, "Store").await.expect(422).names("name");
     rename(&other, "SHOP").await.expect(422).names("name");
     rename(&other, "Store").await.expect(200);

@@ -7,7 +7,7 @@ use http::{Method, Request};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_services::notify::{Leaving, PendingSubscription};
+use hyperverge_control_services::notify::{UnsubscribeTicket, PendingSubscription};
 use hyperverge_control_store::{Store, params};
 use hyperverge_test_fixtures::app::{Answer, App};
 use hyperverge_test_fixtures::editor::{Editor, id};
@@ -82,10 +82,10 @@ async fn only_the_links_of_subscribers_answer_without_the_password() {
         assert!(feed.headers["www-authenticate"].to_str().unwrap().starts_with("Basic"));
 
         let until = hyperverge_control_base::clock::wall() + TimeDelta::from_days(1);
-        let asked = PendingSubscription { page: id(&path), address: "a@example.com".into(), until };
-        let confirm = format!("/status/store/confirm/{}", asked.seal(&shared.keys));
-        let leaving = Leaving { organisation: editor.organisation, subscriber: id(&path) };
-        for link in [&confirm, &format!("/status/shop/unsubscribe/{}", leaving.seal(&shared.keys))]
+        let asked = PendingSubscription { page: id(&path), address: "a@example.com".into(), expires_at: until };
+        let confirm = format!("/status/store/confirm/{}", asked.encrypt(&shared.keys));
+        let leaving = UnsubscribeTicket { organisation: editor.organisation, subscriber: id(&path) };
+        for link in [&confirm, &format!("/status/shop/unsubscribe/{}", leaving.encrypt(&shared.keys))]
         {
             assert!(is_private(&ask(app, Request::post(link), "").await.expect(200)));
         }
@@ -143,7 +143,7 @@ async fn guesses_stop_only_their_own_address() {
         let app = &editor.app;
         let mut settings = Settings::clone(&app.shared.settings());
         settings.server.trusted_proxies = vec!["192.0.2.1".into()];
-        app.shared.change_settings(settings);
+        app.shared.set_settings(settings);
         let cookie = enter(app).await;
         let from = async |address: &str, request: http::request::Builder| {
             ask(app, request.header("x-forwarded-for", address), "password=a-guess").await

@@ -17,9 +17,9 @@ async fn with_window(store: Store) -> (Editor, String, String) {
     let asked = PendingSubscription {
         page: id(&path),
         address: "a@example.com".into(),
-        until: now + HOUR_MS,
+        expires_at: now + HOUR_MS,
     };
-    let confirm = format!("/status/store/confirm/{}", asked.seal(&editor.app.shared.keys));
+    let confirm = format!("/status/store/confirm/{}", asked.encrypt(&editor.app.shared.keys));
     editor.app.post(&confirm, "", Value::Null).await.expect(200);
 
     let mut window = String::new();

@@ -13,7 +13,7 @@ use std::path::Path;
 fn allow(team: &Team, folder: &Path) {
     let mut settings = Settings::clone(&team.app.shared.settings());
     settings.secrets.allow = vec![format!("{}=file:{}", team.organisation, folder.display())];
-    team.app.shared.change_settings(settings);
+    team.app.shared.set_settings(settings);
 }
 
 fn secret(file: &Path) -> Value {

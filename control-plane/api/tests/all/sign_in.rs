@@ -20,7 +20,7 @@ async fn installation(trusted_proxies: &[&str]) -> App {
     let app = App::new().await;
     let mut settings = Settings::clone(&app.shared.settings());
     settings.server.trusted_proxies = trusted_proxies.iter().map(ToString::to_string).collect();
-    app.shared.change_settings(settings);
+    app.shared.set_settings(settings);
     let body = json!({ "email": "ann@example.com", "password": PASSWORD });
     app.post("/auth/register", "", body).await.expect(201);
     app

@@ -127,7 +127,7 @@ impl Company {
     pub(crate) fn configure(&self, change: impl FnOnce(&mut OidcSettings)) {
         let mut settings = Settings::clone(&self.app.shared.settings());
         change(&mut settings.oidc);
-        self.app.shared.change_settings(settings);
+        self.app.shared.set_settings(settings);
     }
 
     pub(crate) fn script(&self) -> MutexGuard<'_, Script> {
@@ -211,7 +211,7 @@ impl Company {
     /// Simulates 25 hours passing, then runs the daily SSO account check.
     pub(crate) async fn next_day(&self) {
         self.execute("UPDATE identities SET check_at = check_at - 90000000, confirmed_at = confirmed_at - 90000000").await;
-        daily::round(&self.app.shared, &CancellationToken::new()).await.unwrap();
+        daily::run_once(&self.app.shared, &CancellationToken::new()).await.unwrap();
     }
 
     /// Returns the audit log, oldest first, with each entry formatted as `actor action subject`.

@@ -18,7 +18,7 @@ async fn mail_server(app: &App) -> SmtpServer {
     let server = SmtpServer::start().await;
     let mut settings = Settings::clone(&app.shared.settings());
     settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
-    app.shared.change_settings(settings);
+    app.shared.set_settings(settings);
     server
 }
 

@@ -25,7 +25,7 @@ fn run_notifier(app: &App, server: Option<&SmtpServer>) -> DropGuard {
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
     }
     settings.egress.subscribers = vec!["127.0.0.0/8".into()];
-    app.shared.change_settings(settings);
+    app.shared.set_settings(settings);
     let stop = CancellationToken::new();
     tokio::spawn(notify::run(app.shared.clone(), stop.clone()));
     stop.drop_guard()
@@ -77,7 +77,7 @@ async fn hanging_subscribers_delay_no_other_page() {
         let (app, mut server) = (App::over(store), SmtpServer::start().await);
         let mut settings = Settings::clone(&app.shared.settings());
         settings.mail.connections = 100;
-        app.shared.change_settings(settings);
+        app.shared.set_settings(settings);
         let _notifier = run_notifier(&app, Some(&server));
 
         let hanging = Receiver::start(vec![Answer::Hang; 1_000]).await;
@@ -110,7 +110,7 @@ async fn subscribers_wait_for_their_budget() {
         let (app, mut server) = (App::over(store), SmtpServer::start().await);
         let mut settings = Settings::clone(&app.shared.settings());
         settings.mail.bulk_per_day = 2;
-        app.shared.change_settings(settings);
+        app.shared.set_settings(settings);
         let (_notifier, (_, owner)) = (run_notifier(&app, Some(&server)), app.organisation().await);
         let addresses: Vec<_> =
             (0..3).map(|number| format!("reader-{number}@example.com")).collect();
@@ -126,7 +126,7 @@ async fn subscribers_wait_for_their_budget() {
         assert_eq!(waiting.unwrap().len(), 1);
         tx.execute("UPDATE bulk_mails SET sent_at = sent_at - 86400000", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
-        app.shared.wake.tell_subscribers();
+        app.shared.wake.notify_subscriber_queues();
         tokio::time::timeout(SOON, server.next()).await.expect("the third mail on the next day");
     })
     .await;

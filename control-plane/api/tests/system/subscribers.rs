@@ -22,7 +22,7 @@ async fn with_page(server: &SmtpServer) -> (App, String, CancellationToken) {
     settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
     settings.server.public_url = "https://hv.example".into();
     settings.egress.subscribers = vec!["127.0.0.0/8".into()];
-    app.shared.change_settings(settings);
+    app.shared.set_settings(settings);
 
     let (_, owner) = app.organisation().await;
     let page = json!({ "name": "shop", "title": TITLE, "published": true,

@@ -9,8 +9,8 @@ use super::{Answer, IngestRefusal, Waiting};
 use crate::limits::INGEST_ATTEMPTS;
 use hyperverge_control_base::clock;
 use hyperverge_control_services::evaluation::EvaluationSummary;
-use hyperverge_control_services::evaluation::confirm::Confirmed;
-use hyperverge_control_services::metrics::labels::{self, Retrying, Stored};
+use hyperverge_control_services::evaluation::confirm::ConfirmationStats;
+use hyperverge_control_services::metrics::labels::{self, RetrySource, IngestOutcome};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_services::spans::StoredChecks;
 use hyperverge_control_store::StoreError;
@@ -109,7 +109,7 @@ async fn attempt(shared: &Shared, group: &[Waiting]) -> Result<Vec<Answer>, Fail
                 shared
                     .metrics
                     .store_transactions_retried_total
-                    .with_label_values(&[Retrying::Ingest])
+                    .with_label_values(&[RetrySource::Ingest])
                     .inc();
                 tokio::time::sleep(PAUSE).await;
             }
@@ -131,7 +131,7 @@ async fn transact(shared: &Shared, group: &[Waiting]) -> Result<Vec<Answer>, Fai
         let wait = shared.settings().correlator.group_wait();
         let mut checks = std::mem::take(&mut reports.checks);
         let (turned, confirmed) = reports.correlate(&mut tx, wait, now).await?;
-        checks.connect(&mut tx, &turned.events).await?;
+        checks.link_events(&mut tx, &turned.events).await?;
 
         tx.commit().await?;
         checks.export(shared.spans.get(), began.elapsed());
@@ -150,17 +150,17 @@ fn count(shared: &Shared, group: &[Waiting], settled: &[Settled]) {
     let metrics = &shared.metrics;
     for (waiting, settled) in group.iter().zip(settled) {
         let became = match settled {
-            Settled::Stored(_) => Stored::Stored.into(),
-            Settled::Again(_) => Stored::Duplicate.into(),
+            Settled::Stored(_) => IngestOutcome::Stored.into(),
+            Settled::Again(_) => IngestOutcome::Duplicate.into(),
             Settled::Refused(refusal) => refusal.0.code().as_str_name(),
         };
         metrics.ingest_batches_total.with_label_values(&[became]).inc();
 
         let Settled::Stored(outcome) = settled else { continue };
         let rows = [
-            (Stored::Stored, outcome.stored),
-            (Stored::Duplicate, outcome.duplicates),
-            (Stored::Refused, outcome.refused),
+            (IngestOutcome::Stored, outcome.stored),
+            (IngestOutcome::Duplicate, outcome.duplicates),
+            (IngestOutcome::Refused, outcome.refused),
         ];
         for (word, count) in rows {
             metrics.ingest_rows_total.with_label_values(&[word]).inc_by(u64::from(count));
@@ -173,7 +173,7 @@ fn count(shared: &Shared, group: &[Waiting], settled: &[Settled]) {
         for range in &waiting.sealed.batch.missed {
             let slots = range.last_slot.saturating_sub(range.first_slot).saturating_add(1);
             let slots = u64::try_from(slots).unwrap_or(0);
-            let reason = labels::missed(range.reason());
+            let reason = labels::missed_reason(range.reason());
             metrics.missed_slots_total.with_label_values(&[reason]).inc_by(slots);
         }
     }
@@ -181,7 +181,7 @@ fn count(shared: &Shared, group: &[Waiting], settled: &[Settled]) {
 
 /// Records evaluation metrics, and wakes the correlator if a notification may be needed.
 pub(crate) fn tell(shared: &Shared, turned: &EvaluationSummary) {
-    turned.count(&shared.metrics);
+    turned.record_metrics(&shared.metrics);
     if turned.intents > 0 {
         shared.wake.correlator.notify_one();
     }
@@ -189,15 +189,15 @@ pub(crate) fn tell(shared: &Shared, turned: &EvaluationSummary) {
 
 /// Records confirmation metrics. Wakes the signing task if checks were requested, and the
 /// correlator if a round has completed.
-fn tell_confirmed(shared: &Shared, confirmed: &Confirmed) {
-    shared.metrics.bursts_asked_total.inc_by(confirmed.asked);
+fn tell_confirmed(shared: &Shared, confirmed: &ConfirmationStats) {
+    shared.metrics.confirmations_requested_total.inc_by(confirmed.requested);
     for (reason, times) in &confirmed.skipped {
-        shared.metrics.bursts_kept_back_total.with_label_values(&[reason]).inc_by(*times);
+        shared.metrics.confirmations_skipped_total.with_label_values(&[reason]).inc_by(*times);
     }
-    if confirmed.asked > 0 {
+    if confirmed.requested > 0 {
         shared.wake.confirmations.notify_one();
     }
-    if confirmed.settled > 0 {
+    if confirmed.completed > 0 {
         shared.wake.correlator.notify_one();
     }
 }

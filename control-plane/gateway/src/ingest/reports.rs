@@ -9,7 +9,7 @@ use hyperverge_control_core::correlation::{CheckReport, LatestCheck, SlotReport}
 use hyperverge_control_core::evaluation::{OutdatedHistory, RegionReports, MonitorWithRegions, evaluate};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_services::evaluation::confirm::{self, Confirmed};
+use hyperverge_control_services::evaluation::confirm::{self, ConfirmationStats};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::spans::StoredChecks;
 use hyperverge_control_store::confirmations::{self, RegionTally};
@@ -125,8 +125,8 @@ impl GroupReports {
         tx: &mut Tx,
         group_wait_ms: TimeDelta,
         now: Timestamp,
-    ) -> Result<(EvaluationSummary, Confirmed), StoreError> {
-        let (mut summary, mut confirmed) = (EvaluationSummary::default(), Confirmed::default());
+    ) -> Result<(EvaluationSummary, ConfirmationStats), StoreError> {
+        let (mut summary, mut confirmed) = (EvaluationSummary::default(), ConfirmationStats::default());
         let organisations: BTreeSet<OrganisationId> =
             self.by_place.keys().map(|(id, _)| id).chain(self.late.keys()).copied().collect();
 
@@ -145,7 +145,7 @@ impl GroupReports {
                             changed.merge(late.remove(&one.snapshot.state.monitor_id));
                     }
                 }
-                summary.add(
+                summary.merge(
                     evaluation::apply(tx, organisation_id, &mut monitors, group_wait_ms, now)
                         .await?,
                 );
@@ -153,10 +153,10 @@ impl GroupReports {
 
             record::mark_outdated(tx, organisation_id, &late, record::MarkReason::Backlog, now).await?;
             if let Some(answers) = self.answers.remove(&organisation_id) {
-                confirmed.settled +=
+                confirmed.completed +=
                     confirmations::record_results(tx, organisation_id, &answers, now).await?;
             }
-            confirmed.add(confirm::ask(tx, organisation_id, &monitors, now).await?);
+            confirmed.add(confirm::request_checks(tx, organisation_id, &monitors, now).await?);
         }
 
         Ok((summary, confirmed))

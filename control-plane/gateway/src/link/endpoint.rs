@@ -294,7 +294,7 @@ impl Gateway {
     }
 
     pub(super) fn count_refusal(&self, refusal: &Refusal) {
-        let code = labels::refusal(refusal.code());
+        let code = labels::rejection_code(refusal.code());
         self.shared.metrics.link_refusals_total.with_label_values(&[&code]).inc();
     }
 }

@@ -75,7 +75,7 @@ impl<'g> Session<'g> {
     ) -> Self {
         let sets = SetDelivery::new(i64::try_from(hello.set_version).unwrap_or(i64::MAX));
         let learns_addresses = hello.capabilities.iter().any(|it| it == ADDRESSES_CAPABILITY);
-        let mut settings = gateway.shared.follow_settings();
+        let mut settings = gateway.shared.watch_settings();
         settings.mark_changed();
         let answers = FuturesOrdered::new();
         let heard = clock::monotonic();

@@ -8,7 +8,7 @@
 
 use super::alerts::{self, Request};
 use super::large_groups;
-use crate::limits::{HUGE_OUTAGE, MARKS_IN_ROUND};
+use crate::limits::{HUGE_OUTAGE_THRESHOLD, MARKS_IN_ROUND};
 use crate::table::FOLLOW_UPS;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_services::shared::Shared;
@@ -62,13 +62,13 @@ async fn members(
 
 async fn has_turn(shared: &Shared, organisation_id: OrganisationId) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
-    if !states::has_more_streaks_than(&mut tx, organisation_id, HUGE_OUTAGE).await? {
+    if !states::has_more_streaks_than(&mut tx, organisation_id, HUGE_OUTAGE_THRESHOLD).await? {
         return Ok(true);
     }
     drop(tx);
 
     let mut tx = shared.store.begin().await?;
-    let lease = FOLLOW_UPS.lease_of(&mut tx, organisation_id, shared.run).await?;
+    let lease = FOLLOW_UPS.lease_of(&mut tx, organisation_id, shared.instance_id).await?;
     tx.commit().await?;
     Ok(lease.is_some())
 }

@@ -11,7 +11,7 @@ use hyperverge_control_core::paging::{
     is_certificate_related,
 };
 use hyperverge_control_core::time::{TimeDelta, Timestamp, TimestampMicros};
-use hyperverge_control_services::alerts::{affected, monitor_facts};
+use hyperverge_control_services::alerts::{load_affected_monitors, load_monitor_facts};
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::intents::PendingIntentRow as StoredIntent;
 use hyperverge_control_store::{
@@ -69,7 +69,7 @@ pub(super) async fn load(
         region_last_healthy_at: offline::regions_healthy(tx, organisation_id, &waiting_now, seen, now)
             .await?,
         offline_regions: offline::silent_regions(tx, organisation_id, &waiting_now).await?,
-        affected: affected(tx, organisation_id, &waiting_now).await?,
+        affected: load_affected_monitors(tx, organisation_id, &waiting_now).await?,
         fully_suppressed: covered(tx, organisation_id, &waiting_now).await?,
         upgraded_at: upgrades::applied_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
         parents: parents(tx, organisation_id, named, now).await?,
@@ -156,7 +156,7 @@ pub(super) async fn monitors(
     (speaking, nothing_waits): (&[MonitorId], bool),
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
-    let mut found = monitor_facts(tx, organisation_id, incidents, speaking, now).await?;
+    let mut found = load_monitor_facts(tx, organisation_id, incidents, speaking, now).await?;
     if !nothing_waits {
         let (ids, since_us) = (found.keys().copied().collect(), (now - RESULTS_MS).to_micros());
         let mut addresses = sightings::latest_addresses(tx, organisation_id, ids, since_us).await?;

@@ -44,7 +44,7 @@ use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId, Proces
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::{TrustChanges, MIN_UNRELATED_TARGETS};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
-use hyperverge_control_services::metrics::labels::Retrying;
+use hyperverge_control_services::metrics::labels::RetrySource;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::intents::{self, PendingIntentRow};
 use hyperverge_control_store::leases::Lease;
@@ -83,7 +83,7 @@ impl Correlator {
 }
 
 pub(crate) fn worker(process: &Process) -> Box<dyn Worker> {
-    Box::new(Correlator::new(process.shared.run))
+    Box::new(Correlator::new(process.shared.instance_id))
 }
 
 #[async_trait]
@@ -139,7 +139,7 @@ async fn organisation(
             shared
                 .metrics
                 .store_transactions_retried_total
-                .with_label_values(&[Retrying::Correlator])
+                .with_label_values(&[RetrySource::Correlator])
                 .inc();
             shared.wake.correlator.notify_one();
             Ok(())
@@ -239,7 +239,7 @@ pub async fn settle(
     trust::reset_states(&mut tx, organisation_id, &compared).await?;
     let mut turned = trust::write_incidents(&mut tx, organisation_id, &compared, wait, now).await?;
     locked.retain(|state| compared.affected_monitors.contains(&state.monitor_id));
-    turned.add(evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?);
+    turned.merge(evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?);
 
     let url = &shared.settings().server.public_url;
     let mut round = announce::Round::read(&mut tx, organisation_id, &mut seen, url, now).await?;
@@ -282,7 +282,7 @@ async fn subjects(
 /// Records metrics and logs newly distrusted agents and regions. Call this after the commit.
 fn report_trust(shared: &Shared, compared: &TrustChanges, turned: &EvaluationSummary) {
     let metrics = &shared.metrics;
-    turned.count(metrics);
+    turned.record_metrics(metrics);
     for fault in &compared.plan.incidents_to_open {
         metrics.vantage_faults_total.with_label_values(&[fault.subject.as_str()]).inc();
         warn!(

@@ -131,7 +131,7 @@ pub(super) async fn write_incidents(
         let evidence = evidence(changes, (kind, &fault.id), "lost", &json!(fault));
         let (change, _) =
             incidents::apply_condition(tx, organisation_id, &subject, distrusted, evidence, now).await?;
-        change.inspect(|change| summary.note(&subject.name, change));
+        change.inspect(|change| summary.record_change(&subject.name, change));
     }
 
     for (kind, id) in &changes.plan.incidents_to_resolve {
@@ -144,7 +144,7 @@ pub(super) async fn write_incidents(
             evidence(changes, (*kind, id), "regained", &json!({ "subject": kind, "id": id }));
         let (change, _) =
             incidents::apply_condition(tx, organisation_id, &subject, trusted, evidence, now).await?;
-        change.inspect(|change| summary.note(&subject.name, change));
+        change.inspect(|change| summary.record_change(&subject.name, change));
     }
     Ok(summary)
 }

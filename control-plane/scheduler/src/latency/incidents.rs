@@ -1,7 +1,7 @@
 //! Opens and resolves incidents for slow regions, using
 //! `hyperverge_control_core::differences::incident`.
 
-use crate::limits::DIFFERING_MONITORS;
+use crate::limits::MAX_DIFFERING_MONITORS;
 use hyperverge_control_core::differences::incident::{Input, SubjectChange, plan};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::{LatencySubject, Track};
@@ -52,7 +52,7 @@ async fn update_organisation(
         return Ok(());
     }
 
-    let slow = slowdowns::slow_monitors(&mut tx, organisation_id, DIFFERING_MONITORS).await?;
+    let slow = slowdowns::slow_monitors(&mut tx, organisation_id, MAX_DIFFERING_MONITORS).await?;
     let input = Input {
         selectors: &selectors,
         monitors: &compared::load_monitors(&mut tx, organisation_id, &slow, now).await?,

@@ -28,7 +28,7 @@ pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
     let began = clock::monotonic();
     loop {
         let mut tx = shared.store.begin().await?;
-        let lease = LATENCY.lease(&mut tx, shared.run).await?;
+        let lease = LATENCY.lease(&mut tx, shared.instance_id).await?;
         let Some(lease) = lease else { return Ok(false) };
         let now = lease.held_until - LATENCY.lease_ms;
         let due = bands::take_due(&mut tx, is_learning, now, LEARNED_SERIES).await?;

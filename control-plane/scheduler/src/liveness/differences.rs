@@ -69,7 +69,7 @@ pub(super) async fn round(
     let turned = evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?;
     tx.commit().await?;
 
-    turned.count(&shared.metrics);
+    turned.record_metrics(&shared.metrics);
     if turned.intents > 0 {
         shared.wake.correlator.notify_one();
     }

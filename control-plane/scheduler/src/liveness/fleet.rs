@@ -51,7 +51,7 @@ pub(super) async fn round(
     for region in opened {
         warn!(region = %region.region_id, agents = region.agent_count, "a region is offline");
         EvaluationSummary { opened: vec![Scope::Regional], ..EvaluationSummary::default() }
-            .count(&shared.metrics);
+            .record_metrics(&shared.metrics);
     }
     if !plan.lost_agents.is_empty() || !plan.reconnected_agents.is_empty() {
         info!(lost = ?plan.lost_agents, found = ?plan.reconnected_agents, "agents changed");

@@ -32,7 +32,7 @@ pub(super) async fn round(
     let turned = evaluate_jobs(&mut tx, organisation_id, locked, wait, now).await?;
     tx.commit().await?;
 
-    turned.count(&shared.metrics);
+    turned.record_metrics(&shared.metrics);
     if turned.intents > 0 {
         shared.wake.correlator.notify_one();
     }

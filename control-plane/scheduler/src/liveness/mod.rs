@@ -36,7 +36,7 @@ pub use stale::Cursor;
 #[async_trait]
 impl Worker for Cursor {
     async fn round(&mut self, process: &Process) -> Outcome {
-        Ok(round(&process.shared, process.shared.run, self).await?.into())
+        Ok(round(&process.shared, process.shared.instance_id, self).await?.into())
     }
 }
 

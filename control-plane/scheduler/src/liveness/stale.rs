@@ -59,9 +59,9 @@ pub(super) async fn round(
                 .await?;
         tx.commit().await?;
 
-        turned.count(&shared.metrics);
+        turned.record_metrics(&shared.metrics);
         if asked > 0 {
-            shared.metrics.bursts_asked_total.inc_by(asked);
+            shared.metrics.confirmations_requested_total.inc_by(asked);
             shared.wake.confirmations.notify_one();
         }
         if turned.intents > 0 {

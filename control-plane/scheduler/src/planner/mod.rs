@@ -75,7 +75,7 @@ struct Planned {
 
 /// Creates the planner's worker. The process must hold the assignment key.
 pub(crate) fn worker(process: &Process) -> Box<dyn Worker> {
-    Box::new((Planner::new(process.shared.run), Pace::default()))
+    Box::new((Planner::new(process.shared.instance_id), Pace::default()))
 }
 
 #[async_trait]

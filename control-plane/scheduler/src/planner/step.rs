@@ -134,7 +134,7 @@ impl Site<'_> {
     /// Records metrics, logs the changes and wakes dependent tasks. Call this after the commit.
     fn tell(&self, plan: &Plan, signed: usize, turned: &EvaluationSummary) {
         let Self { shared, organisation_id, .. } = *self;
-        turned.count(&shared.metrics);
+        turned.record_metrics(&shared.metrics);
         if turned.intents > 0 {
             shared.wake.correlator.notify_one();
         }
@@ -144,7 +144,7 @@ impl Site<'_> {
         if !plan.is_empty() || *turned != EvaluationSummary::default() {
             info!(
                 organisation = %organisation_id, ended = plan.to_end.len(), assigned, sets = signed,
-                verdicts = turned.verdicts, "assignments changed"
+                verdicts = turned.changed_verdicts, "assignments changed"
             );
         }
     }

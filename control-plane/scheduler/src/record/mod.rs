@@ -55,11 +55,11 @@ pub(crate) async fn work(shared: &Shared, holder: ProcessId) -> Result<Backlog, 
     let mut summary = EvaluationSummary::default();
     let wait = shared.settings().correlator.group_wait();
     for steps in steps.chunk_by(|a, b| a.0.organisation_id == b.0.organisation_id) {
-        summary.add(apply::apply(&mut tx, steps, is_upgrade, wait).await?);
+        summary.merge(apply::apply(&mut tx, steps, is_upgrade, wait).await?);
     }
     tx.commit().await?;
 
-    summary.count(&shared.metrics);
+    summary.record_metrics(&shared.metrics);
     if summary.intents > 0 {
         shared.wake.correlator.notify_one();
     }

@@ -159,7 +159,7 @@ impl<'a> Repairer<'a> {
     ) -> Result<IncidentId, StoreError> {
         let (id, name) =
             (self.claimed.monitor_id.to_string(), self.computed.newest.spec.name.clone());
-        self.summary.note(&name, &change);
+        self.summary.record_change(&name, &change);
         let subject = Subject { kind: SubjectKind::Monitor, id, name };
         let new = NewChange { subject, track, incident, change, evidence, recovered_at };
         incidents::record_one(tx, self.claimed.organisation_id, &new, self.now).await

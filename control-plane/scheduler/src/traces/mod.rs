@@ -6,7 +6,7 @@
 mod incidents;
 
 use super::confirmations::{ConfirmationError, signers};
-use crate::limits::{TRACE_FAILING, TRACE_MONITORS, TRACE_ORDER_MS, TRACE_REVIEW_MS};
+use crate::limits::{TRACE_FAILING, TRACE_MONITORS, TRACE_ORDER_TIMEOUT, TRACE_REVIEW_MS};
 use crate::task::{Outcome, Process, Worker};
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -64,7 +64,7 @@ async fn sign(shared: &Shared) -> Result<(), ConfirmationError> {
     drop(tx);
 
     let mut tx = shared.store.begin().await?;
-    let expires_ms = tx.now().await? + TRACE_ORDER_MS;
+    let expires_ms = tx.now().await? + TRACE_ORDER_TIMEOUT;
     for order in &orders {
         let wire = TraceOrder {
             agent_id: Bytes::copy_from_slice(order.agent_id.parse::<Fingerprint>()?.as_bytes()),

@@ -126,7 +126,7 @@ async fn upgraded_installation_warns_only_after_its_switch() {
 
         let mut settings = Settings::default();
         settings.certificates.is_set = true;
-        scene.fixture.shared.change_settings(settings);
+        scene.fixture.shared.set_settings(settings);
         assert_eq!(serve(&mut scene, &shop, DAY, 90 * DAY).await, ["hook opened shop"]);
     })
     .await;

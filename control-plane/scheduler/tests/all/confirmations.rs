@@ -53,7 +53,7 @@ async fn an_order_is_signed_once_and_an_old_one_never() {
             tasks::confirmations::round(&fixture.shared).await.unwrap();
         }
         let metrics = &fixture.shared.metrics;
-        assert_eq!(metrics.burst_orders_signed_total.get(), 1);
+        assert_eq!(metrics.confirmation_orders_signed_total.get(), 1);
         let orders = open(&fixture).await;
         assert_eq!(orders.len(), 1);
         assert_eq!((orders[0].id, &orders[0].agent_id), (new.id.as_uuid(), &fixture.agent));

@@ -10,17 +10,17 @@ use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
 use hyperverge_control_scheduler::limits::LOCKED_INCIDENTS;
 use hyperverge_control_scheduler::table::FOLLOW_UPS;
 use hyperverge_control_services::evaluation::evaluate_and_recheck;
-use hyperverge_control_services::limits::HUGE_OUTAGE;
+use hyperverge_control_services::limits::HUGE_OUTAGE_THRESHOLD;
 use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{Dialect, Store, intents, leases, states};
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
-/// Creates the smallest outage that exceeds the `HUGE_OUTAGE` threshold.
+/// Creates the smallest outage that exceeds the `HUGE_OUTAGE_THRESHOLD` threshold.
 async fn huge_outage(store: Store) -> (Scene, Vec<MonitorId>) {
     let scene = Scene::new(store, 3).await;
-    let all = many(&scene, "edge", HUGE_OUTAGE / 3 + 1).await;
+    let all = many(&scene, "edge", HUGE_OUTAGE_THRESHOLD / 3 + 1).await;
     scene.see(&all, EVERYWHERE).await;
     (scene, all)
 }

@@ -109,7 +109,7 @@ async fn recovery_while_the_correlator_reads_is_in_its_decision() {
         scene.saw(&mut ingest, &shop, &[]).await;
         let shared = scene.fixture.shared.clone();
         let round = tokio::spawn(async move {
-            correlator::round(&shared, &mut Correlator::new(shared.run)).await
+            correlator::round(&shared, &mut Correlator::new(shared.instance_id)).await
         });
         scene.until_a_lock_is_awaited().await;
         ingest.commit().await.unwrap();

@@ -78,7 +78,7 @@ async fn end_of_learning_is_no_recovery() {
         checked.slow(5, &[0], &[0]).await;
         let mut settings = Settings::default();
         settings.latency.learn = false;
-        checked.scene.fixture.shared.change_settings(settings);
+        checked.scene.fixture.shared.set_settings(settings);
         assert_eq!(checked.slow(1, &[0], &[0]).await, ["all resolved eu-west"]);
         assert!(newest_summary(&checked).await.contains("cannot be followed"));
     })

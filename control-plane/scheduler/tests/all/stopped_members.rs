@@ -25,7 +25,7 @@ async fn end_of_group_reports_no_recovery_of_stopped_members() {
         let now = tx.now().await.unwrap();
         for (id, ending) in [(ids[1], ClosureReason::Deleted), (ids[2], ClosureReason::Disabled)] {
             let spec = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap().spec;
-            evaluation::end(&mut tx, organisation, id, &spec, ending, now).await.unwrap();
+            evaluation::reset_monitor(&mut tx, organisation, id, &spec, ending, now).await.unwrap();
         }
         tx.commit().await.unwrap();
         assert_eq!(asked.after(TimeDelta::from_mins(1)).await, ["hook resolved one"]);

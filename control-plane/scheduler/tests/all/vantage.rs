@@ -151,7 +151,7 @@ async fn what_comes_in_while_an_agent_is_believed_again_stays() {
         states::upsert_region_state(&mut ingest, organisation, all[0], region, &newer).await.unwrap();
 
         let shared = scene.fixture.shared.clone();
-        let mut correlator = std::mem::replace(&mut scene.correlator, Correlator::new(shared.run));
+        let mut correlator = std::mem::replace(&mut scene.correlator, Correlator::new(shared.instance_id));
         let round = tokio::spawn(async move { correlator::round(&shared, &mut correlator).await });
         let store = scene.fixture.shared.store.clone();
         scene.until_a_lock_is_awaited().await;

@@ -15,7 +15,7 @@ async fn missed_days_are_mailed_once_and_failures_are_shown() {
         let (editor, mut server) = (Editor::new(store.clone()).await, SmtpServer::start().await);
         let mut settings = Settings::clone(&editor.app.shared.settings());
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
-        editor.app.shared.change_settings(settings);
+        editor.app.shared.set_settings(settings);
 
         let mut file = json!([{ "kind": "ReportSchedule", "name": "daily", "every": "Daily", "to": "later@example.com, ann@example.com" }]);
         editor.apply(file.clone()).await;
@@ -51,7 +51,7 @@ async fn mail_waits_until_the_record_of_its_period_is_complete() {
         let (editor, mut server) = (Editor::new(store.clone()).await, SmtpServer::start().await);
         let mut settings = Settings::clone(&editor.app.shared.settings());
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
-        editor.app.shared.change_settings(settings);
+        editor.app.shared.set_settings(settings);
 
         editor.monitor("shop", json!({})).await;
         editor

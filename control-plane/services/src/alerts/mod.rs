@@ -15,7 +15,7 @@ use hyperverge_control_store::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-pub use subjects::{affected, monitor_facts};
+pub use subjects::{load_affected_monitors, load_monitor_facts};
 
 /// An alert snapshot, the reconciliation marks that it covers, and the organisation's channels and
 /// routes.
@@ -31,15 +31,15 @@ pub fn load_alerts(
     times: Range<Timestamp>,
 ) -> BoxFuture<'_, Result<LoadedAlerts, StoreError>> {
     Box::pin(async move {
-        let (mut snapshot, marks) = related(tx, organisation_id, incidents).await?;
-        snapshot.announced_since = marks.iter().filter_map(|(_, it)| it.announced_since).min();
+        let (mut snapshot, marks) = load_related(tx, organisation_id, incidents).await?;
+        snapshot.announced_since = marks.iter().filter_map(|(_, mark)| mark.announced_since).min();
         let recipients = channels::load_recipient_resolver(tx, organisation_id, times.start).await?;
-        add_facts(tx, organisation_id, &mut snapshot, times.start).await?;
+        load_context(tx, organisation_id, &mut snapshot, times.start).await?;
 
-        let all = times.start..times.end + TimeDelta::MILLISECOND;
-        snapshot.paging.suppressions = suppressions::list_in_range(tx, organisation_id, &all).await?;
+        let inclusive_range = times.start..times.end + TimeDelta::MILLISECOND;
+        snapshot.paging.suppressions = suppressions::list_in_range(tx, organisation_id, &inclusive_range).await?;
         if recipients.routes.iter().any(|route| !route.escalate.is_empty()) {
-            add_pauses(tx, organisation_id, &mut snapshot, times.end).await?;
+            load_escalation_pauses(tx, organisation_id, &mut snapshot, times.end).await?;
         }
         Ok((snapshot, marks, recipients))
     })
@@ -48,51 +48,51 @@ pub fn load_alerts(
 /// Transitively loads the incidents with their groups and alerts.
 ///
 /// Each reconciliation mark is read before the data it refers to.
-async fn related(
+async fn load_related(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    mut next: Vec<IncidentId>,
+    mut to_load: Vec<IncidentId>,
 ) -> Result<(AlertSnapshot, Vec<StoredMark>), StoreError> {
-    let (mut snapshot, mut found_marks, mut held) =
+    let (mut snapshot, mut loaded_marks, mut sent_alerts) =
         (AlertSnapshot::default(), Vec::new(), BTreeMap::new());
-    while !next.is_empty() {
-        found_marks.extend(marks::list_for_incidents(tx, organisation_id, &next).await?);
-        let mut new = incidents::get_many(tx, organisation_id, next.clone()).await?;
-        let led = groups::find_by_leads(tx, organisation_id, next).await?;
-        if !led.is_empty() {
-            found_marks.extend(
-                marks::list_for_groups(tx, organisation_id, led.iter().map(|it| it.id).collect()).await?,
+    while !to_load.is_empty() {
+        loaded_marks.extend(marks::list_for_incidents(tx, organisation_id, &to_load).await?);
+        let mut loaded = incidents::get_many(tx, organisation_id, to_load.clone()).await?;
+        let led_groups = groups::find_by_leads(tx, organisation_id, to_load).await?;
+        if !led_groups.is_empty() {
+            loaded_marks.extend(
+                marks::list_for_groups(tx, organisation_id, led_groups.iter().map(|group| group.id).collect()).await?,
             );
-            new.extend(
-                incidents::list_in_groups(tx, organisation_id, led.iter().map(|it| it.id).collect())
+            loaded.extend(
+                incidents::list_in_groups(tx, organisation_id, led_groups.iter().map(|group| group.id).collect())
                     .await?,
             );
         }
-        snapshot.groups.extend(led.into_iter().map(|group| (group.id, group)));
+        snapshot.groups.extend(led_groups.into_iter().map(|group| (group.id, group)));
 
-        let ids: Vec<IncidentId> = new.iter().map(|it| it.id).collect();
+        let ids: Vec<IncidentId> = loaded.iter().map(|incident| incident.id).collect();
         let rows = alerts::load_members(tx, organisation_id, &ids).await?;
-        let others =
-            new.iter().filter_map(|it| it.group_id).filter(|id| !snapshot.groups.contains_key(id));
-        let others: BTreeSet<GroupId> = others.collect();
-        let mut named: BTreeSet<IncidentId> =
+        let missing_groups =
+            loaded.iter().filter_map(|incident| incident.group_id).filter(|id| !snapshot.groups.contains_key(id));
+        let missing_groups: BTreeSet<GroupId> = missing_groups.collect();
+        let mut referenced: BTreeSet<IncidentId> =
             rows.iter().flat_map(|row| [row.incident_id, row.key.lead]).collect();
-        held.extend(rows.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row)));
-        snapshot.paging.incidents.extend(new.into_iter().map(|it| (it.id, it)));
+        sent_alerts.extend(rows.into_iter().map(|row| ((row.incident_id, row.key.channel_id), row)));
+        snapshot.paging.incidents.extend(loaded.into_iter().map(|incident| (incident.id, incident)));
 
-        named.retain(|id| !snapshot.paging.incidents.contains_key(id));
-        if !others.is_empty() {
-            let others = groups::get_many(tx, organisation_id, others.into_iter().collect()).await?;
-            named.extend(others.iter().map(|group| group.lead_incident_id));
+        referenced.retain(|id| !snapshot.paging.incidents.contains_key(id));
+        if !missing_groups.is_empty() {
+            let other_groups = groups::get_many(tx, organisation_id, missing_groups.into_iter().collect()).await?;
+            referenced.extend(other_groups.iter().map(|group| group.lead_incident_id));
         }
-        next = named.into_iter().collect();
+        to_load = referenced.into_iter().collect();
     }
 
-    snapshot.sent = held.into_values().collect();
-    Ok((snapshot, found_marks))
+    snapshot.sent = sent_alerts.into_values().collect();
+    Ok((snapshot, loaded_marks))
 }
 
-async fn add_facts(
+async fn load_context(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     snapshot: &mut AlertSnapshot,
@@ -103,33 +103,33 @@ async fn add_facts(
     snapshot.pending = intents::incidents_with_pending(tx, organisation_id, ids.clone()).await?;
     snapshot.outbox = alerts::load_outboxes(tx, organisation_id, ids).await?;
 
-    let older: Vec<&Incident> = incidents.values().filter(|it| it.has_legacy_announcement()).collect();
-    if !older.is_empty() {
-        let decided =
-            intents::opening_decision_times(tx, organisation_id, older.iter().map(|it| it.id).collect())
+    let legacy: Vec<&Incident> = incidents.values().filter(|incident| incident.has_legacy_announcement()).collect();
+    if !legacy.is_empty() {
+        let decision_times =
+            intents::opening_decision_times(tx, organisation_id, legacy.iter().map(|incident| incident.id).collect())
                 .await?;
-        let at = |it: &&Incident| (it.id, decided.get(&it.id).copied().unwrap_or(it.opened_at));
-        snapshot.legacy_announcements = older.iter().map(at).collect();
+        let announced_at = |incident: &&Incident| (incident.id, decision_times.get(&incident.id).copied().unwrap_or(incident.opened_at));
+        snapshot.legacy_announcements = legacy.iter().map(announced_at).collect();
     }
 
-    let open: Vec<&Incident> = incidents.values().filter(|it| it.resolved_at.is_none()).collect();
-    paging.affected = affected(tx, organisation_id, &open).await?;
+    let open: Vec<&Incident> = incidents.values().filter(|incident| incident.resolved_at.is_none()).collect();
+    paging.affected = load_affected_monitors(tx, organisation_id, &open).await?;
     snapshot.resumed_at = presence::last_resumed_at(tx, now - RESUME_GRACE_PERIOD, now).await?;
-    let doubted = open.iter().filter_map(|it| snapshot.resumed_at.and(it.monitor_id()));
-    let doubted: Vec<MonitorId> = doubted.collect();
-    paging.monitors = monitor_facts(tx, organisation_id, incidents, &doubted, now).await?;
+    let to_reevaluate = open.iter().filter_map(|incident| snapshot.resumed_at.and(incident.monitor_id()));
+    let to_reevaluate: Vec<MonitorId> = to_reevaluate.collect();
+    paging.monitors = load_monitor_facts(tx, organisation_id, incidents, &to_reevaluate, now).await?;
     paging.objectives = objectives::specs_for_incidents(tx, organisation_id, incidents).await?;
     Ok(())
 }
 
-async fn add_pauses(
+async fn load_escalation_pauses(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     snapshot: &mut AlertSnapshot,
     until: Timestamp,
 ) -> Result<(), StoreError> {
     let open = snapshot.paging.incidents.values();
-    let open = open.filter(|it| it.resolved_at.is_none() && it.is_announced());
+    let open = open.filter(|incident| incident.resolved_at.is_none() && incident.is_announced());
     let from = open
         .clone()
         .map(|incident| {

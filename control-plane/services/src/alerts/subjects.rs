@@ -16,11 +16,11 @@ use std::sync::Arc;
 ///
 /// Verdicts are recalculated for the monitors in `to_reevaluate`, because a stored verdict may be
 /// based on stale results.
-pub async fn monitor_facts(
+pub async fn load_monitor_facts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
-    speaking: &[MonitorId],
+    to_reevaluate: &[MonitorId],
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
     let ids: BTreeSet<MonitorId> = incidents.values().filter_map(Incident::monitor_id).collect();
@@ -30,12 +30,12 @@ pub async fn monitor_facts(
     let mut verdicts: BTreeMap<MonitorId, Verdict> =
         states.iter().map(|(id, state)| (*id, state.verdict)).collect();
 
-    let (mut in_doubt, mut revised, mut failed) =
+    let (mut intermittent, mut revision_times, mut failure_times) =
         (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
-    for monitor in states::load_monitors(tx, organisation_id, speaking).await? {
-        in_doubt.extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
-        revised.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
-        failed.extend(monitor.quorum_failed_at(now).map(|at| (monitor.monitor_id, at)));
+    for monitor in states::load_monitors(tx, organisation_id, to_reevaluate).await? {
+        intermittent.extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
+        revision_times.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
+        failure_times.extend(monitor.quorum_failed_at(now).map(|at| (monitor.monitor_id, at)));
         verdicts.insert(monitor.monitor_id, monitor.current_verdict(now));
     }
 
@@ -48,9 +48,9 @@ pub async fn monitor_facts(
             spec: Arc::new(spec),
             verdict: verdicts.get(&id).copied().unwrap_or(Verdict::Unknown),
             recovered_at: states.get(&id).and_then(|state| state.recovered_at),
-            revised_at: revised.remove(&id),
-            failed_at: failed.remove(&id),
-            is_intermittent: in_doubt.contains(&id),
+            revised_at: revision_times.remove(&id),
+            failed_at: failure_times.remove(&id),
+            is_intermittent: intermittent.contains(&id),
             addresses: Default::default(),
             certificate: None,
             output: outputs.remove(&id),
@@ -62,41 +62,41 @@ pub async fn monitor_facts(
 
 /// Returns the monitors affected by each pending platform incident, such as an offline agent or
 /// region, low disk space or a failing channel.
-pub async fn affected(
+pub async fn load_affected_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    waiting: &[&Incident],
+    pending: &[&Incident],
 ) -> Result<BTreeMap<IncidentId, AffectedMonitors>, StoreError> {
-    let offline = waiting.iter().filter(|one| {
-        let offline = one.scope == Scope::Global && is_offline_cause(one.cause.as_deref());
-        one.monitor_id().is_none()
-            && (offline
+    let platform_incidents = pending.iter().filter(|incident| {
+        let is_offline = incident.scope == Scope::Global && is_offline_cause(incident.cause.as_deref());
+        incident.monitor_id().is_none()
+            && (is_offline
                 || matches!(
-                    one.subject_kind,
+                    incident.subject_kind,
                     SubjectKind::Database | SubjectKind::Channel | SubjectKind::Secret
                 ))
     });
-    let offline: Vec<&&Incident> = offline.collect();
-    if offline.is_empty() {
+    let platform_incidents: Vec<&&Incident> = platform_incidents.collect();
+    if platform_incidents.is_empty() {
         return Ok(BTreeMap::new());
     }
 
     let monitors = monitors::load_all_enabled(tx, organisation_id).await?;
     let states = states::load_verdicts(tx, organisation_id, monitors.keys().copied().collect()).await?;
-    let mut all: Vec<_> = monitors
+    let mut with_verdicts: Vec<_> = monitors
         .iter()
         .map(|(id, monitor)| {
             (&*monitor.spec, states.get(id).map_or(Verdict::Unknown, |state| state.verdict))
         })
         .collect();
-    all.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
+    with_verdicts.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
 
     let regions = assignments::list_active_regions(tx, organisation_id).await?;
-    let of = |incident: &&&Incident| {
+    let affected_by = |incident: &&&Incident| {
         let region = incident.regions.first().map(|region| region.region.as_str());
-        let is_private = regions.iter().any(|it| it.is_private && Some(&*it.name) == region);
-        let monitors = all.iter().copied().filter(|(spec, _)| !(is_private && spec.runs_in_all_regions()));
+        let is_private = regions.iter().any(|candidate| candidate.is_private && Some(&*candidate.name) == region);
+        let monitors = with_verdicts.iter().copied().filter(|(spec, _)| !(is_private && spec.runs_in_all_regions()));
         (incident.id, AffectedMonitors::for_region(region.unwrap_or_default(), monitors))
     };
-    Ok(offline.iter().map(of).collect())
+    Ok(platform_incidents.iter().map(affected_by).collect())
 }

@@ -22,9 +22,9 @@ pub const LIFETIME: Duration = Duration::from_secs(15 * 60);
 const ISSUER: &str = "hyperverge";
 const AUDIENCE: &str = "hyperverge-api";
 /// Allowed clock skew between replicas, in seconds.
-const LEEWAY_S: u64 = 5;
+const LEEWAY_SECS: u64 = 5;
 /// Maximum length of an encoded token.
-const TEXT_BYTES: usize = 2_048;
+const MAX_TOKEN_BYTES: usize = 2_048;
 
 /// The claims in an access token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,12 +69,12 @@ impl AccessTokens {
     /// Creates an issuer that signs with the session keys in `keys`.
     pub fn new(keys: Keys) -> Self {
         // This only fails if the provider is already installed.
-        let _already = PROVIDER.install_default().is_err();
+        let _already_installed = PROVIDER.install_default().is_err();
         let mut validation = Validation::new(Algorithm::EdDSA);
         validation.set_issuer(&[ISSUER]);
         validation.set_audience(&[AUDIENCE]);
         validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
-        validation.leeway = LEEWAY_S;
+        validation.leeway = LEEWAY_SECS;
         Self { keys, validation }
     }
 
@@ -86,9 +86,9 @@ impl AccessTokens {
         role: Role,
         generation: i64,
         family: SessionId,
-        now_ms: Timestamp,
+        now: Timestamp,
     ) -> Result<String, AccessError> {
-        let iat = u64::try_from(now_ms.as_secs()).unwrap_or(0);
+        let iat = u64::try_from(now.as_secs()).unwrap_or(0);
         let claims = Claims {
             iss: ISSUER.into(),
             aud: AUDIENCE.into(),
@@ -106,21 +106,21 @@ impl AccessTokens {
         header.kid = Some(identity::fingerprint(&key).short());
         // Despite the constructor's name, these bytes aren't DER. The library passes them unchanged
         // to `PROVIDER`, which expects a raw key.
-        let encoding = EncodingKey::from_ed_der(key.as_bytes());
-        jsonwebtoken::encode(&header, &claims, &encoding).map_err(AccessError::Encode)
+        let encoding_key = EncodingKey::from_ed_der(key.as_bytes());
+        jsonwebtoken::encode(&header, &claims, &encoding_key).map_err(AccessError::Encode)
     }
 
     /// Verifies a token and returns its claims. The caller must check that the account still
     /// exists.
-    pub fn read(&self, token: &str) -> Result<Claims, AccessError> {
-        if token.len() > TEXT_BYTES {
+    pub fn verify(&self, token: &str) -> Result<Claims, AccessError> {
+        if token.len() > MAX_TOKEN_BYTES {
             return Err(AccessError::Invalid);
         }
 
         let key_id = jsonwebtoken::decode_header(token).ok().and_then(|header| header.kid);
         let key = key_id.and_then(|id| self.keys.session_public_key(&id));
-        let decoding = DecodingKey::from_ed_der(key.ok_or(AccessError::Invalid)?.as_bytes());
-        let data = jsonwebtoken::decode::<Claims>(token, &decoding, &self.validation).map_err(
+        let decoding_key = DecodingKey::from_ed_der(key.ok_or(AccessError::Invalid)?.as_bytes());
+        let data = jsonwebtoken::decode::<Claims>(token, &decoding_key, &self.validation).map_err(
             |error| match error.kind() {
                 ErrorKind::ExpiredSignature => AccessError::Expired,
                 _ => AccessError::Invalid,
@@ -187,13 +187,13 @@ mod tests {
     use hyperverge_control_core::time::TimeDelta;
     use uuid::Uuid;
 
-    fn tokens(seed: u8) -> AccessTokens {
+    fn seeded_issuer(seed: u8) -> AccessTokens {
         AccessTokens::new(Keys::generate(
             &mut <rand::rngs::StdRng as rand::SeedableRng>::from_seed([seed; 32]),
         ))
     }
 
-    fn issue(tokens: &AccessTokens, now_ms: Timestamp) -> String {
+    fn issue(tokens: &AccessTokens, now: Timestamp) -> String {
         let id = Uuid::from_u128(7);
         tokens
             .issue(
@@ -202,52 +202,52 @@ mod tests {
                 Role::Editor,
                 3,
                 SessionId::from_uuid(id),
-                now_ms,
+                now,
             )
             .expect("issues")
     }
 
     #[test]
-    fn a_token_says_what_was_put_in() {
-        let tokens = tokens(1);
+    fn claims_round_trip() {
+        let tokens = seeded_issuer(1);
         let claims =
-            tokens.read(&issue(&tokens, hyperverge_control_base::clock::wall())).expect("good");
+            tokens.verify(&issue(&tokens, hyperverge_control_base::clock::wall())).expect("good");
         assert_eq!((claims.role, claims.generation), (Role::Editor, 3));
         assert_eq!(claims.exp - claims.iat, 900);
     }
 
     #[test]
-    fn an_old_token_has_expired() {
-        let tokens = tokens(1);
-        let old =
+    fn expired_token_is_rejected() {
+        let tokens = seeded_issuer(1);
+        let expired =
             issue(&tokens, hyperverge_control_base::clock::wall() - TimeDelta::from_mins(16));
-        assert!(matches!(tokens.read(&old), Err(AccessError::Expired)));
+        assert!(matches!(tokens.verify(&expired), Err(AccessError::Expired)));
     }
 
     #[test]
-    fn another_key_another_algorithm_and_a_changed_claim_are_refused() {
-        let ours = tokens(1);
+    fn forged_and_malformed_tokens_are_rejected() {
+        let issuer = seeded_issuer(1);
         let now = hyperverge_control_base::clock::wall();
-        let foreign = issue(&tokens(2), now);
-        let good = issue(&ours, now);
-        let parts: Vec<&str> = good.split('.').collect();
+        let wrong_key = issue(&seeded_issuer(2), now);
+        let valid = issue(&issuer, now);
+        let parts: Vec<&str> = valid.split('.').collect();
 
-        let none = URL_SAFE_NO_PAD.encode(r#"{"alg":"none","typ":"JWT"}"#);
-        let hmac = URL_SAFE_NO_PAD.encode(r#"{"alg":"HS256","typ":"JWT"}"#);
+        let none_header = URL_SAFE_NO_PAD.encode(r#"{"alg":"none","typ":"JWT"}"#);
+        let hmac_header = URL_SAFE_NO_PAD.encode(r#"{"alg":"HS256","typ":"JWT"}"#);
         let claims = URL_SAFE_NO_PAD.decode(parts[1]).expect("base64");
-        let owner = String::from_utf8(claims).expect("text").replace("editor", "owner");
-        let owner = URL_SAFE_NO_PAD.encode(owner);
+        let tampered = String::from_utf8(claims).expect("text").replace("editor", "owner");
+        let tampered = URL_SAFE_NO_PAD.encode(tampered);
 
         for token in [
-            foreign,
-            format!("{none}.{}.", parts[1]),
-            format!("{hmac}.{}.{}", parts[1], parts[2]),
-            format!("{}.{owner}.{}", parts[0], parts[2]),
+            wrong_key,
+            format!("{none_header}.{}.", parts[1]),
+            format!("{hmac_header}.{}.{}", parts[1], parts[2]),
+            format!("{}.{tampered}.{}", parts[0], parts[2]),
             format!("{}.{}.", parts[0], parts[1]),
             String::new(),
             "x".repeat(10_000),
         ] {
-            assert!(matches!(ours.read(&token), Err(AccessError::Invalid)), "{token}");
+            assert!(matches!(issuer.verify(&token), Err(AccessError::Invalid)), "{token}");
         }
     }
 }

@@ -13,7 +13,7 @@ pub async fn has_provider(
     settings: &OidcSettings,
     organisation: OrganisationId,
 ) -> Result<bool, StoreError> {
-    Ok(!settings.issuer.is_empty() && oidc::organisation(tx, settings).await? == Some(organisation))
+    Ok(!settings.issuer.is_empty() && oidc::sso_organisation(tx, settings).await? == Some(organisation))
 }
 
 /// Returns `true` if the organisation's users may sign in with a password. This is always the case
@@ -51,7 +51,7 @@ pub async fn may_reset_password(
     // Owners are exempt. An owner is never linked by email address alone, so an existing owner
     // needs a password in order to link their account.
     let account = accounts::get(tx, (user.organisation, user.id)).await?;
-    let may_be_theirs =
-        user.role != Role::Owner && account.is_some_and(|one| one.may_be_legacy_sso_account());
-    Ok(settings.passwords && !may_be_theirs && !is_linked(tx, settings, user).await?)
+    let may_be_sso_user =
+        user.role != Role::Owner && account.is_some_and(|account| account.may_be_legacy_sso_account());
+    Ok(settings.passwords && !may_be_sso_user && !is_linked(tx, settings, user).await?)
 }

@@ -6,7 +6,7 @@
 
 use super::password::{PasswordError, Passwords};
 use super::recent::{Digest, RecentPasswords};
-use crate::limits::{STATUS_GUESSES, STATUS_PAGES_KEPT, THROTTLE_ENTRIES};
+use crate::limits::{PAGE_PASSWORD_ATTEMPTS_PER_MINUTE, MAX_CACHED_STATUS_PAGES, MAX_THROTTLE_ENTRIES};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
@@ -19,15 +19,15 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-const RATE: Rate = Rate::per_minute(STATUS_GUESSES);
+const ATTEMPT_RATE: Rate = Rate::per_minute(PAGE_PASSWORD_ATTEMPTS_PER_MINUTE);
 
 /// The reason why a visitor is denied access to a status page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Refusal {
-    Missing,
-    Wrong,
+pub enum PageAccessError {
+    MissingPassword,
+    WrongPassword,
     /// There were too many attempts. The visitor may retry after this delay.
-    Wait(Duration),
+    RateLimited(Duration),
     /// The password could not be checked.
     Busy,
 }
@@ -38,19 +38,19 @@ pub struct PageGuard {
     passwords: Passwords,
     digests: RecentPasswords,
     /// Digests of verified passwords, keyed by the stored password hash.
-    right: Mutex<BTreeMap<String, Digest>>,
-    guesses: Mutex<TokenBuckets<(StatusPageId, Network)>>,
-    began: Instant,
+    verified: Mutex<BTreeMap<String, Digest>>,
+    attempts: Mutex<TokenBuckets<(StatusPageId, Network)>>,
+    epoch: Instant,
 }
 
 impl Default for PageGuard {
     fn default() -> Self {
         Self {
-            passwords: Passwords::with_turns(1),
+            passwords: Passwords::with_concurrency(1),
             digests: RecentPasswords::default(),
-            right: Mutex::default(),
-            guesses: Mutex::new(TokenBuckets::new(THROTTLE_ENTRIES)),
-            began: clock::monotonic(),
+            verified: Mutex::default(),
+            attempts: Mutex::new(TokenBuckets::new(MAX_THROTTLE_ENTRIES)),
+            epoch: clock::monotonic(),
         }
     }
 }
@@ -60,59 +60,59 @@ impl PageGuard {
     ///
     /// The attempt is counted before verification, so that concurrent requests can't bypass the
     /// rate limit.
-    pub async fn check(
+    pub async fn verify_password(
         &self,
         visitor: (StatusPageId, Network),
         stored: &PagePassword,
         entered: &str,
-    ) -> Result<(), Refusal> {
-        let now = clock::monotonic() - self.began;
-        lock(&self.guesses).try_acquire(visitor, RATE, now).map_err(Refusal::Wait)?;
+    ) -> Result<(), PageAccessError> {
+        let now = clock::monotonic() - self.epoch;
+        lock(&self.attempts).try_acquire(visitor, ATTEMPT_RATE, now).map_err(PageAccessError::RateLimited)?;
         let result = match self.matches(stored, entered).await {
             Ok(true) => Ok(()),
-            Ok(false) => return Err(Refusal::Wrong),
-            Err(_) => Err(Refusal::Busy),
+            Ok(false) => return Err(PageAccessError::WrongPassword),
+            Err(_) => Err(PageAccessError::Busy),
         };
-        lock(&self.guesses).refund(&visitor, RATE);
+        lock(&self.attempts).refund(&visitor, ATTEMPT_RATE);
         result
     }
 
     async fn matches(&self, stored: &PagePassword, entered: &str) -> Result<bool, PasswordError> {
         let digest = self.digests.digest(&stored.hash, entered);
-        let known = lock(&self.right).get(&stored.hash).copied();
-        if let Some(right) = known {
-            return Ok(right == digest);
+        let cached = lock(&self.verified).get(&stored.hash).copied();
+        if let Some(expected) = cached {
+            return Ok(expected == digest);
         }
 
         let hash = stored.hash.clone();
-        let is_right =
-            self.passwords.matches(entered.to_owned(), Some(hash.clone()), false).await?;
-        if is_right {
-            let mut right = lock(&self.right);
-            if right.len() >= STATUS_PAGES_KEPT {
-                right.pop_first();
+        let is_correct =
+            self.passwords.verify(entered.to_owned(), Some(hash.clone()), false).await?;
+        if is_correct {
+            let mut verified = lock(&self.verified);
+            if verified.len() >= MAX_CACHED_STATUS_PAGES {
+                verified.pop_first();
             }
-            right.insert(hash, digest);
+            verified.insert(hash, digest);
         }
-        Ok(is_right)
+        Ok(is_correct)
     }
 }
 
 /// Issues a pass that grants access to the page until `expires_at`, or until its password changes.
-pub fn pass(keys: &Keys, stored: &PagePassword, until: Timestamp) -> String {
+pub fn issue_pass(keys: &Keys, stored: &PagePassword, expires_at: Timestamp) -> String {
     BASE64_URL_SAFE_NO_PAD
-        .encode(keys.encrypt(place(stored).as_bytes(), &until.as_millis().to_be_bytes()))
+        .encode(keys.encrypt(encryption_context(stored).as_bytes(), &expires_at.as_millis().to_be_bytes()))
 }
 
 /// Returns `true` if `token` is an unexpired pass for the page's current password.
-pub fn is_pass(keys: &Keys, stored: &PagePassword, text: &str, now: Timestamp) -> bool {
-    let sealed = BASE64_URL_SAFE_NO_PAD.decode(text).unwrap_or_default();
-    let until = keys.decrypt(place(stored).as_bytes(), &sealed).unwrap_or_default();
-    <[u8; 8]>::try_from(until)
-        .is_ok_and(|until| now < Timestamp::from_millis(i64::from_be_bytes(until)))
+pub fn is_valid_pass(keys: &Keys, stored: &PagePassword, token: &str, now: Timestamp) -> bool {
+    let ciphertext = BASE64_URL_SAFE_NO_PAD.decode(token).unwrap_or_default();
+    let plaintext = keys.decrypt(encryption_context(stored).as_bytes(), &ciphertext).unwrap_or_default();
+    <[u8; 8]>::try_from(plaintext)
+        .is_ok_and(|expires_at| now < Timestamp::from_millis(i64::from_be_bytes(expires_at)))
 }
 
-fn place(stored: &PagePassword) -> String {
+fn encryption_context(stored: &PagePassword) -> String {
     format!("status-pass/{}", stored.hash)
 }
 
@@ -125,16 +125,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pass_ends_at_its_time_and_with_its_password() {
+    fn pass_is_invalid_after_expiry_or_password_change() {
         let keys = Keys::generate(&mut clock::rng());
-        let [one, other] = ["a", "b"]
+        let [password, new_password] = ["a", "b"]
             .map(|hash| PagePassword { hash: hash.into(), set_at: Timestamp::UNIX_EPOCH });
-        let text = pass(&keys, &one, Timestamp::from_millis(7));
-        assert!(is_pass(&keys, &one, &text, Timestamp::from_millis(6)));
+        let token = issue_pass(&keys, &password, Timestamp::from_millis(7));
+        assert!(is_valid_pass(&keys, &password, &token, Timestamp::from_millis(6)));
         assert!(
-            !is_pass(&keys, &one, &text, Timestamp::from_millis(7))
-                && !is_pass(&keys, &other, &text, Timestamp::from_millis(6))
+            !is_valid_pass(&keys, &password, &token, Timestamp::from_millis(7))
+                && !is_valid_pass(&keys, &new_password, &token, Timestamp::from_millis(6))
         );
-        assert!(!is_pass(&keys, &one, "", Timestamp::UNIX_EPOCH));
+        assert!(!is_valid_pass(&keys, &password, "", Timestamp::UNIX_EPOCH));
     }
 }

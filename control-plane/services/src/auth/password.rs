@@ -35,57 +35,57 @@ pub enum PasswordError {
 /// Hashes and verifies passwords with limited concurrency.
 #[derive(Debug)]
 pub struct Passwords {
-    turns: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     /// Permits reserved for sign-ins from an IP address that the account has used before.
-    known_turns: Arc<Semaphore>,
-    nobodys: OnceLock<String>,
+    known_address_permits: Arc<Semaphore>,
+    dummy_hash: OnceLock<String>,
 }
 
 impl Default for Passwords {
     fn default() -> Self {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        Self::with_turns(cores.min(limits::PARALLEL_PASSWORD_HASHES))
+        Self::with_concurrency(cores.min(limits::MAX_CONCURRENT_HASHES))
     }
 }
 
 impl Passwords {
     /// Creates a hasher with its own queue that runs up to `concurrency` hashes at once.
-    pub(super) fn with_turns(turns: usize) -> Self {
+    pub(super) fn with_concurrency(concurrency: usize) -> Self {
         Self {
-            turns: Arc::new(Semaphore::new(turns)),
-            known_turns: Arc::new(Semaphore::new(limits::KNOWN_ADDRESS_HASHES)),
-            nobodys: OnceLock::new(),
+            permits: Arc::new(Semaphore::new(concurrency)),
+            known_address_permits: Arc::new(Semaphore::new(limits::MAX_KNOWN_ADDRESS_HASHES)),
+            dummy_hash: OnceLock::new(),
         }
     }
 }
 
 /// Validates the length of a new password.
-pub fn check(password: &str) -> Result<(), FieldProblem> {
-    let rule = if password.chars().count() < limits::PASSWORD_MIN_CHARS {
+pub fn validate(password: &str) -> Result<(), FieldProblem> {
+    let message = if password.chars().count() < limits::PASSWORD_MIN_CHARS {
         "must be at least 8 characters"
     } else if password.len() > limits::PASSWORD_MAX_BYTES {
         "must be at most 1024 bytes"
     } else {
         return Ok(());
     };
-    Err(FieldProblem::new("password", rule))
+    Err(FieldProblem::new("password", message))
 }
 
 impl Passwords {
     /// Hashes `password` and returns the PHC string to store.
     pub async fn hash(&self, password: String) -> Result<String, PasswordError> {
-        let turn = turn(&self.turns).await?;
+        let permit = acquire_permit(&self.permits).await?;
         let salt: [u8; SALT_BYTES] = hyperverge_control_base::clock::rng().random();
-        let work = tokio::task::spawn_blocking(move || {
-            let _turn = turn;
+        let task = tokio::task::spawn_blocking(move || {
+            let _permit = permit;
             hash(&password, &salt)
         });
-        work.await.map_err(PasswordError::Interrupted)?
+        task.await.map_err(PasswordError::Interrupted)?
     }
 
     /// Returns `true` if `password` matches the `stored` hash. Without a stored hash, takes just as
     /// long and returns `false`.
-    pub async fn matches(
+    pub async fn verify(
         &self,
         password: String,
         stored: Option<String>,
@@ -95,41 +95,41 @@ impl Passwords {
             return Ok(false);
         }
 
-        let turns = if from_known_address { &self.known_turns } else { &self.turns };
-        let turn = turn(turns).await?;
+        let permits = if from_known_address { &self.known_address_permits } else { &self.permits };
+        let permit = acquire_permit(permits).await?;
         // SSO accounts have an empty hash, which is treated as having no password.
         let stored = stored.filter(|hash| !hash.is_empty());
-        let exists = stored.is_some();
-        let against = match stored {
+        let has_password = stored.is_some();
+        let expected_hash = match stored {
             Some(hash) => hash,
-            None => self.nobodys()?,
+            None => self.dummy_hash()?,
         };
 
-        let work = tokio::task::spawn_blocking(move || {
-            let _turn = turn;
+        let task = tokio::task::spawn_blocking(move || {
+            let _permit = permit;
             let parsed =
-                PasswordHash::new(&against).map_err(|error| PasswordError::Hash(error.into()))?;
+                PasswordHash::new(&expected_hash).map_err(|error| PasswordError::Hash(error.into()))?;
             Ok(argon2()?.verify_password(password.as_bytes(), &parsed).is_ok())
         });
-        Ok(work.await.map_err(PasswordError::Interrupted)?? && exists)
+        Ok(task.await.map_err(PasswordError::Interrupted)?? && has_password)
     }
 
-    fn nobodys(&self) -> Result<String, PasswordError> {
-        if let Some(hash) = self.nobodys.get() {
+    fn dummy_hash(&self) -> Result<String, PasswordError> {
+        if let Some(hash) = self.dummy_hash.get() {
             return Ok(hash.clone());
         }
         let mut rng = hyperverge_control_base::clock::rng();
         let password = hex::encode(rng.random::<[u8; 32]>());
-        let made = hash(&password, &rng.random::<[u8; SALT_BYTES]>())?;
-        Ok(self.nobodys.get_or_init(|| made).clone())
+        let generated = hash(&password, &rng.random::<[u8; SALT_BYTES]>())?;
+        Ok(self.dummy_hash.get_or_init(|| generated).clone())
     }
 }
 
 /// Waits for a hashing permit. The permit is owned so that it can move into the blocking task,
 /// which keeps running even if the request is cancelled.
-async fn turn(turns: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, PasswordError> {
-    let turn = Arc::clone(turns).acquire_owned();
-    match tokio::time::timeout(limits::PASSWORD_HASH_WAIT, turn).await {
+async fn acquire_permit(permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, PasswordError> {
+    let acquire = Arc::clone(permits).acquire_owned();
+    match tokio::time::timeout(limits::HASH_QUEUE_TIMEOUT, acquire).await {
         Ok(Ok(permit)) => Ok(permit),
         Ok(Err(_)) | Err(_) => Err(PasswordError::Busy),
     }
@@ -153,37 +153,37 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_the_password_itself_matches() {
+    async fn only_correct_password_verifies() {
         let passwords = Passwords::default();
         let stored = passwords.hash("correct horse".into()).await.expect("hashes");
         assert!(stored.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{stored}");
-        let again = passwords.hash("correct horse".into()).await.expect("hashes");
-        assert_ne!(stored, again, "each has a salt of its own");
+        let rehashed = passwords.hash("correct horse".into()).await.expect("hashes");
+        assert_ne!(stored, rehashed, "each has a salt of its own");
 
-        for (password, right) in [("correct horse", true), ("correct horsf", false), ("", false)] {
-            let matches = passwords.matches(password.into(), Some(stored.clone()), false).await;
-            assert_eq!(matches.expect("compares"), right, "{password}");
+        for (password, expected) in [("correct horse", true), ("correct horsf", false), ("", false)] {
+            let matches = passwords.verify(password.into(), Some(stored.clone()), false).await;
+            assert_eq!(matches.expect("compares"), expected, "{password}");
         }
-        let nobody = passwords.matches("correct horse".into(), None, false).await;
-        assert!(!nobody.expect("compares"));
+        let missing_account = passwords.verify("correct horse".into(), None, false).await;
+        assert!(!missing_account.expect("compares"));
     }
 
     #[tokio::test]
-    async fn a_full_queue_does_not_delay_known_addresses() {
+    async fn full_queue_does_not_block_known_addresses() {
         let passwords = Passwords::default();
         let stored = passwords.hash("correct horse".into()).await.expect("hashes");
-        let all = u32::try_from(passwords.turns.available_permits()).expect("a few");
-        let _taken = Arc::clone(&passwords.turns).acquire_many_owned(all).await.expect("free");
-        let matches = passwords.matches("correct horse".into(), Some(stored), true).await;
+        let available = u32::try_from(passwords.permits.available_permits()).expect("a few");
+        let _permits = Arc::clone(&passwords.permits).acquire_many_owned(available).await.expect("free");
+        let matches = passwords.verify("correct horse".into(), Some(stored), true).await;
         assert!(matches.expect("compares"));
     }
 
     #[test]
-    fn too_short_and_too_long_are_named() {
-        assert!(check("12345678").is_ok());
-        assert!(check(&"x".repeat(1024)).is_ok());
+    fn password_length_limits_are_enforced() {
+        assert!(validate("12345678").is_ok());
+        assert!(validate(&"x".repeat(1024)).is_ok());
         for password in ["1234567".to_owned(), "x".repeat(1025)] {
-            assert_eq!(check(&password).expect_err("refused").field, "password");
+            assert_eq!(validate(&password).expect_err("refused").field, "password");
         }
     }
 }

@@ -4,7 +4,7 @@
 //! hash each time. Only an HMAC digest is kept, using a random per-process key. The digest covers
 //! the stored hash, so password changes take effect immediately.
 
-use crate::limits::{RECENT_PASSWORD, RECENT_PASSWORDS};
+use crate::limits::{PASSWORD_CACHE_TTL, PASSWORD_CACHE_CAPACITY};
 use hmac::{Hmac, KeyInit, Mac};
 use rand::RngExt;
 use sha2::Sha256;
@@ -19,12 +19,12 @@ pub type Digest = [u8; 32];
 #[derive(Debug)]
 pub struct RecentPasswords {
     key: [u8; 32],
-    compared: Mutex<HashMap<Digest, Instant>>,
+    verified_at: Mutex<HashMap<Digest, Instant>>,
 }
 
 impl Default for RecentPasswords {
     fn default() -> Self {
-        Self { key: hyperverge_control_base::clock::rng().random(), compared: Mutex::default() }
+        Self { key: hyperverge_control_base::clock::rng().random(), verified_at: Mutex::default() }
     }
 }
 
@@ -41,23 +41,23 @@ impl RecentPasswords {
 
     /// Returns `true` if the password with this digest was verified recently.
     pub fn contains(&self, digest: &Digest, now: Instant) -> bool {
-        let compared = self.lock();
-        compared.get(digest).is_some_and(|at| now.saturating_duration_since(*at) < RECENT_PASSWORD)
+        let entries = self.lock();
+        entries.get(digest).is_some_and(|verified_at| now.saturating_duration_since(*verified_at) < PASSWORD_CACHE_TTL)
     }
 
     /// Records that the password with this digest has been verified.
-    pub fn add(&self, digest: Digest, now: Instant) {
-        let mut compared = self.lock();
-        if compared.len() >= RECENT_PASSWORDS {
-            compared.retain(|_, at| now.saturating_duration_since(*at) < RECENT_PASSWORD);
+    pub fn insert(&self, digest: Digest, now: Instant) {
+        let mut entries = self.lock();
+        if entries.len() >= PASSWORD_CACHE_CAPACITY {
+            entries.retain(|_, verified_at| now.saturating_duration_since(*verified_at) < PASSWORD_CACHE_TTL);
         }
-        if compared.len() < RECENT_PASSWORDS {
-            compared.insert(digest, now);
+        if entries.len() < PASSWORD_CACHE_CAPACITY {
+            entries.insert(digest, now);
         }
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<Digest, Instant>> {
-        self.compared.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+        self.verified_at.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 }
 
@@ -67,13 +67,13 @@ mod tests {
     use std::time::Duration;
 
     #[test]
-    fn a_password_is_right_for_its_account_and_a_while() {
+    fn cached_password_is_per_account_and_expires() {
         let (recent, now) =
             (RecentPasswords::default(), hyperverge_control_base::clock::monotonic());
-        recent.add(recent.digest("stored", "password"), now);
-        let knows = |stored, password, at| recent.contains(&recent.digest(stored, password), at);
-        assert!(knows("stored", "password", now + RECENT_PASSWORD - Duration::from_secs(1)));
-        assert!(!knows("stored", "password", now + RECENT_PASSWORD));
-        assert!(!knows("changed", "password", now) && !knows("stored", "other", now));
+        recent.insert(recent.digest("stored", "password"), now);
+        let is_cached = |stored, password, at| recent.contains(&recent.digest(stored, password), at);
+        assert!(is_cached("stored", "password", now + PASSWORD_CACHE_TTL - Duration::from_secs(1)));
+        assert!(!is_cached("stored", "password", now + PASSWORD_CACHE_TTL));
+        assert!(!is_cached("changed", "password", now) && !is_cached("stored", "other", now));
     }
 }

@@ -23,88 +23,88 @@ pub async fn apply(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitors: &mut [LoadedMonitor],
-    group_wait_ms: TimeDelta,
+    group_wait: TimeDelta,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
-    let mut summary = write(tx, organisation_id, monitors, now).await?;
+    let mut summary = write_changes(tx, organisation_id, monitors, now).await?;
 
-    let warning = monitors.iter().filter(|one| one.changes.has_remaining_warning);
-    let ids: Vec<MonitorId> = warning.map(|one| one.snapshot.state.monitor_id).collect();
+    let with_warning = monitors.iter().filter(|monitor| monitor.changes.has_remaining_warning);
+    let ids: Vec<MonitorId> = with_warning.map(|monitor| monitor.snapshot.state.monitor_id).collect();
     if !ids.is_empty() {
         let locked = states::lock(tx, organisation_id, ids).await?;
-        let mut again = load(tx, organisation_id, locked).await?;
-        for one in &mut again {
-            one.changes = evaluate(&mut one.snapshot, &[], group_wait_ms, now);
+        let mut reloaded = load(tx, organisation_id, locked).await?;
+        for monitor in &mut reloaded {
+            monitor.changes = evaluate(&mut monitor.snapshot, &[], group_wait, now);
         }
-        summary.add(write(tx, organisation_id, &mut again, now).await?);
+        summary.merge(write_changes(tx, organisation_id, &mut reloaded, now).await?);
     }
     Ok(summary)
 }
 
-async fn write(
+async fn write_changes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitors: &mut [LoadedMonitor],
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
-    let (mut rows, mut steady, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut rows, mut steady_regions, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
     let (mut changes, mut summary) = (Vec::new(), EvaluationSummary::default());
     let (mut outdated, mut resolved, mut opened) = (BTreeMap::new(), Vec::new(), Vec::new());
 
-    let size = OutageSize::read(tx, organisation_id, monitors, now).await?;
-    let outlook = |one: &mut LoadedMonitor| EvaluationHints {
-        monitor_id: one.snapshot.state.monitor_id,
-        unchanged_until: size.unchanged_until(one, now),
-        recent: one.changes.recent_checks.take(),
+    let size = OutageSize::classify(tx, organisation_id, monitors, now).await?;
+    let outlook = |monitor: &mut LoadedMonitor| EvaluationHints {
+        monitor_id: monitor.snapshot.state.monitor_id,
+        unchanged_until: size.unchanged_until(monitor, now),
+        recent: monitor.changes.recent_checks.take(),
     };
     let outlooks: Vec<EvaluationHints> = monitors.iter_mut().map(outlook).collect();
 
-    let mut waits = BTreeMap::new();
+    let mut deferred_until = BTreeMap::new();
     for monitor in monitors {
-        let wait = size.wait_for_regions(monitor, now);
+        let deadline = size.wait_for_regions(monitor, now);
         let state = &monitor.snapshot.state;
         for (region_id, row) in std::mem::take(&mut monitor.changes.rows) {
-            let place = RegionStateKey { monitor_id: state.monitor_id, region_id };
+            let key = RegionStateKey { monitor_id: state.monitor_id, region_id };
             match row {
-                Some(row) => rows.push((place, row)),
-                None => steady.push(place),
+                Some(row) => rows.push((key, row)),
+                None => steady_regions.push(key),
             }
         }
-        if let Some(next) = monitor.changes.state.take() {
-            let changed = (next.verdict, next.scope) != (state.verdict, state.scope);
-            summary.verdicts += usize::from(changed);
-            verdicts.push(next);
+        if let Some(new_state) = monitor.changes.state.take() {
+            let changed = (new_state.verdict, new_state.scope) != (state.verdict, state.scope);
+            summary.changed_verdicts += usize::from(changed);
+            verdicts.push(new_state);
         }
 
         let monitor_id = state.monitor_id;
-        waits.extend(wait.map(|until| (monitor_id, until)));
+        deferred_until.extend(deadline.map(|until| (monitor_id, until)));
         // The verdict history of heartbeat monitors is never recalculated.
         if monitor.snapshot.monitor.spec.kind != Kind::Heartbeat {
             outdated.extend(monitor.changes.outdated_history.map(|since| (monitor_id, since)));
         }
 
-        let Some(new) = incident_change(monitor)? else { continue };
-        match &new.incident {
-            None if new.change.intent.is_some_and(|it| !it.is_low_priority) => opened.push(monitor_id),
-            Some(known) if new.recovered_at.is_some() => {
+        let Some(new_change) = take_incident_change(monitor)? else { continue };
+        match &new_change.incident {
+            None if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => opened.push(monitor_id),
+            Some(existing) if new_change.recovered_at.is_some() => {
                 let is_uncertain = monitor.changes.is_recovery_uncertain;
-                resolved.push(record::ResolvedIncident { incident_id: known.id, monitor_id, is_uncertain });
+                resolved.push(record::ResolvedIncident { incident_id: existing.id, monitor_id, is_uncertain });
             }
-            Some(_) if new.change.intent.is_some_and(|it| !it.is_low_priority) => opened.push(monitor_id),
+            Some(_) if new_change.change.intent.is_some_and(|intent| !intent.is_low_priority) => opened.push(monitor_id),
             _ => {}
         }
-        changes.push(new);
+        changes.push(new_change);
     }
 
     states::upsert_region_states(tx, organisation_id, &rows).await?;
-    states::delete_region_states(tx, organisation_id, &steady).await?;
-    summary.reached = incidents::newly_reached_scopes(tx, organisation_id, &changes).await?;
+    states::delete_region_states(tx, organisation_id, &steady_regions).await?;
+    summary.reached_scopes = incidents::newly_reached_scopes(tx, organisation_id, &changes).await?;
     let events = incidents::record_all(tx, organisation_id, &changes, now).await?;
     summary.events = events.into_iter().zip(&changes).filter_map(IncidentEvent::new).collect();
     states::set_verdicts(tx, organisation_id, &verdicts).await?;
     states::save_evaluation_hints(tx, organisation_id, &outlooks).await?;
 
-    record::mark_outdated(tx, organisation_id, &outdated, MarkReason::Evaluation(&waits), now).await?;
+    record::mark_outdated(tx, organisation_id, &outdated, MarkReason::Evaluation(&deferred_until), now).await?;
     resolved.retain(|end| outdated.contains_key(&end.monitor_id));
     record::defer_recoveries(tx, organisation_id, &resolved, now).await?;
     // Expedite pending recovery notifications, so that they don't arrive after the next outage's
@@ -112,17 +112,17 @@ async fn write(
     record::expedite_recoveries(tx, organisation_id, &opened, now).await?;
 
     for NewChange { subject, change, .. } in &changes {
-        summary.note(&subject.name, change);
+        summary.record_change(&subject.name, change);
     }
     Ok(summary)
 }
 
-fn incident_change(monitor: &mut LoadedMonitor) -> Result<Option<NewChange>, StoreError> {
+fn take_incident_change(monitor: &mut LoadedMonitor) -> Result<Option<NewChange>, StoreError> {
     let Some(change) = monitor.changes.change.take() else { return Ok(None) };
     let evidence = serde_json::to_value(&monitor.changes.input)
         .map_err(|error| StoreError::Column { column: "evidence", source: Box::new(error) })?;
-    let watched = &monitor.snapshot.monitor;
-    let (id, name) = (watched.monitor_id.to_string(), watched.spec.name.clone());
+    let evaluated = &monitor.snapshot.monitor;
+    let (id, name) = (evaluated.monitor_id.to_string(), evaluated.spec.name.clone());
     let subject = Subject { kind: SubjectKind::Monitor, id, name };
 
     let recovered_at = monitor.changes.recovered_at;

@@ -10,12 +10,12 @@ use hyperverge_logging::warn;
 use serde_json::json;
 
 /// Resolves the incident of a channel that is being deleted.
-pub async fn report_no_more(
+pub async fn resolve_deleted_channel(
     tx: &mut Tx,
     channel: &Channel,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    follow(tx, channel, condition::unrecovered_condition(&channel.name, ClosureReason::Deleted), now).await.map(drop)
+    update_incident(tx, channel, condition::unrecovered_condition(&channel.name, ClosureReason::Deleted), now).await.map(drop)
 }
 
 /// Opens or resolves a channel's incident. Returns `true` if the incident changed.
@@ -38,20 +38,20 @@ pub async fn evaluate_channel(
                     || channel.disabled_reason.is_some()
                     || now - since >= condition::FAILURE_GRACE_PERIOD) =>
         {
-            let last = deliveries::last_error(tx, organisation, channel.id).await?;
+            let last_error = deliveries::last_error(tx, organisation, channel.id).await?;
             condition::failing_condition(
                 name,
                 since,
-                &channel.disabled_reason.clone().or(last).unwrap_or_default(),
+                &channel.disabled_reason.clone().or(last_error).unwrap_or_default(),
                 now,
             )
         }
         _ => return Ok(false),
     };
-    follow(tx, channel, condition, now).await
+    update_incident(tx, channel, condition, now).await
 }
 
-async fn follow(
+async fn update_incident(
     tx: &mut Tx,
     channel: &Channel,
     condition: Condition,

@@ -15,67 +15,67 @@ use std::collections::BTreeMap;
 
 /// Confirmation activity in a transaction, used to update metrics and wake tasks after the commit.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Confirmed {
-    pub asked: u64,
+pub struct ConfirmationStats {
+    pub requested: u64,
     /// Number of confirmation rounds that were skipped, keyed by reason.
     pub skipped: BTreeMap<&'static str, u64>,
     /// Number of rounds that have received all of their results.
-    pub settled: u64,
+    pub completed: u64,
 }
 
-impl Confirmed {
+impl ConfirmationStats {
     pub fn add(&mut self, other: Self) {
-        self.asked += other.asked;
-        self.settled += other.settled;
-        for (reason, times) in other.skipped {
-            *self.skipped.entry(reason).or_default() += times;
+        self.requested += other.requested;
+        self.completed += other.completed;
+        for (reason, count) in other.skipped {
+            *self.skipped.entry(reason).or_default() += count;
         }
     }
 }
 
 /// Requests confirmation checks from all regions for each monitor that has started failing or is
 /// due for a recheck.
-pub async fn ask(
+pub async fn request_checks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitors: &[LoadedMonitor],
     now: Timestamp,
-) -> Result<Confirmed, StoreError> {
-    let began = monitors.iter().filter(|monitor| monitor.changes.may_need_confirmation());
+) -> Result<ConfirmationStats, StoreError> {
+    let candidates = monitors.iter().filter(|monitor| monitor.changes.may_need_confirmation());
     let ids: Vec<MonitorId> =
-        began.clone().map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
-    let mut confirmed = Confirmed::default();
+        candidates.clone().map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
+    let mut stats = ConfirmationStats::default();
     if ids.is_empty() {
-        return Ok(confirmed);
+        return Ok(stats);
     }
 
-    let mut budget = recent(tx, organisation_id, now).await?;
-    let wanted = began.clone().filter(|one| budget.has_capacity(&one.snapshot.monitor, &one.changes));
-    let wanted: Vec<MonitorId> = wanted.map(|one| one.snapshot.monitor.monitor_id).collect();
+    let mut budget = load_budget(tx, organisation_id, now).await?;
+    let within_budget = candidates.clone().filter(|monitor| budget.has_capacity(&monitor.snapshot.monitor, &monitor.changes));
+    let within_budget: Vec<MonitorId> = within_budget.map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
     // Only take the lock if a check may be requested. In a large outage, the budget is usually
     // exhausted.
-    if !wanted.is_empty() {
+    if !within_budget.is_empty() {
         organisations::lock(tx, organisation_id).await?;
-        budget = recent(tx, organisation_id, now).await?;
-        budget.targets = confirmations::confirmation_targets(tx, organisation_id, wanted).await?;
+        budget = load_budget(tx, organisation_id, now).await?;
+        budget.targets = confirmations::confirmation_targets(tx, organisation_id, within_budget).await?;
     }
     budget.latest_by_monitor = confirmations::load_latest(tx, organisation_id, ids, now).await?;
 
-    let evaluated = began.map(|one| (&one.snapshot.monitor, &one.changes));
-    let decided = confirm(evaluated, budget, &mut clock::new_id, now);
-    for (confirmation, regions) in &decided.requested {
+    let evaluated = candidates.map(|monitor| (&monitor.snapshot.monitor, &monitor.changes));
+    let plan = confirm(evaluated, budget, &mut clock::new_id, now);
+    for (confirmation, regions) in &plan.requested {
         confirmations::start_round(tx, organisation_id, confirmation, regions).await?;
-        confirmed.asked += 1;
+        stats.requested += 1;
     }
-    for skipped in &decided.skipped {
-        *confirmed.skipped.entry(skipped.reason.as_str()).or_default() += 1;
+    for skipped in &plan.skipped {
+        *stats.skipped.entry(skipped.reason.as_str()).or_default() += 1;
     }
-    confirmations::record_skipped(tx, organisation_id, &decided.skipped, now).await?;
-    Ok(confirmed)
+    confirmations::record_skipped(tx, organisation_id, &plan.skipped, now).await?;
+    Ok(stats)
 }
 
 /// Loads a budget in which only the counts of recent confirmations are filled in.
-pub(super) async fn recent(
+pub(super) async fn load_budget(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 ///
 /// Call this in the transaction that changes the monitor, and before removing a deleted monitor's
 /// row. After the commit, wake the correlator if [`EvaluationSummary::intents`] is non-zero.
-pub async fn end(
+pub async fn reset_monitor(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
@@ -27,11 +27,11 @@ pub async fn end(
     ending: ClosureReason,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
-    end_all(tx, organisation_id, &[(monitor_id, spec)], ending, now).await
+    reset_monitors(tx, organisation_id, &[(monitor_id, spec)], ending, now).await
 }
 
 /// Like [`reset_monitor`], but for multiple monitors.
-pub fn end_all<'a>(
+pub fn reset_monitors<'a>(
     tx: &'a mut Tx,
     organisation_id: OrganisationId,
     monitors: &'a [(MonitorId, &'a MonitorSpec)],
@@ -42,12 +42,12 @@ pub fn end_all<'a>(
         let ids: Vec<MonitorId> = monitors.iter().map(|(id, _)| *id).collect();
         let locked = states::lock(tx, organisation_id, ids.clone()).await?;
         let mut summary =
-            EvaluationSummary { verdicts: locked.len(), ..EvaluationSummary::default() };
-        let mut recovered: BTreeMap<MonitorId, Timestamp> =
-            locked.iter().filter_map(|it| Some((it.monitor_id, it.recovered_at?))).collect();
+            EvaluationSummary { changed_verdicts: locked.len(), ..EvaluationSummary::default() };
+        let mut recovery_times: BTreeMap<MonitorId, Timestamp> =
+            locked.iter().filter_map(|state| Some((state.monitor_id, state.recovered_at?))).collect();
 
         let stops_checks = matches!(ending, ClosureReason::Deleted | ClosureReason::Disabled);
-        reset(tx, organisation_id, locked, now).await?;
+        reset_verdicts(tx, organisation_id, locked, now).await?;
         if stops_checks {
             states::mark_unmonitored(tx, organisation_id, ids.clone(), now).await?;
         }
@@ -57,13 +57,13 @@ pub fn end_all<'a>(
         let kind = SubjectKind::Monitor;
         // A monitor can have three open incidents: an outage, a warning that preceded it, and a
         // certificate warning. Each pass resolves one of them.
-        for of_certificates in [false, false, true] {
+        for is_certificate_track in [false, false, true] {
             let ids = ids.iter().map(MonitorId::to_string).collect();
-            let mut found =
-                incidents::load_open_by_track(tx, organisation_id, kind, ids, of_certificates).await?;
-            let (mut changes, mut ends) = (Vec::new(), Vec::new());
+            let mut open_incidents =
+                incidents::load_open_by_track(tx, organisation_id, kind, ids, is_certificate_track).await?;
+            let (mut changes, mut resolutions) = (Vec::new(), Vec::new());
             for &(monitor_id, MonitorSpec { name, labels, .. }) in monitors {
-                let Some((id, (incident, open))) = found.remove_entry(&monitor_id.to_string())
+                let Some((id, (incident, open))) = open_incidents.remove_entry(&monitor_id.to_string())
                 else {
                     continue;
                 };
@@ -71,9 +71,9 @@ pub fn end_all<'a>(
                 let evidence = serde_json::json!({
                     "name": name, "labels": labels, "ending": ending, "open": open,
                 });
-                summary.note(name, &change);
+                summary.record_change(name, &change);
                 if stops_checks && open.max_down_scope.is_some() {
-                    ends.push(record::ResolvedIncident {
+                    resolutions.push(record::ResolvedIncident {
                         incident_id: incident.id,
                         monitor_id,
                         is_uncertain: false,
@@ -81,7 +81,7 @@ pub fn end_all<'a>(
                 }
 
                 let (subject, track) = (Subject { kind, id, name: name.clone() }, incident.track);
-                let (incident, recovered_at) = (Some(incident), recovered.remove(&monitor_id));
+                let (incident, recovered_at) = (Some(incident), recovery_times.remove(&monitor_id));
                 changes.push(NewChange {
                     subject,
                     track,
@@ -93,20 +93,20 @@ pub fn end_all<'a>(
             }
 
             incidents::record_all(tx, organisation_id, &changes, now).await?;
-            record::defer_recoveries(tx, organisation_id, &ends, now).await?;
+            record::defer_recoveries(tx, organisation_id, &resolutions, now).await?;
         }
         Ok(summary)
     })
 }
 
 /// Sets the verdicts to unknown and clears the recent checks.
-async fn reset(
+async fn reset_verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     locked: Vec<MonitorState>,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let unknown = |state: MonitorState| MonitorState {
+    let to_unknown = |state: MonitorState| MonitorState {
         generation: state.generation + 1,
         verdict: Verdict::Unknown,
         scope: None,
@@ -116,11 +116,11 @@ async fn reset(
         recheck: None,
         ..state
     };
-    let next: Vec<MonitorState> = locked.into_iter().map(unknown).collect();
-    states::set_verdicts(tx, organisation_id, &next).await?;
+    let new_states: Vec<MonitorState> = locked.into_iter().map(to_unknown).collect();
+    states::set_verdicts(tx, organisation_id, &new_states).await?;
 
     let outdated =
-        next.iter().map(|it| (it.monitor_id, OutdatedHistory { from: now, is_late: false })).collect();
+        new_states.iter().map(|state| (state.monitor_id, OutdatedHistory { from: now, is_late: false })).collect();
     record::mark_outdated(
         tx,
         organisation_id,
@@ -130,9 +130,9 @@ async fn reset(
     )
     .await?;
 
-    let outlooks: Vec<_> = next
+    let outlooks: Vec<_> = new_states
         .iter()
-        .map(|it| states::EvaluationHints::with_recent(it.monitor_id, Default::default()))
+        .map(|state| states::EvaluationHints::with_recent(state.monitor_id, Default::default()))
         .collect();
     states::save_evaluation_hints(tx, organisation_id, &outlooks).await
 }

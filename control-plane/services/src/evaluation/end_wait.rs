@@ -12,12 +12,12 @@ use hyperverge_control_store::{StoreError, Tx, states};
 ///
 /// Nothing is written if the request is rejected. The caller must wake the correlator after the
 /// commit.
-pub fn end_wait<'a>(
+pub fn resolve_flapping<'a>(
     tx: &'a mut Tx,
     organisation_id: OrganisationId,
     incident: &'a Incident,
-    by: &'a str,
-    group_wait_ms: TimeDelta,
+    resolved_by: &'a str,
+    group_wait: TimeDelta,
 ) -> BoxFuture<'a, Result<Result<EvaluationSummary, ResolveFlappingError>, StoreError>> {
     Box::pin(async move {
         let locked =
@@ -27,17 +27,17 @@ pub fn end_wait<'a>(
 
         // The incident must be the monitor's active one. A warning is inactive while the monitor
         // has an open outage.
-        let follows = |loaded: &&mut LoadedMonitor| {
+        let has_incident = |loaded: &&mut LoadedMonitor| {
             loaded.incident.as_ref().is_some_and(|active| active.id == incident.id)
         };
-        let Some(monitor) = monitors.iter_mut().find(follows) else {
+        let Some(monitor) = monitors.iter_mut().find(has_incident) else {
             return Ok(Err(ResolveFlappingError::NotFlapping));
         };
 
-        match core::resolve_flapping(&mut monitor.snapshot, by, group_wait_ms, now) {
+        match core::resolve_flapping(&mut monitor.snapshot, resolved_by, group_wait, now) {
             Ok(changes) => monitor.changes = changes,
-            Err(refusal) => return Ok(Err(refusal)),
+            Err(rejection) => return Ok(Err(rejection)),
         }
-        apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await.map(Ok)
+        apply(tx, organisation_id, &mut monitors, group_wait, now).await.map(Ok)
     })
 }

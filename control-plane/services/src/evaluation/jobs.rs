@@ -18,19 +18,19 @@ pub fn evaluate_jobs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     locked: Vec<MonitorState>,
-    group_wait_ms: TimeDelta,
+    group_wait: TimeDelta,
     now: Timestamp,
 ) -> BoxFuture<'_, Result<EvaluationSummary, StoreError>> {
     Box::pin(async move {
         let ids: Vec<MonitorId> = locked.iter().map(|state| state.monitor_id).collect();
-        let summary = evaluate_locked(tx, organisation_id, locked, group_wait_ms, now).await?;
+        let summary = evaluate_locked(tx, organisation_id, locked, group_wait, now).await?;
 
-        let reported = heartbeats::load_states(tx, organisation_id, ids.clone()).await?;
+        let ping_states = heartbeats::load_states(tx, organisation_id, ids.clone()).await?;
         for (id, _, spec) in states::load_specs(tx, organisation_id, &ids).await? {
-            let known = reported.get(&id).filter(|_| spec.kind == Kind::Heartbeat);
-            let look_at =
-                known.map_or(Timestamp::MAX, |known| next_look(&job_status(&spec, known, now), now));
-            heartbeats::schedule_next(tx, organisation_id, id, look_at).await?;
+            let ping_state = ping_states.get(&id).filter(|_| spec.kind == Kind::Heartbeat);
+            let next_due_at =
+                ping_state.map_or(Timestamp::MAX, |state| next_evaluation_at(&job_status(&spec, state, now), now));
+            heartbeats::schedule_next(tx, organisation_id, id, next_due_at).await?;
         }
         Ok(summary)
     })
@@ -38,22 +38,22 @@ pub fn evaluate_jobs(
 
 /// Stores a ping with its arrival time and evaluates the monitor. Returns `None` if the monitor
 /// doesn't exist.
-pub async fn add_report(
+pub async fn record_ping(
     tx: &mut Tx,
     job @ (organisation_id, _): (OrganisationId, MonitorId),
     report: &JobReport,
-    group_wait_ms: TimeDelta,
+    group_wait: TimeDelta,
 ) -> Result<Option<EvaluationSummary>, StoreError> {
-    let Some(LockedJob { locked, spec, mut reported, mut summary }) =
-        lock_job(tx, job, group_wait_ms, report.at).await?
+    let Some(LockedJob { locked, spec, mut ping_state, mut summary }) =
+        lock_job(tx, job, group_wait, report.at).await?
     else {
         return Ok(None);
     };
 
-    reported.record_ping(&spec, report.kind, report.exit_code, report.at);
-    heartbeats::insert_report(tx, job, report, &reported).await?;
+    ping_state.record_ping(&spec, report.kind, report.exit_code, report.at);
+    heartbeats::insert_report(tx, job, report, &ping_state).await?;
     let now = tx.now().await?.max(report.at);
-    summary.add(evaluate_jobs(tx, organisation_id, locked, group_wait_ms, now).await?);
+    summary.merge(evaluate_jobs(tx, organisation_id, locked, group_wait, now).await?);
     Ok(Some(summary))
 }
 
@@ -64,23 +64,23 @@ pub async fn add_report(
 pub async fn lock_job(
     tx: &mut Tx,
     (organisation_id, monitor_id): (OrganisationId, MonitorId),
-    group_wait_ms: TimeDelta,
-    at: Timestamp,
+    group_wait: TimeDelta,
+    as_of: Timestamp,
 ) -> Result<Option<LockedJob>, StoreError> {
     let mut locked = states::lock(tx, organisation_id, vec![monitor_id]).await?;
-    let reported =
+    let ping_state =
         heartbeats::load_states(tx, organisation_id, vec![monitor_id]).await?.remove(&monitor_id);
     let spec = states::load_specs(tx, organisation_id, &[monitor_id]).await?.pop();
-    let Some((reported, (.., spec))) = reported.zip(spec) else { return Ok(None) };
+    let Some((ping_state, (.., spec))) = ping_state.zip(spec) else { return Ok(None) };
 
     let (now, mut summary) = (tx.now().await?, EvaluationSummary::default());
-    let JobStatus { fault, no_data, .. } = job_status(&spec, &reported, at);
+    let JobStatus { fault, no_data, .. } = job_status(&spec, &ping_state, as_of);
     let is_up = locked.iter().any(|state| state.verdict == Verdict::Up);
     if is_up && spec.kind == Kind::Heartbeat && (fault.is_some() || no_data.is_some()) {
-        summary = evaluate_jobs(tx, organisation_id, locked, group_wait_ms, now).await?;
+        summary = evaluate_jobs(tx, organisation_id, locked, group_wait, now).await?;
         locked = states::lock(tx, organisation_id, vec![monitor_id]).await?;
     }
-    Ok(Some(LockedJob { locked, spec, reported, summary }))
+    Ok(Some(LockedJob { locked, spec, ping_state, summary }))
 }
 
 /// A heartbeat monitor locked by [`lock_job`], with any changes from evaluating it.
@@ -88,13 +88,13 @@ pub async fn lock_job(
 pub struct LockedJob {
     pub locked: Vec<MonitorState>,
     pub spec: MonitorSpec,
-    pub reported: PingHistory,
+    pub ping_state: PingHistory,
     pub summary: EvaluationSummary,
 }
 
 /// Returns the next time at which the job's state could change or a no-data notification is due.
-fn next_look(standing: &JobStatus, now: Timestamp) -> Timestamp {
-    let no_data = standing.no_data.as_ref();
-    let notified_at = no_data.map(|it| it.missing_since.saturating_add(NO_DATA_AFTER));
-    notified_at.filter(|at| *at > now).map_or(standing.next_change_at, |at| at.min(standing.next_change_at))
+fn next_evaluation_at(status: &JobStatus, now: Timestamp) -> Timestamp {
+    let no_data = status.no_data.as_ref();
+    let notify_at = no_data.map(|gap| gap.missing_since.saturating_add(NO_DATA_AFTER));
+    notify_at.filter(|at| *at > now).map_or(status.next_change_at, |at| at.min(status.next_change_at))
 }

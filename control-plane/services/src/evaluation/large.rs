@@ -2,7 +2,7 @@
 //! re-evaluated every second.
 
 use super::{LoadedMonitor, confirm};
-use crate::limits::{HUGE_OUTAGE, LARGE_OUTAGE};
+use crate::limits::{HUGE_OUTAGE_THRESHOLD, LARGE_OUTAGE_THRESHOLD};
 use hyperverge_control_core::evaluation::{
     ConfirmationBudget, RecheckAvailability, unchanged_until, wait_for_regions,
 };
@@ -19,25 +19,25 @@ pub(super) enum OutageSize {
 }
 
 impl OutageSize {
-    pub(super) async fn read(
+    pub(super) async fn classify(
         tx: &mut Tx,
         organisation_id: OrganisationId,
         monitors: &[LoadedMonitor],
         now: Timestamp,
     ) -> Result<Self, StoreError> {
-        if monitors.len() < LARGE_OUTAGE {
+        if monitors.len() < LARGE_OUTAGE_THRESHOLD {
             return Ok(Self::Small);
         }
-        if states::has_more_streaks_than(tx, organisation_id, HUGE_OUTAGE).await? {
+        if states::has_more_streaks_than(tx, organisation_id, HUGE_OUTAGE_THRESHOLD).await? {
             return Ok(Self::Huge);
         }
-        Ok(Self::Large(confirm::recent(tx, organisation_id, now).await?))
+        Ok(Self::Large(confirm::load_budget(tx, organisation_id, now).await?))
     }
 
-    pub(super) fn rechecks(&self, one: &LoadedMonitor) -> RecheckAvailability {
+    pub(super) fn rechecks(&self, monitor: &LoadedMonitor) -> RecheckAvailability {
         match self {
             Self::Small => RecheckAvailability::Available,
-            Self::Large(budget) => budget.recheck_availability(&one.snapshot.monitor),
+            Self::Large(budget) => budget.recheck_availability(&monitor.snapshot.monitor),
             Self::Huge => RecheckAvailability::RateLimited,
         }
     }
@@ -45,20 +45,20 @@ impl OutageSize {
     /// Calls [`wait_for_regions`] unless the outage is small.
     pub(super) fn wait_for_regions(
         &self,
-        one: &mut LoadedMonitor,
+        monitor: &mut LoadedMonitor,
         now: Timestamp,
     ) -> Option<Timestamp> {
         match self {
             Self::Small => None,
-            _ => wait_for_regions(&one.snapshot.monitor, &mut one.changes, now),
+            _ => wait_for_regions(&monitor.snapshot.monitor, &mut monitor.changes, now),
         }
     }
 
     /// Returns the time until which the monitor can skip evaluation, or zero if it can't.
-    pub(super) fn unchanged_until(&self, one: &LoadedMonitor, now: Timestamp) -> Timestamp {
+    pub(super) fn unchanged_until(&self, monitor: &LoadedMonitor, now: Timestamp) -> Timestamp {
         match self {
             Self::Small => Timestamp::UNIX_EPOCH,
-            _ => unchanged_until(&one.snapshot, &one.changes, self.rechecks(one), now)
+            _ => unchanged_until(&monitor.snapshot, &monitor.changes, self.rechecks(monitor), now)
                 .unwrap_or(Timestamp::UNIX_EPOCH),
         }
     }

@@ -31,10 +31,10 @@ use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx};
 
 pub use apply::apply;
-pub use channels::{evaluate_channel, report_no_more};
-pub use end::{end, end_all};
-pub use end_wait::end_wait;
-pub use jobs::{LockedJob, add_report, evaluate_jobs, lock_job};
+pub use channels::{evaluate_channel, resolve_deleted_channel};
+pub use end::{reset_monitor, reset_monitors};
+pub use end_wait::resolve_flapping;
+pub use jobs::{LockedJob, record_ping, evaluate_jobs, lock_job};
 pub use load::{LoadedMonitor, load};
 pub use summary::EvaluationSummary;
 
@@ -43,11 +43,11 @@ pub async fn evaluate(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-    group_wait_ms: TimeDelta,
+    group_wait: TimeDelta,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     let locked = states::lock(tx, organisation_id, monitor_ids).await?;
-    evaluate_locked(tx, organisation_id, locked, group_wait_ms, now).await
+    evaluate_locked(tx, organisation_id, locked, group_wait, now).await
 }
 
 /// Evaluates monitors that have already been locked with [`states::lock`].
@@ -55,15 +55,15 @@ pub fn evaluate_locked(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     locked: Vec<MonitorState>,
-    group_wait_ms: TimeDelta,
+    group_wait: TimeDelta,
     now: Timestamp,
 ) -> BoxFuture<'_, Result<EvaluationSummary, StoreError>> {
     Box::pin(async move {
         let mut monitors = load(tx, organisation_id, locked).await?;
         for monitor in &mut monitors {
-            monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
+            monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait, now);
         }
-        apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await
+        apply(tx, organisation_id, &mut monitors, group_wait, now).await
     })
 }
 
@@ -75,18 +75,18 @@ pub fn evaluate_and_recheck(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
-    group_wait_ms: TimeDelta,
+    group_wait: TimeDelta,
     now: Timestamp,
 ) -> BoxFuture<'_, Result<(EvaluationSummary, u64), StoreError>> {
     Box::pin(async move {
         let locked = states::lock_available(tx, organisation_id, monitor_ids).await?;
         let mut monitors = load(tx, organisation_id, locked).await?;
-        let size = large::OutageSize::read(tx, organisation_id, &monitors, now).await?;
+        let size = large::OutageSize::classify(tx, organisation_id, &monitors, now).await?;
         for monitor in &mut monitors {
-            monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
+            monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait, now);
             size.rechecks(monitor).plan(&monitor.snapshot, &mut monitor.changes, now);
         }
-        let summary = apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await?;
-        Ok((summary, confirm::ask(tx, organisation_id, &monitors, now).await?.asked))
+        let summary = apply(tx, organisation_id, &mut monitors, group_wait, now).await?;
+        Ok((summary, confirm::request_checks(tx, organisation_id, &monitors, now).await?.requested))
     })
 }

@@ -12,27 +12,27 @@ pub struct EvaluationSummary {
     /// The scope of each newly opened incident.
     pub opened: Vec<Scope>,
     /// Scopes that open incidents reached for the first time.
-    pub reached: Vec<Scope>,
+    pub reached_scopes: Vec<Scope>,
     /// Number of notification intents created for the correlator to process.
     pub intents: usize,
     /// Number of verdicts that changed.
-    pub verdicts: usize,
+    pub changed_verdicts: usize,
     /// Changes to monitor incidents, for export as OpenTelemetry spans.
     pub events: Vec<IncidentEvent>,
 }
 
 impl EvaluationSummary {
     /// Merges another summary into this one.
-    pub fn add(&mut self, other: Self) {
+    pub fn merge(&mut self, other: Self) {
         self.opened.extend(other.opened);
-        self.reached.extend(other.reached);
+        self.reached_scopes.extend(other.reached_scopes);
         self.intents += other.intents;
-        self.verdicts += other.verdicts;
+        self.changed_verdicts += other.changed_verdicts;
         self.events.extend(other.events);
     }
 
     /// Logs an incident change and adds it to the summary.
-    pub fn note(&mut self, subject: &str, change: &Change) {
+    pub fn record_change(&mut self, subject: &str, change: &Change) {
         self.opened.extend((change.kind() == EventKind::Opened).then_some(change.scope));
         self.intents += usize::from(change.intent.is_some());
         info!(
@@ -42,11 +42,11 @@ impl EvaluationSummary {
     }
 
     /// Updates the incident metrics. Call this after the commit.
-    pub fn count(&self, metrics: &Metrics) {
+    pub fn record_metrics(&self, metrics: &Metrics) {
         for scope in &self.opened {
             metrics.incidents_created_total.with_label_values(&[scope.as_str()]).inc();
         }
-        for scope in self.opened.iter().chain(&self.reached) {
+        for scope in self.opened.iter().chain(&self.reached_scopes) {
             metrics.incidents_reached_total.with_label_values(&[scope.as_str()]).inc();
         }
     }

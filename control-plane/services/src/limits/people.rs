@@ -4,16 +4,16 @@ use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
 /// Maximum number of users per organisation, including pending invitations.
-pub const PEOPLE: usize = 2_000;
+pub const MAX_USERS: usize = 2_000;
 /// How long a user has to complete a sign-in at the SSO provider.
-pub const JOURNEY: Duration = Duration::from_secs(600);
+pub const SSO_FLOW_TIMEOUT: Duration = Duration::from_secs(600);
 /// Maximum size of a response from the SSO provider.
-pub const FETCHED_BYTES: usize = 1024 * 1024;
+pub const MAX_FETCH_RESPONSE_BYTES: usize = 1024 * 1024;
 /// Maximum length of an OpenID Connect `sub` claim.
-pub const SUBJECT_BYTES: usize = 255;
+pub const MAX_SUBJECT_BYTES: usize = 255;
 /// Delay before retrying after an inconclusive attempt to revalidate a user with the SSO provider.
-pub const PROVIDER_RETRY_MS: TimeDelta = TimeDelta::from_hours(1);
+pub const SSO_RETRY_DELAY: TimeDelta = TimeDelta::from_hours(1);
 /// Maximum number of users revalidated with the SSO provider per run.
-pub const PROVIDER_CHECKS: usize = 100;
+pub const SSO_REVALIDATION_BATCH_SIZE: usize = 100;
 /// How long the SSO provider's confirmation of a user remains valid.
-pub const CONFIRMED_FOR_MS: TimeDelta = super::SSO_REVALIDATION_INTERVAL.saturating_mul(2);
+pub const SSO_CONFIRMATION_TTL: TimeDelta = super::SSO_REVALIDATION_INTERVAL.saturating_mul(2);

@@ -1,19 +1,19 @@
 //! Limits for SLOs, reports and corrections.
 
 /// Maximum number of monitor histories loaded into memory at once.
-pub const PASTS_READ: usize = 100;
+pub const HISTORY_BATCH_SIZE: usize = 100;
 /// Number of days of a monitor's checks loaded at once when searching for slow periods.
-pub const SLOW_DAYS_READ: usize = 8;
+pub const SLOW_SCAN_BATCH_DAYS: usize = 8;
 /// Maximum number of monitors in a report.
-pub const REPORT_MONITORS: usize = 20_000;
+pub const MAX_REPORT_MONITORS: usize = 20_000;
 /// Maximum number of outages listed in a report. The totals still include all outages.
-pub const REPORT_OUTAGES: usize = 50_000;
+pub const MAX_REPORT_OUTAGES: usize = 50_000;
 /// Maximum number of distinct values for the label that a report is grouped by.
-pub const REPORT_GROUPS: usize = 1_000;
+pub const MAX_REPORT_GROUPS: usize = 1_000;
 /// Maximum number of groups when a report doesn't specify a label to group by. The labels with the
 /// fewest values are chosen.
-pub const REPORT_DEFAULT_GROUPS: usize = 50;
+pub const MAX_DEFAULT_REPORT_GROUPS: usize = 50;
 /// Maximum number of reports generated concurrently per process. Further requests are queued.
-pub const REPORTS_AT_ONCE: usize = 1;
+pub const MAX_CONCURRENT_REPORTS: usize = 1;
 /// Number of database connections used to generate a report.
-pub const REPORT_READERS: usize = 2;
+pub const CONNECTIONS_PER_REPORT: usize = 2;

@@ -1,16 +1,16 @@
 //! Building blocks for HTML emails, using tables and inline styles with no external resources.
 
-use super::light;
+use super::inline_css_vars;
 use maud::{DOCTYPE, Markup, html};
 
-const FONT: &str = "font:15px/1.5 -apple-system,'Segoe UI',Roboto,Helvetica,Arial,sans-serif;\
+const FONT_STYLE: &str = "font:15px/1.5 -apple-system,'Segoe UI',Roboto,Helvetica,Arial,sans-serif;\
                     color:var(--text);word-break:break-word";
-const CARD: &str = "background:var(--surface);border:1px solid var(--line);\
+const CARD_STYLE: &str = "background:var(--surface);border:1px solid var(--line);\
                     border-radius:var(--radius-l);overflow:hidden";
-const BUTTON: &str = "display:inline-block;margin:0 8px 8px 0;padding:10px 16px;font-weight:600;\
+const BUTTON_STYLE: &str = "display:inline-block;margin:0 8px 8px 0;padding:10px 16px;font-weight:600;\
                       border-radius:var(--radius);text-decoration:none";
-const CELL: &str = "padding:8px 0;border-top:1px solid var(--line)";
-const LABEL: &str = "padding-right:16px;font-weight:normal;color:var(--text-3);word-break:normal";
+const CELL_STYLE: &str = "padding:8px 0;border-top:1px solid var(--line)";
+const LABEL_STYLE: &str = "padding-right:16px;font-weight:normal;color:var(--text-3);word-break:normal";
 
 /// The colour scheme of an email's header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,19 +20,19 @@ pub enum Tone<'a> {
     Up,
     Neutral,
     /// Uses a status page's brand colour, or the default accent colour if it has none.
-    Page(Option<&'a str>),
+    StatusPage(Option<&'a str>),
 }
 
 impl Tone<'_> {
     fn style(self) -> String {
         match self {
-            Self::Down => light("background:var(--alarm);color:var(--on-alarm)"),
-            Self::Warning => light("background:var(--degraded-soft);color:var(--degraded)"),
-            Self::Up => light("background:var(--up-ground);color:var(--up)"),
-            Self::Neutral => light("background:var(--nav);color:var(--nav-strong)"),
-            Self::Page(colour) => {
-                let edge = colour.unwrap_or("var(--accent)");
-                light(&format!("border-top:6px solid {edge};padding-bottom:0"))
+            Self::Down => inline_css_vars("background:var(--alarm);color:var(--on-alarm)"),
+            Self::Warning => inline_css_vars("background:var(--degraded-soft);color:var(--degraded)"),
+            Self::Up => inline_css_vars("background:var(--up-ground);color:var(--up)"),
+            Self::Neutral => inline_css_vars("background:var(--nav);color:var(--nav-strong)"),
+            Self::StatusPage(colour) => {
+                let border_colour = colour.unwrap_or("var(--accent)");
+                inline_css_vars(&format!("border-top:6px solid {border_colour};padding-bottom:0"))
             }
         }
     }
@@ -40,7 +40,7 @@ impl Tone<'_> {
 
 /// The content of an HTML email.
 #[derive(Debug)]
-pub struct Mail<'a> {
+pub struct HtmlEmail<'a> {
     pub tone: Tone<'a>,
     /// A short caption shown above the title.
     pub label: &'a str,
@@ -50,7 +50,7 @@ pub struct Mail<'a> {
     pub footer: &'a str,
 }
 
-impl Mail<'_> {
+impl HtmlEmail<'_> {
     pub fn html(&self) -> String {
         let page = html! {
             (DOCTYPE)
@@ -61,9 +61,9 @@ impl Mail<'_> {
                     meta name="color-scheme" content="light";
                     title { (self.title) }
                 }
-                body style=(light("margin:0;background:var(--ground)")) {
-                    (layout("background:var(--ground)", &html! {
-                        tr { td align="center" style="padding:24px 12px" { (self.column()) } }
+                body style=(inline_css_vars("margin:0;background:var(--ground)")) {
+                    (layout_table("background:var(--ground)", &html! {
+                        tr { td align="center" style="padding:24px 12px" { (self.content_column()) } }
                     }))
                 }
             }
@@ -71,7 +71,7 @@ impl Mail<'_> {
         page.into_string()
     }
 
-    fn column(&self) -> Markup {
+    fn content_column(&self) -> Markup {
         let card = html! {
             tr { td style={ "padding:20px 24px;" (self.tone.style()) } {
                 div style="font-size:13px;font-weight:700;letter-spacing:.04em" { (self.label) }
@@ -79,30 +79,30 @@ impl Mail<'_> {
             } }
             tr { td style="padding:8px 24px 16px" { (self.body) } }
         };
-        let footer = light("padding:16px 24px;font-size:13px;color:var(--text-3)");
-        layout(
-            &format!("max-width:600px;text-align:left;{FONT}"),
+        let footer = inline_css_vars("padding:16px 24px;font-size:13px;color:var(--text-3)");
+        layout_table(
+            &format!("max-width:600px;text-align:left;{FONT_STYLE}"),
             &html! {
-                tr { td { (layout(&format!("{CARD};{FONT}"), &card)) } }
+                tr { td { (layout_table(&format!("{CARD_STYLE};{FONT_STYLE}"), &card)) } }
                 tr { td style=(footer) { (self.footer) } }
             },
         )
     }
 }
 
-fn layout(style: &str, rows: &Markup) -> Markup {
-    html! { table role="presentation" width="100%" cellpadding="0" cellspacing="0" style=(light(style)) { (rows) } }
+fn layout_table(style: &str, rows: &Markup) -> Markup {
+    html! { table role="presentation" width="100%" cellpadding="0" cellspacing="0" style=(inline_css_vars(style)) { (rows) } }
 }
 
 /// Renders `(label, URL)` pairs as buttons, with the first styled as the primary action.
 pub fn buttons(links: &[(&str, String)]) -> Markup {
-    let main = "background:var(--accent);color:var(--on-accent);border:1px solid var(--accent)";
-    let other = "color:var(--text);border:1px solid var(--line-field)";
+    let primary = "background:var(--accent);color:var(--on-accent);border:1px solid var(--accent)";
+    let secondary = "color:var(--text);border:1px solid var(--line-field)";
     html! {
         @if !links.is_empty() {
             p style="margin:16px 0" {
-                @for (place, (label, url)) in links.iter().enumerate() {
-                    a href=(url) style=(light(&format!("{BUTTON};{}", if place == 0 { main } else { other }))) { (label) } " "
+                @for (index, (label, url)) in links.iter().enumerate() {
+                    a href=(url) style=(inline_css_vars(&format!("{BUTTON_STYLE};{}", if index == 0 { primary } else { secondary }))) { (label) } " "
                 }
             }
         }
@@ -110,10 +110,10 @@ pub fn buttons(links: &[(&str, String)]) -> Markup {
 }
 
 /// Renders a table with one row per `(label, value)` pair.
-pub fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Markup {
-    let (label_style, value_style) = (light(&format!("{CELL};{LABEL}")), light(CELL));
+pub fn details_table<'a>(rows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Markup {
+    let (label_style, value_style) = (inline_css_vars(&format!("{CELL_STYLE};{LABEL_STYLE}")), inline_css_vars(CELL_STYLE));
     html! {
-        table width="100%" cellpadding="0" cellspacing="0" style=(light(FONT)) {
+        table width="100%" cellpadding="0" cellspacing="0" style=(inline_css_vars(FONT_STYLE)) {
             @for (label, value) in rows {
                 tr {
                     th scope="row" align="left" valign="top" width="25%" style=(label_style) { (label) }
@@ -126,7 +126,7 @@ pub fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Markup {
 
 /// Renders a list with a heading, or nothing if `items` is empty.
 pub fn list(title: &str, items: &[impl maud::Render]) -> Markup {
-    let style = light(CELL);
+    let style = inline_css_vars(CELL_STYLE);
     html! {
         @if !items.is_empty() {
             h2 style="margin:20px 0 6px;font-size:15px" { (title) }

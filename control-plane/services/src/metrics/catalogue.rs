@@ -15,12 +15,12 @@ pub struct Entry {
     pub labels: Vec<&'static str>,
     pub help: &'static str,
     /// Explains why the metric's series aren't created at startup, or `None` if they are.
-    pub later: Option<&'static str>,
+    pub lazy_reason: Option<&'static str>,
 }
 
 impl Entry {
     fn new(name: &'static str, kind: &'static str, help: &'static str) -> Self {
-        Self { name, kind, labels: Vec::new(), help, later: None }
+        Self { name, kind, labels: Vec::new(), help, lazy_reason: None }
     }
 }
 
@@ -34,12 +34,12 @@ pub(super) struct Catalogue {
 type Label = (&'static str, Vec<String>);
 
 impl Catalogue {
-    fn add<C: Collector + Clone + 'static>(
+    fn register<C: Collector + Clone + 'static>(
         &mut self,
         entry: Entry,
-        made: prometheus::Result<C>,
+        collector: prometheus::Result<C>,
     ) -> C {
-        let metric = made.expect("names of the catalogue are constants, checked by every test");
+        let metric = collector.expect("names of the catalogue are constants, checked by every test");
         self.registry
             .register(Box::new(metric.clone()))
             .expect("a name stands once in the catalogue");
@@ -48,57 +48,57 @@ impl Catalogue {
     }
 
     pub(super) fn counter(&mut self, name: &'static str, help: &'static str) -> IntCounter {
-        self.add(Entry::new(name, "counter", help), IntCounter::new(name, help))
+        self.register(Entry::new(name, "counter", help), IntCounter::new(name, help))
     }
 
     /// Registers a counter, initialising a series for every combination of label values.
-    pub(super) fn counters<const N: usize>(
+    pub(super) fn counter_vec<const N: usize>(
         &mut self,
         name: &'static str,
         help: &'static str,
         labels: [Label; N],
     ) -> IntCounterVec {
-        let names = names(&labels);
-        let made = IntCounterVec::new(Opts::new(name, help), &names);
+        let names = label_names(&labels);
+        let collector = IntCounterVec::new(Opts::new(name, help), &names);
         let entry = Entry { labels: names, ..Entry::new(name, "counter", help) };
-        let metric = self.add(entry, made);
-        combine(&labels, |words| drop(metric.with_label_values(words)));
+        let metric = self.register(entry, collector);
+        for_each_combination(&labels, |values| drop(metric.with_label_values(values)));
         metric
     }
 
     pub(super) fn gauge(&mut self, name: &'static str, help: &'static str) -> IntGauge {
-        self.add(Entry::new(name, "gauge", help), IntGauge::new(name, help))
+        self.register(Entry::new(name, "gauge", help), IntGauge::new(name, help))
     }
 
     /// Registers a gauge, initialising a series for every label value.
-    pub(super) fn gauges(
+    pub(super) fn gauge_vec(
         &mut self,
         name: &'static str,
         help: &'static str,
         label: Label,
     ) -> IntGaugeVec {
-        let made = IntGaugeVec::new(Opts::new(name, help), &[label.0]);
+        let collector = IntGaugeVec::new(Opts::new(name, help), &[label.0]);
         let entry = Entry { labels: vec![label.0], ..Entry::new(name, "gauge", help) };
-        let metric = self.add(entry, made);
-        combine(&[label], |words| drop(metric.with_label_values(words)));
+        let metric = self.register(entry, collector);
+        for_each_combination(&[label], |values| drop(metric.with_label_values(values)));
         metric
     }
 
     pub(super) fn float_gauge(&mut self, name: &'static str, help: &'static str) -> Gauge {
-        self.add(Entry::new(name, "gauge", help), Gauge::new(name, help))
+        self.register(Entry::new(name, "gauge", help), Gauge::new(name, help))
     }
 
     /// Registers a gauge whose series are only created when first set. `lazy_reason` documents why.
-    pub(super) fn later_gauges(
+    pub(super) fn lazy_gauge_vec(
         &mut self,
         name: &'static str,
         help: &'static str,
         labels: &[&'static str],
-        later: &'static str,
+        lazy_reason: &'static str,
     ) -> GaugeVec {
-        let made = GaugeVec::new(Opts::new(name, help), labels);
-        let (labels, later) = (labels.to_vec(), Some(later));
-        self.add(Entry { labels, later, ..Entry::new(name, "gauge", help) }, made)
+        let collector = GaugeVec::new(Opts::new(name, help), labels);
+        let (labels, lazy_reason) = (labels.to_vec(), Some(lazy_reason));
+        self.register(Entry { labels, lazy_reason, ..Entry::new(name, "gauge", help) }, collector)
     }
 
     pub(super) fn histogram(
@@ -108,11 +108,11 @@ impl Catalogue {
         buckets: &[f64],
     ) -> Histogram {
         let options = HistogramOpts::new(name, help).buckets(buckets.to_vec());
-        self.add(Entry::new(name, "histogram", help), Histogram::with_opts(options))
+        self.register(Entry::new(name, "histogram", help), Histogram::with_opts(options))
     }
 
     /// Registers a histogram, initialising a series for every label value.
-    pub(super) fn histograms(
+    pub(super) fn histogram_vec(
         &mut self,
         name: &'static str,
         help: &'static str,
@@ -120,27 +120,27 @@ impl Catalogue {
         buckets: &[f64],
     ) -> HistogramVec {
         let options = HistogramOpts::new(name, help).buckets(buckets.to_vec());
-        let made = HistogramVec::new(options, &[label.0]);
+        let collector = HistogramVec::new(options, &[label.0]);
         let entry = Entry { labels: vec![label.0], ..Entry::new(name, "histogram", help) };
-        let metric = self.add(entry, made);
-        combine(&[label], |words| drop(metric.with_label_values(words)));
+        let metric = self.register(entry, collector);
+        for_each_combination(&[label], |values| drop(metric.with_label_values(values)));
         metric
     }
 }
 
-fn names(labels: &[Label]) -> Vec<&'static str> {
+fn label_names(labels: &[Label]) -> Vec<&'static str> {
     labels.iter().map(|(name, _)| *name).collect()
 }
 
 /// Calls `visit` with every combination of the labels' values.
-fn combine(labels: &[Label], each: impl Fn(&[&str])) {
+fn for_each_combination(labels: &[Label], visit: impl Fn(&[&str])) {
     let mut combinations: Vec<Vec<&str>> = vec![Vec::new()];
-    for (_, words) in labels {
-        let longer = |begun: &Vec<_>| {
-            let begun = begun.clone();
-            words.iter().map(move |word| [begun.as_slice(), &[word.as_str()]].concat())
+    for (_, values) in labels {
+        let extend_prefix = |prefix: &Vec<_>| {
+            let prefix = prefix.clone();
+            values.iter().map(move |value| [prefix.as_slice(), &[value.as_str()]].concat())
         };
-        combinations = combinations.iter().flat_map(longer).collect();
+        combinations = combinations.iter().flat_map(extend_prefix).collect();
     }
-    combinations.iter().for_each(|words| each(words));
+    combinations.iter().for_each(|values| visit(values));
 }

@@ -16,7 +16,7 @@ use hyperverge_control_store::agents::AgentState;
 use hyperverge_control_store::retention;
 
 /// The range of discriminants searched when listing a Protobuf enum's variants.
-const WIRE_NUMBERS: std::ops::RangeInclusive<i32> = 1..=255;
+const PROTO_ENUM_RANGE: std::ops::RangeInclusive<i32> = 1..=255;
 
 /// The HTTP status codes listed in `docs/openapi.json` and `api/src/problem.rs`.
 const HTTP_STATUSES: [&str; 21] = [
@@ -62,7 +62,7 @@ pub enum Enrolment {
 /// The outcome of ingesting a row or an accepted batch.
 #[derive(Debug, Clone, Copy, VariantArray, AsRefStr, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub enum Stored {
+pub enum IngestOutcome {
     Stored,
     Duplicate,
     Refused,
@@ -84,7 +84,7 @@ pub enum Delivery {
 /// The component that retried a transaction.
 #[derive(Debug, Clone, Copy, VariantArray, AsRefStr, IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
-pub enum Retrying {
+pub enum RetrySource {
     Ingest,
     Correlator,
 }
@@ -102,7 +102,7 @@ pub fn outcome(outcome: Outcome) -> &'static str {
 }
 
 /// Returns the label value for the reason a slot was missed.
-pub fn missed(reason: MissedReason) -> &'static str {
+pub fn missed_reason(reason: MissedReason) -> &'static str {
     match reason {
         MissedReason::Unspecified => "unspecified",
         MissedReason::Overload => "overload",
@@ -113,17 +113,17 @@ pub fn missed(reason: MissedReason) -> &'static str {
 }
 
 /// Returns the label value for a rejection sent to an agent.
-pub fn refusal(code: RefusalCode) -> String {
+pub fn rejection_code(code: RefusalCode) -> String {
     code.as_str_name().trim_start_matches("REFUSAL_CODE_").to_ascii_lowercase()
 }
 
 /// Returns all agent states, plus `lost` for enrolled agents that are offline.
 pub fn agent_states() -> Vec<String> {
-    of(AgentState::VARIANTS, AgentState::as_str).chain(["lost".to_owned()]).collect()
+    variant_labels(AgentState::VARIANTS, AgentState::as_str).chain(["lost".to_owned()]).collect()
 }
 
 pub fn scopes() -> Vec<String> {
-    of(Scope::VARIANTS, Scope::as_str).collect()
+    variant_labels(Scope::VARIANTS, Scope::as_str).collect()
 }
 
 pub(super) fn statuses() -> Vec<String> {
@@ -131,42 +131,42 @@ pub(super) fn statuses() -> Vec<String> {
 }
 
 pub(super) fn outcomes() -> Vec<String> {
-    wire(outcome)
+    proto_enum_values(outcome)
 }
 
 pub(super) fn missed_reasons() -> Vec<String> {
-    wire(missed)
+    proto_enum_values(missed_reason)
 }
 
-pub(super) fn refusals() -> Vec<String> {
-    wire(refusal)
+pub(super) fn rejection_codes() -> Vec<String> {
+    proto_enum_values(rejection_code)
 }
 
 /// Returns the possible outcomes for a batch: stored, duplicate or one of the rejection codes.
-pub(super) fn batches() -> Vec<String> {
-    let taken = [Stored::Stored, Stored::Duplicate].map(|word| <&str>::from(word).to_owned());
-    taken.into_iter().chain(wire(|code: RefusalCode| code.as_str_name())).collect()
+pub(super) fn batch_outcomes() -> Vec<String> {
+    let accepted = [IngestOutcome::Stored, IngestOutcome::Duplicate].map(|variant| <&str>::from(variant).to_owned());
+    accepted.into_iter().chain(proto_enum_values(|code: RefusalCode| code.as_str_name())).collect()
 }
 
 pub(super) fn confirmation_skip_reasons() -> Vec<String> {
-    of(SkipReason::VARIANTS, SkipReason::as_str).collect()
+    variant_labels(SkipReason::VARIANTS, SkipReason::as_str).collect()
 }
 
 pub(super) fn suppression_reasons() -> Vec<String> {
-    of(SuppressionReason::VARIANTS, SuppressionReason::as_str).collect()
+    variant_labels(SuppressionReason::VARIANTS, SuppressionReason::as_str).collect()
 }
 
 pub(super) fn causes() -> Vec<String> {
-    of(CauseKind::VARIANTS, CauseKind::as_str).collect()
+    variant_labels(CauseKind::VARIANTS, CauseKind::as_str).collect()
 }
 
 /// Returns the kinds of subject that can be distrusted: agents and regions, but not monitors.
-pub(super) fn voters() -> Vec<String> {
+pub(super) fn distrust_subjects() -> Vec<String> {
     [SubjectKind::Agent, SubjectKind::Region].map(|kind| kind.as_str().to_owned()).into()
 }
 
 pub(super) fn channel_kinds() -> Vec<String> {
-    of(ChannelKind::VARIANTS, ChannelKind::as_str).collect()
+    variant_labels(ChannelKind::VARIANTS, ChannelKind::as_str).collect()
 }
 
 pub(super) fn tables() -> Vec<String> {
@@ -175,20 +175,20 @@ pub(super) fn tables() -> Vec<String> {
 }
 
 /// Returns the label value for each variant of `E`.
-pub(super) fn words<E: VariantArray + Copy + Into<&'static str>>() -> Vec<String> {
-    of(E::VARIANTS, Into::into).collect()
+pub(super) fn enum_values<E: VariantArray + Copy + Into<&'static str>>() -> Vec<String> {
+    variant_labels(E::VARIANTS, Into::into).collect()
 }
 
-fn of<E: Copy>(
+fn variant_labels<E: Copy>(
     variants: &'static [E],
-    word: impl Fn(E) -> &'static str,
+    to_label: impl Fn(E) -> &'static str,
 ) -> impl Iterator<Item = String> {
-    variants.iter().map(move |variant| word(*variant).to_owned())
+    variants.iter().map(move |variant| to_label(*variant).to_owned())
 }
 
 /// Returns the label value for each variant of a Protobuf enum, except for 0 (unspecified).
-fn wire<E: TryFrom<i32>, W: Into<String>>(word: impl Fn(E) -> W) -> Vec<String> {
-    WIRE_NUMBERS.filter_map(|number| E::try_from(number).ok()).map(|one| word(one).into()).collect()
+fn proto_enum_values<E: TryFrom<i32>, W: Into<String>>(to_label: impl Fn(E) -> W) -> Vec<String> {
+    PROTO_ENUM_RANGE.filter_map(|number| E::try_from(number).ok()).map(|variant| to_label(variant).into()).collect()
 }
 
 #[cfg(test)]
@@ -196,13 +196,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_status_of_the_api_is_known() {
+    fn every_documented_status_has_label_value() {
         let document: serde_json::Value =
             serde_json::from_str(include_str!("../../../../docs/openapi.json")).expect("JSON");
         let paths = document["paths"].as_object().expect("paths").values();
         let operations = paths.flat_map(|path| path.as_object().expect("operations").values());
         let documented =
-            operations.flat_map(|one| one["responses"].as_object().expect("some").keys());
+            operations.flat_map(|operation| operation["responses"].as_object().expect("some").keys());
         let documented = documented.filter(|status| *status != "default").map(String::as_str);
 
         // Parse the table in the module docs of `problem.rs`, whose rows look like `//! | 400 | …`.
@@ -213,9 +213,9 @@ mod tests {
                 .filter(|status| status.parse::<u16>().is_ok())
         });
 
-        let all: Vec<&str> = documented.chain(problems).collect();
-        assert!(all.contains(&"201") && all.contains(&"503"), "{all:?}");
-        for status in all {
+        let all_statuses: Vec<&str> = documented.chain(problems).collect();
+        assert!(all_statuses.contains(&"201") && all_statuses.contains(&"503"), "{all_statuses:?}");
+        for status in all_statuses {
             assert!(HTTP_STATUSES.contains(&status), "{status} has no series at the start");
         }
     }

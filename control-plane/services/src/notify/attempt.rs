@@ -2,12 +2,12 @@
 //! result.
 
 use super::actions::action_links;
-use super::config::OpenChannel;
-use super::dispatch::Pace;
+use super::config::DecryptedChannel;
+use super::dispatch::DeliveryTimings;
 use super::lease;
-use super::outcomes::{Outcome, Outcomes};
-use super::sender::{Progress, Senders};
-use crate::limits::{ANSWERING_ATTEMPTS, DELIVERY_RECORD};
+use super::outcomes::{Outcome, OutcomeRecorder};
+use super::sender::{SendProgress, Senders};
+use crate::limits::{THREADED_REPLY_ATTEMPT_LIMIT, RECORD_OUTCOME_TIMEOUT};
 use crate::metrics::labels;
 use crate::shared::Shared;
 use crate::spans::{DeliveryTrace, Exporter};
@@ -35,28 +35,28 @@ pub(super) struct Attempt {
     pub(super) claimed: Arc<ClaimedDelivery>,
     pub(super) kind: ChannelKind,
     /// The decrypted channel, or an error message if its secrets couldn't be decrypted.
-    channel: Arc<Result<OpenChannel, String>>,
+    channel: Arc<Result<DecryptedChannel, String>>,
     outgoing: OutgoingMessage,
     trace: Option<DeliveryTrace>,
 }
 
 /// The result of an attempt, as reported to the dispatcher.
 #[derive(Debug)]
-pub(super) struct Ended {
+pub(super) struct FinishedAttempt {
     pub(super) channel: (OrganisationId, ChannelId),
     /// How long the receiver asked the notifier to wait before sending again.
-    pub(super) quiet: Option<Duration>,
+    pub(super) retry_after: Option<Duration>,
 }
 
 /// The outcome of trying to send a message.
-enum Run {
-    Ended(AttemptResult),
+enum SendOutcome {
+    Completed(AttemptResult),
     /// Shutdown cancelled the attempt before anything was sent.
     NotSent,
 }
 
 /// A claimed delivery with the stored context needed to compose its message.
-pub(super) struct Known {
+pub(super) struct AttemptInput {
     claimed: ClaimedDelivery,
     circumstances: DeliveryContext,
     opening: Option<OpeningNotification>,
@@ -65,12 +65,12 @@ pub(super) struct Known {
 }
 
 /// Loads the input for an attempt. Call this in the transaction that claims the delivery.
-pub(super) async fn gather(
+pub(super) async fn load_input(
     tx: &mut Tx,
     exporter: Option<&Exporter>,
     claimed: ClaimedDelivery,
     now: Timestamp,
-) -> Result<Known, StoreError> {
+) -> Result<AttemptInput, StoreError> {
     let delivery = &claimed.delivery;
     let mut circumstances = DeliveryContext {
         created_at: delivery.created_at,
@@ -86,12 +86,12 @@ pub(super) async fn gather(
         true => None,
         false => deliveries::find_opening_notification(tx, delivery).await?,
     };
-    let is_answer = !claimed.is_sole_delivery
+    let is_reply = !claimed.is_sole_delivery
         && delivery.notice.digest.is_none()
-        && delivery.attempts < ANSWERING_ATTEMPTS;
-    let reference = if is_answer { deliveries::find_provider_reference(tx, delivery).await? } else { None };
-    let trace = DeliveryTrace::read(tx, exporter, delivery).await?;
-    Ok(Known { claimed, circumstances, opening, reference, trace })
+        && delivery.attempts < THREADED_REPLY_ATTEMPT_LIMIT;
+    let reference = if is_reply { deliveries::find_provider_reference(tx, delivery).await? } else { None };
+    let trace = DeliveryTrace::load(tx, exporter, delivery).await?;
+    Ok(AttemptInput { claimed, circumstances, opening, reference, trace })
 }
 
 impl Attempt {
@@ -99,14 +99,14 @@ impl Attempt {
     pub(super) fn new(
         shared: &Shared,
         channel: &Channel,
-        opened: Arc<Result<OpenChannel, String>>,
-        known: Known,
+        decrypted: Arc<Result<DecryptedChannel, String>>,
+        input: AttemptInput,
     ) -> Self {
-        let Known { claimed, circumstances, opening, reference, trace } = known;
+        let AttemptInput { claimed, circumstances, opening, reference, trace } = input;
         let delivery = &claimed.delivery;
         // A digest covers several incidents, so it has no opening notification to refer to.
         let opening = if delivery.notice.digest.is_none() { opening } else { None };
-        let is_old = opening.as_ref().map_or(delivery.is_legacy, |opening| opening.is_legacy);
+        let is_legacy = opening.as_ref().map_or(delivery.is_legacy, |opening| opening.is_legacy);
         let (opening_id, opening) = opening.map(|opening| (opening.id, opening.notice)).unzip();
 
         let mut outgoing = OutgoingMessage {
@@ -115,23 +115,23 @@ impl Attempt {
             recipient: delivery.recipient.clone(),
             message: compose(&delivery.notice, opening.as_ref(), &circumstances),
             content: Content::Notice(Box::new(delivery.notice.clone()), circumstances),
-            channel_id: (!is_old).then_some(channel.id),
+            channel_id: (!is_legacy).then_some(channel.id),
             opening_id,
             reference,
             subscription: None,
         };
 
-        let place = (delivery.organisation_id, delivery.channel_id);
+        let channel_key = (delivery.organisation_id, delivery.channel_id);
         let public_url = &shared.settings().server.public_url;
-        let made_at = delivery.replayed_at.unwrap_or(delivery.created_at);
+        let created_at = delivery.replayed_at.unwrap_or(delivery.created_at);
         outgoing.message.actions =
-            action_links(&shared.keys, public_url, place, &delivery.notice, made_at);
+            action_links(&shared.keys, public_url, channel_key, &delivery.notice, created_at);
         channel.templates.apply(&mut outgoing);
         if let Some(zone) = &channel.time_zone {
             localise_times(&mut outgoing.message, zone);
         }
 
-        Self { kind: channel.kind(), claimed: Arc::new(claimed), channel: opened, outgoing, trace }
+        Self { kind: channel.kind(), claimed: Arc::new(claimed), channel: decrypted, outgoing, trace }
     }
 }
 
@@ -140,22 +140,22 @@ impl Attempt {
 pub(super) async fn run(
     shared: &Shared,
     senders: &Senders,
-    outcomes: &Outcomes,
+    outcomes: &OutcomeRecorder,
     attempt: Attempt,
-    pace: Pace,
-    cut_off: &CancellationToken,
-) -> Ended {
-    let began = clock::monotonic();
-    let deadline = if attempt.kind == ChannelKind::Email { pace.mail } else { pace.attempt };
-    let progress = Progress::default();
-    let run = match &*attempt.channel {
+    timings: DeliveryTimings,
+    abort: &CancellationToken,
+) -> FinishedAttempt {
+    let started = clock::monotonic();
+    let timeout = if attempt.kind == ChannelKind::Email { timings.email_timeout } else { timings.http_timeout };
+    let progress = SendProgress::default();
+    let outcome = match &*attempt.channel {
         Ok(channel) => tokio::select! {
-            run = send(senders, channel, &attempt, deadline, &progress, cut_off) => run,
-            () = lease::keep(shared, &attempt.claimed, pace.lease) => {
-                Run::Ended(AttemptResult::Unknown { error: "another process took it over".to_owned() })
+            outcome = send(senders, channel, &attempt, timeout, &progress, abort) => outcome,
+            () = lease::keep_alive(shared, &attempt.claimed, timings.lease) => {
+                SendOutcome::Completed(AttemptResult::Unknown { error: "another process took it over".to_owned() })
             }
         },
-        Err(why) => Run::Ended(AttemptResult::Failed { error: why.clone(), retry_after: None }),
+        Err(reason) => SendOutcome::Completed(AttemptResult::Failed { error: reason.clone(), retry_after: None }),
     };
 
     let kind = attempt.kind.as_str();
@@ -163,92 +163,92 @@ pub(super) async fn run(
         .metrics
         .notifier_attempt_duration_seconds
         .with_label_values(&[kind])
-        .observe(began.elapsed().as_secs_f64());
+        .observe(started.elapsed().as_secs_f64());
 
     let delivery = &attempt.claimed.delivery;
     let channel = (delivery.organisation_id, delivery.channel_id);
-    let quiet = match run {
-        Run::NotSent => {
-            give_back(shared, &attempt.claimed).await;
+    let retry_after = match outcome {
+        SendOutcome::NotSent => {
+            release_delivery(shared, &attempt.claimed).await;
             None
         }
-        Run::Ended(result) => {
+        SendOutcome::Completed(result) => {
             if let Some((trace, exporter)) = attempt.trace.zip(shared.spans.get()) {
-                let error = (result != AttemptResult::Accepted).then(|| label(&result).into());
-                trace.end(exporter, delivery, attempt.kind, error, began.elapsed());
+                let error = (result != AttemptResult::Accepted).then(|| result_label(&result).into());
+                trace.end(exporter, delivery, attempt.kind, error, started.elapsed());
             }
 
             let finish = async {
                 if let (AttemptResult::Accepted, Ok(channel)) = (&result, &*attempt.channel) {
                     // Update the original message before recording the result. Recording releases
                     // the incident's next delivery, which edits the same message.
-                    let following = senders.follow_up(channel, &attempt.outgoing);
-                    cut_off.run_until_cancelled(following).await;
+                    let update_original = senders.update_original_message(channel, &attempt.outgoing);
+                    abort.run_until_cancelled(update_original).await;
                 }
-                record(shared, outcomes, &attempt, result, progress.reference().cloned()).await
+                record_result(shared, outcomes, &attempt, result, progress.reference().cloned()).await
             };
-            let renewals = lease::keep(shared, &attempt.claimed, pace.lease);
+            let keep_lease = lease::keep_alive(shared, &attempt.claimed, timings.lease);
             tokio::select! {
-                quiet = finish => quiet,
-                never = renewals.then(|()| std::future::pending()) => never,
+                retry_after = finish => retry_after,
+                never = keep_lease.then(|()| std::future::pending()) => never,
             }
         }
     };
-    Ended { channel, quiet }
+    FinishedAttempt { channel, retry_after }
 }
 
 /// Sends the message, giving up on timeout or shutdown. A panic in the sender is treated like a
 /// missing response.
 async fn send(
     senders: &Senders,
-    channel: &OpenChannel,
+    channel: &DecryptedChannel,
     attempt: &Attempt,
-    deadline: Duration,
-    progress: &Progress,
-    cut_off: &CancellationToken,
-) -> Run {
+    timeout: Duration,
+    progress: &SendProgress,
+    abort: &CancellationToken,
+) -> SendOutcome {
     // Propagate the trace context only to webhooks, whose receiver may be the user's own service.
-    let trace = attempt.trace.filter(|_| attempt.kind == ChannelKind::Webhook).map(|it| it.context);
-    let sending = AssertUnwindSafe(senders.send(channel, &attempt.outgoing, trace, progress));
-    let why = tokio::select! {
-        result = sending.catch_unwind() => match result {
-            Ok(result) => return Run::Ended(result),
+    let trace = attempt.trace.filter(|_| attempt.kind == ChannelKind::Webhook).map(|trace| trace.context);
+    let send_future = AssertUnwindSafe(senders.send(channel, &attempt.outgoing, trace, progress));
+    let reason = tokio::select! {
+        result = send_future.catch_unwind() => match result {
+            Ok(result) => return SendOutcome::Completed(result),
             Err(_) => "the sender had an internal error".to_owned(),
         },
-        () = tokio::time::sleep(deadline) => format!("no answer within {} s", deadline.as_secs_f64()),
-        () = cut_off.cancelled() => {
+        () = tokio::time::sleep(timeout) => format!("no answer within {} s", timeout.as_secs_f64()),
+        () = abort.cancelled() => {
             if !progress.may_have_arrived() {
-                return Run::NotSent;
+                return SendOutcome::NotSent;
             }
             "cut off by a shutdown before the answer came".to_owned()
         }
     };
 
-    Run::Ended(if progress.may_have_arrived() {
-        AttemptResult::Unknown { error: why }
+    SendOutcome::Completed(if progress.may_have_arrived() {
+        AttemptResult::Unknown { error: reason }
     } else {
-        AttemptResult::Failed { error: why, retry_after: None }
+        AttemptResult::Failed { error: reason, retry_after: None }
     })
 }
 
-async fn record(
+async fn record_result(
     shared: &Shared,
-    outcomes: &Outcomes,
+    outcomes: &OutcomeRecorder,
     attempt: &Attempt,
     result: AttemptResult,
     reference: Option<Value>,
 ) -> Option<Duration> {
     let delivery = &attempt.claimed.delivery;
-    let label: &str = label(&result).into();
-    let counted = &shared.metrics.notifier_notifications_sent_total;
-    counted.with_label_values(&[attempt.kind.as_str(), label]).inc();
+    let label: &str = result_label(&result).into();
+    let counter = &shared.metrics.notifier_notifications_sent_total;
+    counter.with_label_values(&[attempt.kind.as_str(), label]).inc();
 
     let outcome = Outcome { claimed: attempt.claimed.clone(), result, reference };
-    let recording = outcomes.record(shared, &outcome);
-    match tokio::time::timeout(DELIVERY_RECORD, recording).await {
-        Ok(Some((after, now))) => {
-            tell(shared, attempt, label, &after, now);
-            after.channel_pause
+    let store_outcome = outcomes.record(shared, &outcome);
+    match tokio::time::timeout(RECORD_OUTCOME_TIMEOUT, store_outcome).await {
+        Ok(Some((decision, now))) => {
+            log_result(shared, attempt, label, &decision, now);
+            decision.channel_pause
         }
         Ok(None) => {
             warn!(delivery = %delivery.id, "a delivery's lease was lost before its outcome was recorded");
@@ -261,21 +261,21 @@ async fn record(
     }
 }
 
-fn tell(shared: &Shared, attempt: &Attempt, label: &str, after: &DeliveryUpdate, now: Timestamp) {
+fn log_result(shared: &Shared, attempt: &Attempt, label: &str, decision: &DeliveryUpdate, now: Timestamp) {
     let delivery = &attempt.claimed.delivery;
-    let error = after.error.as_deref().unwrap_or_default();
+    let error = decision.error.as_deref().unwrap_or_default();
     let kind = attempt.kind.as_str();
-    let trace_id = attempt.trace.map(|it| it.context.trace_id_hex());
+    let trace_id = attempt.trace.map(|trace| trace.context.trace_id_hex());
 
-    match after.next {
+    match decision.next {
         NextStep::Delivered => {
             let delay = now.saturating_since(delivery.replayed_at.unwrap_or(delivery.created_at));
             let seconds = delay.to_std().as_secs_f64();
             shared.metrics.notifier_page_delay_seconds.observe(seconds);
             info!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, "delivered");
         }
-        NextStep::RetryAt(at) => {
-            warn!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, again_in_ms = at.saturating_since(now).as_millis(), "a delivery failed and will be tried again");
+        NextStep::RetryAt(retry_at) => {
+            warn!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, again_in_ms = retry_at.saturating_since(now).as_millis(), "a delivery failed and will be tried again");
         }
         NextStep::DeadLetter => {
             error!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, "a delivery is a dead letter");
@@ -283,7 +283,7 @@ fn tell(shared: &Shared, attempt: &Attempt, label: &str, after: &DeliveryUpdate,
     }
 }
 
-async fn give_back(shared: &Shared, claimed: &ClaimedDelivery) {
+async fn release_delivery(shared: &Shared, claimed: &ClaimedDelivery) {
     let release = async {
         let mut tx = shared.store.begin().await?;
         deliveries::release(&mut tx, claimed).await?;
@@ -296,7 +296,7 @@ async fn give_back(shared: &Shared, claimed: &ClaimedDelivery) {
 }
 
 /// Returns the metric label for an attempt's result.
-fn label(result: &AttemptResult) -> labels::Delivery {
+fn result_label(result: &AttemptResult) -> labels::Delivery {
     match result {
         AttemptResult::Accepted => labels::Delivery::Accepted,
         AttemptResult::Failed { .. } => labels::Delivery::Failed,
@@ -322,10 +322,10 @@ pub(super) fn error_chain(error: &dyn std::error::Error) -> String {
 
 /// Sanitises text from a receiver into a single line of at most `limit` characters, with no control
 /// characters.
-pub(super) fn one_line(text: &str, limit: usize) -> String {
-    let blank = |c: char| if c.is_control() || c == '\u{fffd}' { ' ' } else { c };
-    let flat: String = text.chars().take(limit * 8).map(blank).collect();
-    let words: Vec<&str> = flat.split_whitespace().collect();
+pub(super) fn to_single_line(text: &str, limit: usize) -> String {
+    let replace_control = |c: char| if c.is_control() || c == '\u{fffd}' { ' ' } else { c };
+    let sanitised: String = text.chars().take(limit * 8).map(replace_control).collect();
+    let words: Vec<&str> = sanitised.split_whitespace().collect();
     words.join(" ").chars().take(limit).collect()
 }
 
@@ -334,9 +334,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_receivers_text_becomes_one_short_line() {
-        assert_eq!(one_line("a\r\nb\t\u{0}c  d", 200), "a b c d");
-        assert_eq!(one_line(&"x".repeat(1_000_000), 200).len(), 200);
-        assert_eq!(one_line("\u{1b}[31mred", 200), "[31mred");
+    fn receiver_text_is_sanitised_and_truncated() {
+        assert_eq!(to_single_line("a\r\nb\t\u{0}c  d", 200), "a b c d");
+        assert_eq!(to_single_line(&"x".repeat(1_000_000), 200).len(), 200);
+        assert_eq!(to_single_line("\u{1b}[31mred", 200), "[31mred");
     }
 }

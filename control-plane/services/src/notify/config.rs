@@ -9,19 +9,19 @@ use hyperverge_control_store::channels::Channel;
 
 /// A channel with its secrets decrypted. Only kept in memory for the duration of an attempt.
 #[derive(Debug)]
-pub(super) struct OpenChannel {
+pub(super) struct DecryptedChannel {
     pub(super) config: ChannelConfig,
     /// The keys used to sign requests, if this channel type supports signing.
-    pub(super) signing: Option<SigningKeys>,
+    pub(super) signing_keys: Option<SigningKeys>,
 }
 
-impl OpenChannel {
+impl DecryptedChannel {
     /// Decrypts the channel's secrets, returning an error message on failure.
-    pub(super) fn open(keys: &Keys, channel: &Channel, now: Timestamp) -> Result<Self, String> {
+    pub(super) fn decrypt(keys: &Keys, channel: &Channel, now: Timestamp) -> Result<Self, String> {
         let config = decrypt_resolved_config(keys, channel).map_err(|error| error.to_string())?;
         let is_signed = channel.kind().info().is_signed;
-        let signing = is_signed.then(|| SigningKeys::open(keys, channel, now));
-        let signing = signing.transpose().map_err(|error| error.to_string())?;
-        Ok(Self { config, signing })
+        let signing_keys = is_signed.then(|| SigningKeys::decrypt(keys, channel, now));
+        let signing_keys = signing_keys.transpose().map_err(|error| error.to_string())?;
+        Ok(Self { config, signing_keys })
     }
 }

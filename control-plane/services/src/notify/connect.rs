@@ -6,8 +6,8 @@
 
 mod proxy;
 
-use super::idle::Idle;
-use crate::limits::{DELIVERY_ADDRESSES, DELIVERY_CONNECT};
+use super::idle::ConnectionPool;
+use crate::limits::{MAX_CONNECT_ADDRESSES, DELIVERY_CONNECT_TIMEOUT};
 use hyperverge_control_base::settings::EgressSettings;
 use hyperverge_protocol::egress::{EgressViolation, Cidr, Destination, EgressPolicy};
 use hyperverge_trust::Roots;
@@ -34,9 +34,9 @@ impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin + std::fmt::Debug> Stream f
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     #[error("{0}")]
-    Refused(#[from] EgressViolation),
+    Blocked(#[from] EgressViolation),
     #[error("plain http is only sent to addresses that [egress] allow lists, and {0} is not one")]
-    Plain(IpAddr),
+    PlainHttpNotAllowed(IpAddr),
     #[error("the name {0} cannot be looked up")]
     Resolve(String, #[source] io::Error),
     #[error("the name {0} has no address")]
@@ -53,7 +53,7 @@ pub enum ConnectError {
     #[error("the proxy {0}")]
     Proxy(String),
     #[error("the host is not a name that TLS can verify")]
-    Name(#[from] InvalidDnsNameError),
+    InvalidServerName(#[from] InvalidDnsNameError),
     #[error("the TLS provider offers no usable version")]
     Provider(#[from] rustls::Error),
 }
@@ -63,10 +63,10 @@ pub(super) struct Connection {
     pub(super) stream: Box<dyn Stream>,
     /// Whether responses may be shown to the user who configured the URL. This is `false` for
     /// private networks, even if they are listed in `[egress] allow`.
-    pub(super) may_quote: bool,
+    pub(super) may_show_response: bool,
     /// Set if requests are forwarded by a proxy rather than tunnelled. Holds the
     /// `Proxy-Authorization` value, which is empty if there are no credentials.
-    pub(super) proxy_login: Option<String>,
+    pub(super) proxy_authorization: Option<String>,
 }
 
 /// Opens connections to addresses allowed by the egress policy.
@@ -75,15 +75,15 @@ pub struct Connector {
     policy: EgressPolicy,
     tls: TlsConnector,
     roots: Arc<Roots>,
-    idle: Idle,
+    pool: ConnectionPool,
     egress: Arc<EgressSettings>,
     /// Who supplied the URLs, which determines how far they are trusted.
-    owner: Owner,
+    url_source: UrlSource,
 }
 
 /// The kind of user who supplied a URL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Owner {
+enum UrlSource {
     Operator,
     Editor,
     Visitor,
@@ -112,85 +112,85 @@ impl Connector {
             policy: EgressPolicy { allow },
             tls: TlsConnector::from(Arc::new(config)),
             roots,
-            idle: Idle::default(),
+            pool: ConnectionPool::default(),
             egress: Arc::new(egress.clone()),
-            owner: Owner::Editor,
+            url_source: UrlSource::Editor,
         })
     }
 
     /// Returns the pool of idle connections.
-    pub(super) fn idle(&self) -> &Idle {
-        &self.idle
+    pub(super) fn pool(&self) -> &ConnectionPool {
+        &self.pool
     }
 
     /// Returns a connector for servers configured by the operator. These are trusted, so any
     /// address is allowed except cloud metadata services.
-    pub(crate) fn for_operators_server(&self) -> Self {
-        Self { policy: EgressPolicy::allow_all(), owner: Owner::Operator, ..self.clone() }
+    pub(crate) fn for_operator(&self) -> Self {
+        Self { policy: EgressPolicy::allow_all(), url_source: UrlSource::Operator, ..self.clone() }
     }
 
     /// Returns a connector for URLs supplied by anonymous visitors. Host names must resolve locally
     /// before they are passed to a proxy.
     pub(super) fn for_visitors(self) -> Self {
-        Self { owner: Owner::Visitor, ..self }
+        Self { url_source: UrlSource::Visitor, ..self }
     }
 
     /// Connects to the host of an HTTP or HTTPS URL.
-    pub(super) async fn to_url(&self, url: &Url) -> Result<Connection, ConnectError> {
+    pub(super) async fn connect(&self, url: &Url) -> Result<Connection, ConnectError> {
         let (host, is_tls) = (url.host_str().unwrap_or_default(), url.scheme() == "https");
         let proxy =
-            self.egress.parsed_proxy().map_err(|rule| ConnectError::Proxy(rule.to_string()))?;
-        let addresses = match self.judged(url, url.port_or_known_default().unwrap_or(443)).await {
+            self.egress.parsed_proxy().map_err(|message| ConnectError::Proxy(message.to_string()))?;
+        let addresses = match self.resolve_allowed(url, url.port_or_known_default().unwrap_or(443)).await {
             // Let the proxy resolve the name, because public names often don't resolve on hosts
             // behind a proxy.
             Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
                 if proxy.is_some()
                     && !self.egress.bypasses_proxy(host, &[])
-                    && (self.owner == Owner::Operator
-                        || (self.owner == Owner::Editor && is_tls)) =>
+                    && (self.url_source == UrlSource::Operator
+                        || (self.url_source == UrlSource::Editor && is_tls)) =>
             {
                 Vec::new()
             }
             addresses => addresses?,
         };
         if !is_tls {
-            self.require_listed(&addresses)?;
+            self.require_allowlisted(&addresses)?;
         }
 
         let ips: Vec<IpAddr> = addresses.iter().map(SocketAddr::ip).collect();
-        let may_quote = !ips.is_empty() && EgressPolicy::default().check_addresses(&ips).is_ok();
+        let may_show_response = !ips.is_empty() && EgressPolicy::default().check_addresses(&ips).is_ok();
         // Bypass the proxy for an operator's loopback server, such as Vault Agent, so that the
         // proxy never sees its token.
         let is_local =
-            self.owner == Owner::Operator && ips.iter().any(|ip| ip.to_canonical().is_loopback());
+            self.url_source == UrlSource::Operator && ips.iter().any(|ip| ip.to_canonical().is_loopback());
 
-        let (stream, proxy_login): (Box<dyn Stream>, _) =
+        let (stream, proxy_authorization): (Box<dyn Stream>, _) =
             match proxy.filter(|_| !is_local && !self.egress.bypasses_proxy(host, &ips)) {
-                None => (Box::new(first_that_takes(&addresses).await?), None),
-                Some(proxy) if is_tls => (self.tunnel(&proxy, url).await?, None),
+                None => (Box::new(connect_any(&addresses).await?), None),
+                Some(proxy) if is_tls => (self.open_tunnel(&proxy, url).await?, None),
                 Some(proxy) => {
-                    (self.to_proxy(&proxy).await?, Some(authorization(&proxy).unwrap_or_default()))
+                    (self.connect_to_proxy(&proxy).await?, Some(authorization(&proxy).unwrap_or_default()))
                 }
             };
 
-        let stream = if is_tls { Box::new(self.encrypt(host, stream).await?) } else { stream };
-        Ok(Connection { stream, may_quote, proxy_login })
+        let stream = if is_tls { Box::new(self.start_tls(host, stream).await?) } else { stream };
+        Ok(Connection { stream, may_show_response, proxy_authorization })
     }
 
     /// Opens a plain TCP connection to the URL's host, regardless of its scheme. The caller may
     /// upgrade it to TLS later.
-    pub(super) async fn plainly(&self, url: &Url, port: u16) -> Result<TcpStream, ConnectError> {
-        first_that_takes(&self.judged(url, port).await?).await
+    pub(super) async fn connect_tcp(&self, url: &Url, port: u16) -> Result<TcpStream, ConnectError> {
+        connect_any(&self.resolve_allowed(url, port).await?).await
     }
 
     /// Performs a TLS handshake, verifying the server's certificate for `host`.
-    pub(super) async fn encrypt<S: Stream>(
+    pub(super) async fn start_tls<S: Stream>(
         &self,
         host: &str,
         tcp: S,
     ) -> Result<tokio_rustls::client::TlsStream<S>, ConnectError> {
-        let bare = host.trim_start_matches('[').trim_end_matches(']').trim_end_matches('.');
-        let name = ServerName::try_from(bare.to_owned())?;
+        let bare_host = host.trim_start_matches('[').trim_end_matches(']').trim_end_matches('.');
+        let name = ServerName::try_from(bare_host.to_owned())?;
         let tls = self.tls.connect(name, tcp).await;
         tls.map_err(|error| match is_untrusted(&error) {
             true => ConnectError::Untrusted(host.to_owned()),
@@ -203,7 +203,7 @@ impl Connector {
         &self.roots
     }
 
-    async fn judged(&self, url: &Url, port: u16) -> Result<Vec<SocketAddr>, ConnectError> {
+    async fn resolve_allowed(&self, url: &Url, port: u16) -> Result<Vec<SocketAddr>, ConnectError> {
         let addresses = match self.policy.check_url_host(url)? {
             Destination::Addresses(addresses) => addresses,
             Destination::Name(name) => {
@@ -215,10 +215,10 @@ impl Connector {
         Ok(addresses.into_iter().map(|address| SocketAddr::new(address, port)).collect())
     }
 
-    fn require_listed(&self, addresses: &[SocketAddr]) -> Result<(), ConnectError> {
-        let listed = |address: IpAddr| self.policy.allow.iter().any(|net| net.contains(address));
-        match addresses.iter().find(|address| !listed(address.ip())) {
-            Some(address) => Err(ConnectError::Plain(address.ip())),
+    fn require_allowlisted(&self, addresses: &[SocketAddr]) -> Result<(), ConnectError> {
+        let is_allowlisted = |address: IpAddr| self.policy.allow.iter().any(|net| net.contains(address));
+        match addresses.iter().find(|address| !is_allowlisted(address.ip())) {
+            Some(address) => Err(ConnectError::PlainHttpNotAllowed(address.ip())),
             None => Ok(()),
         }
     }
@@ -229,18 +229,18 @@ pub(super) fn is_untrusted(error: &(dyn Error + 'static)) -> bool {
     let tls = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
     match tls.and_then(|tls| tls.downcast_ref()) {
         // `BadSignature` occurs when a CA has been recreated with the same name.
-        Some(rustls::Error::InvalidCertificate(why)) => {
-            matches!(why, CertificateError::UnknownIssuer | CertificateError::BadSignature)
+        Some(rustls::Error::InvalidCertificate(cert_error)) => {
+            matches!(cert_error, CertificateError::UnknownIssuer | CertificateError::BadSignature)
         }
         _ => error.source().is_some_and(is_untrusted),
     }
 }
 
 async fn resolve(name: String) -> Result<Vec<IpAddr>, ConnectError> {
-    let found = tokio::net::lookup_host((name.as_str(), 0)).await;
-    let found = found.map_err(|error| ConnectError::Resolve(name.clone(), error))?;
+    let resolved = tokio::net::lookup_host((name.as_str(), 0)).await;
+    let resolved = resolved.map_err(|error| ConnectError::Resolve(name.clone(), error))?;
     let mut addresses: Vec<IpAddr> = Vec::new();
-    for address in found {
+    for address in resolved {
         if !addresses.contains(&address.ip()) {
             addresses.push(address.ip());
         }
@@ -249,17 +249,17 @@ async fn resolve(name: String) -> Result<Vec<IpAddr>, ConnectError> {
 }
 
 /// Tries the first few addresses in order, dividing the connect timeout equally among them.
-async fn first_that_takes(addresses: &[SocketAddr]) -> Result<TcpStream, ConnectError> {
-    let tried = &addresses[..addresses.len().min(DELIVERY_ADDRESSES)];
-    let share = DELIVERY_CONNECT / u32::try_from(tried.len().max(1)).unwrap_or(1);
+async fn connect_any(addresses: &[SocketAddr]) -> Result<TcpStream, ConnectError> {
+    let candidates = &addresses[..addresses.len().min(MAX_CONNECT_ADDRESSES)];
+    let timeout_per_address = DELIVERY_CONNECT_TIMEOUT / u32::try_from(candidates.len().max(1)).unwrap_or(1);
 
-    let mut last = ConnectError::NoAddress(String::new());
-    for address in tried {
-        match tokio::time::timeout(share, TcpStream::connect(address)).await {
+    let mut last_error = ConnectError::NoAddress(String::new());
+    for address in candidates {
+        match tokio::time::timeout(timeout_per_address, TcpStream::connect(address)).await {
             Ok(Ok(tcp)) => return Ok(tcp),
-            Ok(Err(error)) => last = ConnectError::Connect(*address, error),
-            Err(_) => last = ConnectError::Connect(*address, io::ErrorKind::TimedOut.into()),
+            Ok(Err(error)) => last_error = ConnectError::Connect(*address, error),
+            Err(_) => last_error = ConnectError::Connect(*address, io::ErrorKind::TimedOut.into()),
         }
     }
-    Err(last)
+    Err(last_error)
 }

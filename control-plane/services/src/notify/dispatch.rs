@@ -4,10 +4,10 @@
 //! handling. Each channel is limited to a few concurrent attempts, or one while it is failing, so
 //! that unresponsive receivers can't use up all the capacity.
 
-use super::attempt::{self, Attempt, Ended, error_chain};
-use super::config::OpenChannel;
-use super::lease::{self, DatabasePauses};
-use super::outcomes::Outcomes;
+use super::attempt::{self, Attempt, FinishedAttempt, error_chain};
+use super::config::DecryptedChannel;
+use super::lease::{self, StallDetector};
+use super::outcomes::OutcomeRecorder;
 use super::sender::Senders;
 use crate::limits;
 use crate::shared::Shared;
@@ -31,27 +31,27 @@ use tokio_util::sync::CancellationToken;
 
 /// Timeouts and intervals for deliveries. Tests override the defaults with shorter values.
 #[derive(Debug, Clone, Copy)]
-pub struct Pace {
+pub struct DeliveryTimings {
     /// How long a claim on a delivery lasts before another process may take it over.
     pub lease: Duration,
     /// Timeout for an HTTP delivery attempt.
-    pub attempt: Duration,
+    pub http_timeout: Duration,
     /// Timeout for an email delivery attempt. This is separate because mail servers can be slow.
-    pub mail: Duration,
+    pub email_timeout: Duration,
     /// How often the outbox is polled when the notifier isn't signalled.
-    pub poll: Duration,
+    pub poll_interval: Duration,
     /// How long attempts in progress may continue after shutdown starts.
-    pub grace: Duration,
+    pub shutdown_grace: Duration,
 }
 
-impl Default for Pace {
+impl Default for DeliveryTimings {
     fn default() -> Self {
         Self {
             lease: limits::DELIVERY_LEASE,
-            attempt: limits::DELIVERY_ATTEMPT,
-            mail: limits::MAIL_ATTEMPT,
-            poll: limits::DELIVERY_POLL,
-            grace: limits::DELIVERY_GRACE,
+            http_timeout: limits::DELIVERY_ATTEMPT_TIMEOUT,
+            email_timeout: limits::EMAIL_ATTEMPT_TIMEOUT,
+            poll_interval: limits::DELIVERY_POLL_INTERVAL,
+            shutdown_grace: limits::DELIVERY_SHUTDOWN_GRACE,
         }
     }
 }
@@ -64,44 +64,44 @@ type ChannelKey = (OrganisationId, ChannelId);
 pub struct Notifier {
     shared: Arc<Shared>,
     senders: Arc<Senders>,
-    outcomes: Arc<Outcomes>,
+    outcomes: Arc<OutcomeRecorder>,
     settings: Option<watch::Receiver<Arc<Settings>>>,
-    pace: Pace,
+    timings: DeliveryTimings,
     holder: ProcessId,
-    pauses: DatabasePauses,
-    running: JoinSet<Ended>,
-    busy: BTreeMap<ChannelKey, usize>,
+    stalls: StallDetector,
+    running: JoinSet<FinishedAttempt>,
+    in_flight: BTreeMap<ChannelKey, usize>,
     /// When sending may resume, for each channel whose receiver asked the notifier to back off.
-    quiet: BTreeMap<ChannelKey, Instant>,
-    counted_at: Option<Instant>,
+    paused_until: BTreeMap<ChannelKey, Instant>,
+    metrics_updated_at: Option<Instant>,
     /// Whether the last poll found due deliveries, which may be waiting for a running attempt to
     /// finish.
-    is_waited_for: bool,
-    cut_off: CancellationToken,
+    has_due_deliveries: bool,
+    abort: CancellationToken,
 }
 
 impl Notifier {
     /// Creates a notifier. Call [`Self::run`] to start it.
-    pub fn new(shared: Arc<Shared>, senders: Senders, pace: Pace) -> Self {
+    pub fn new(shared: Arc<Shared>, senders: Senders, timings: DeliveryTimings) -> Self {
         Self {
             shared,
             senders: Arc::new(senders),
             outcomes: Arc::default(),
             settings: None,
-            pace,
+            timings,
             holder: clock::new_id(),
-            pauses: DatabasePauses::default(),
+            stalls: StallDetector::default(),
             running: JoinSet::new(),
-            busy: BTreeMap::new(),
-            quiet: BTreeMap::new(),
-            counted_at: None,
-            is_waited_for: false,
-            cut_off: CancellationToken::new(),
+            in_flight: BTreeMap::new(),
+            paused_until: BTreeMap::new(),
+            metrics_updated_at: None,
+            has_due_deliveries: false,
+            abort: CancellationToken::new(),
         }
     }
 
     /// Makes the notifier rebuild its senders whenever the settings or the trusted CAs change.
-    pub fn following(mut self, settings: watch::Receiver<Arc<Settings>>) -> Self {
+    pub fn with_settings_updates(mut self, settings: watch::Receiver<Arc<Settings>>) -> Self {
         self.settings = Some(settings);
         self
     }
@@ -112,26 +112,26 @@ impl Notifier {
     /// marked as having an unknown outcome.
     pub async fn run(mut self, cancel: CancellationToken) {
         while !cancel.is_cancelled() {
-            if let Err(error) = self.look().await {
+            if let Err(error) = self.poll_outbox().await {
                 warn!(error = error_chain(&error), "the outbox cannot be read");
             }
-            self.wait(&cancel).await;
+            self.wait_for_work(&cancel).await;
         }
-        self.finish().await;
+        self.drain().await;
     }
 
     /// Waits until a delivery may be ready to start.
-    async fn wait(&mut self, cancel: &CancellationToken) {
-        let poll = tokio::time::sleep(self.pace.poll);
+    async fn wait_for_work(&mut self, cancel: &CancellationToken) {
+        let poll = tokio::time::sleep(self.timings.poll_interval);
         tokio::pin!(poll);
         loop {
             tokio::select! {
                 () = cancel.cancelled() => return,
                 () = self.shared.wake.delivery.notified() => return,
                 () = &mut poll => return,
-                Some(ended) = self.running.join_next() => {
-                    self.note(ended);
-                    if self.is_waited_for {
+                Some(finished) = self.running.join_next() => {
+                    self.handle_finished(finished);
+                    if self.has_due_deliveries {
                         return;
                     }
                 }
@@ -139,20 +139,20 @@ impl Notifier {
         }
     }
 
-    async fn finish(mut self) {
-        let cut_off = self.cut_off.clone();
-        let grace = self.pace.grace;
+    async fn drain(mut self) {
+        let abort = self.abort.clone();
+        let grace = self.timings.shutdown_grace;
         let timer = tokio::spawn(async move {
             tokio::time::sleep(grace).await;
-            cut_off.cancel();
+            abort.cancel();
         });
-        while let Some(ended) = self.running.join_next().await {
-            self.note(ended);
+        while let Some(finished) = self.running.join_next().await {
+            self.handle_finished(finished);
         }
         timer.abort();
     }
 
-    fn follow_settings(&mut self) {
+    fn reload_senders_if_changed(&mut self) {
         let Some(settings) = &mut self.settings else { return };
         if !settings.has_changed().unwrap_or(false) {
             return;
@@ -164,38 +164,38 @@ impl Notifier {
     }
 
     /// Starts as many due deliveries as the concurrency limits allow.
-    async fn look(&mut self) -> Result<(), StoreError> {
-        self.follow_settings();
-        while let Some(ended) = self.running.try_join_next() {
-            self.note(ended);
+    async fn poll_outbox(&mut self) -> Result<(), StoreError> {
+        self.reload_senders_if_changed();
+        while let Some(finished) = self.running.try_join_next() {
+            self.handle_finished(finished);
         }
 
         let mut tx = self.shared.store.read().await?;
         let now = tx.now().await?;
-        self.pauses.handle_answer(now, self.pace.lease);
-        let mut due = deliveries::due_channels(&mut tx, now, limits::DUE_CHANNELS).await?;
+        self.stalls.record_response(now, self.timings.lease);
+        let mut due = deliveries::due_channels(&mut tx, now, limits::MAX_CHANNELS_PER_POLL).await?;
         let monotonic = clock::monotonic();
-        if self.counted_at.is_none_or(|at| monotonic - at >= limits::OUTBOX_COUNT) {
+        if self.metrics_updated_at.is_none_or(|updated_at| monotonic - updated_at >= limits::OUTBOX_METRICS_INTERVAL) {
             let (pending, dead) = deliveries::count_pending_and_dead(&mut tx).await?;
             self.shared.metrics.deliveries_pending.set(pending);
             self.shared.metrics.deliveries_dead.set(dead);
-            self.counted_at = Some(monotonic);
-            due.extend(deliveries::deleted_channels(&mut tx, limits::DUE_CHANNELS).await?);
+            self.metrics_updated_at = Some(monotonic);
+            due.extend(deliveries::deleted_channels(&mut tx, limits::MAX_CHANNELS_PER_POLL).await?);
         }
         drop(tx);
 
-        self.is_waited_for = !due.is_empty();
-        self.quiet.retain(|_, until| *until > monotonic);
+        self.has_due_deliveries = !due.is_empty();
+        self.paused_until.retain(|_, until| *until > monotonic);
         let mut is_stalled = false;
         for channel in due {
             if self.running.len() >= limits::MAX_CONCURRENT_DELIVERIES {
                 break;
             }
-            if self.quiet.contains_key(&channel) {
+            if self.paused_until.contains_key(&channel) {
                 continue;
             }
             // Continue after an error, so that an unreadable row doesn't delay the other channels.
-            if let Err(error) = self.start(channel).await {
+            if let Err(error) = self.dispatch_channel(channel).await {
                 let error = error_chain(&error);
                 warn!(channel = %channel.1, error, "deliveries of a channel cannot be claimed");
                 is_stalled = true;
@@ -207,31 +207,31 @@ impl Notifier {
         if is_stalled {
             return Ok(());
         }
-        let done = (clock::wall() - Timestamp::UNIX_EPOCH).to_std();
-        let last = &self.shared.metrics.task_last_success_timestamp_seconds;
-        last.with_label_values(&["delivery"]).set(done.as_secs_f64());
+        let finished_at = (clock::wall() - Timestamp::UNIX_EPOCH).to_std();
+        let last_success = &self.shared.metrics.task_last_success_timestamp_seconds;
+        last_success.with_label_values(&["delivery"]).set(finished_at.as_secs_f64());
         Ok(())
     }
 
     /// Claims deliveries of one channel and starts their attempts.
-    async fn start(&mut self, key: ChannelKey) -> Result<(), StoreError> {
-        let busy = self.busy.get(&key).copied().unwrap_or(0);
-        if busy >= limits::MAX_CONCURRENT_CHANNEL_DELIVERIES {
+    async fn dispatch_channel(&mut self, key: ChannelKey) -> Result<(), StoreError> {
+        let in_flight = self.in_flight.get(&key).copied().unwrap_or(0);
+        if in_flight >= limits::MAX_CONCURRENT_CHANNEL_DELIVERIES {
             return Ok(());
         }
 
         let mut tx = self.shared.store.begin().await?;
         let now = tx.now().await?;
-        self.pauses.handle_answer(now, self.pace.lease);
-        self.pauses.extend_leases(&mut tx, self.holder, now).await?;
-        let Some(channel) = self.usable(&mut tx, key, now).await? else {
+        self.stalls.record_response(now, self.timings.lease);
+        self.stalls.extend_leases(&mut tx, self.holder, now).await?;
+        let Some(channel) = self.load_active_channel(&mut tx, key, now).await? else {
             return tx.commit().await;
         };
 
-        let places = if channel.failing_since.is_some() { 1 } else { limits::MAX_CONCURRENT_CHANNEL_DELIVERIES };
-        let places = places.min(channel.kind().info().max_connections);
-        let free = places.min(limits::MAX_CONCURRENT_DELIVERIES - self.running.len() + busy).saturating_sub(busy);
-        if free == 0 {
+        let concurrency = if channel.failing_since.is_some() { 1 } else { limits::MAX_CONCURRENT_CHANNEL_DELIVERIES };
+        let concurrency = concurrency.min(channel.kind().info().max_connections);
+        let capacity = concurrency.min(limits::MAX_CONCURRENT_DELIVERIES - self.running.len() + in_flight).saturating_sub(in_flight);
+        if capacity == 0 {
             return Ok(());
         }
 
@@ -240,36 +240,36 @@ impl Notifier {
             channel_id: key.1,
             lease_holder: self.holder,
             now,
-            lease: lease::milliseconds(self.pace.lease),
-            limit: i64::try_from(free).unwrap_or(1),
+            lease: lease::to_millis(self.timings.lease),
+            limit: i64::try_from(capacity).unwrap_or(1),
             is_human_facing: channel.kind().info().is_human_facing,
         };
-        let mut gathered = Vec::new();
+        let mut inputs = Vec::new();
         let recipients = channel.config.recipients();
         for claimed in deliveries::claim(&mut tx, &claim).await? {
             if !recipients.contains(&claimed.delivery.recipient) {
-                deliveries::finish_attempt(&mut tx, &claimed, &no_longer_notified(&claimed), now).await?;
+                deliveries::finish_attempt(&mut tx, &claimed, &recipient_removed_outcome(&claimed), now).await?;
                 continue;
             }
-            gathered.push(attempt::gather(&mut tx, self.shared.spans.get(), claimed, now).await?);
+            inputs.push(attempt::load_input(&mut tx, self.shared.spans.get(), claimed, now).await?);
         }
         tx.commit().await?;
 
-        if gathered.is_empty() {
+        if inputs.is_empty() {
             return Ok(());
         }
-        let opened = Arc::new(OpenChannel::open(&self.shared.keys, &channel, now));
+        let decrypted = Arc::new(DecryptedChannel::decrypt(&self.shared.keys, &channel, now));
         let channel = Arc::new(channel);
-        for known in gathered {
-            let (channel, opened) = (channel.clone(), opened.clone());
-            self.spawn(key, move |shared| Attempt::new(shared, &channel, opened, known));
+        for input in inputs {
+            let (channel, decrypted) = (channel.clone(), decrypted.clone());
+            self.spawn_attempt(key, move |shared| Attempt::new(shared, &channel, decrypted, input));
         }
         Ok(())
     }
 
     /// Loads a channel. If it has been deleted or disabled, dead-letters its deliveries and returns
     /// `None`.
-    async fn usable(
+    async fn load_active_channel(
         &self,
         tx: &mut Tx,
         key: ChannelKey,
@@ -291,38 +291,38 @@ impl Notifier {
 
     /// Spawns an attempt. The message is composed in the new task, so that it doesn't delay other
     /// deliveries.
-    fn spawn(
+    fn spawn_attempt(
         &mut self,
         key: ChannelKey,
         compose: impl FnOnce(&Shared) -> Attempt + Send + 'static,
     ) {
-        *self.busy.entry(key).or_default() += 1;
+        *self.in_flight.entry(key).or_default() += 1;
         let (shared, senders) = (self.shared.clone(), self.senders.clone());
         let outcomes = self.outcomes.clone();
-        let (pace, cut_off) = (self.pace, self.cut_off.clone());
+        let (timings, abort) = (self.timings, self.abort.clone());
         self.running.spawn(async move {
             let run = async {
-                attempt::run(&shared, &senders, &outcomes, compose(&shared), pace, &cut_off).await
+                attempt::run(&shared, &senders, &outcomes, compose(&shared), timings, &abort).await
             };
             // Catch panics, so that the channel's in-flight count is always decremented.
             AssertUnwindSafe(run).catch_unwind().await.unwrap_or_else(|_| {
                 error!(channel = %key.1, "an attempt had an internal error; it is repeated when its lease ends");
-                Ended { channel: key, quiet: None }
+                FinishedAttempt { channel: key, retry_after: None }
             })
         });
     }
 
-    fn note(&mut self, ended: Result<Ended, tokio::task::JoinError>) {
-        match ended {
-            Ok(ended) => {
-                if let Some(busy) = self.busy.get_mut(&ended.channel) {
-                    *busy -= 1;
-                    if *busy == 0 {
-                        self.busy.remove(&ended.channel);
+    fn handle_finished(&mut self, result: Result<FinishedAttempt, tokio::task::JoinError>) {
+        match result {
+            Ok(finished) => {
+                if let Some(in_flight) = self.in_flight.get_mut(&finished.channel) {
+                    *in_flight -= 1;
+                    if *in_flight == 0 {
+                        self.in_flight.remove(&finished.channel);
                     }
                 }
-                if let Some(quiet) = ended.quiet {
-                    self.quiet.insert(ended.channel, clock::monotonic() + quiet);
+                if let Some(retry_after) = finished.retry_after {
+                    self.paused_until.insert(finished.channel, clock::monotonic() + retry_after);
                 }
             }
             Err(error) => error!(%error, "an attempt was ended from outside"),
@@ -331,7 +331,7 @@ impl Notifier {
 }
 
 /// Returns the outcome that dead-letters a delivery whose recipient was removed from the channel.
-fn no_longer_notified(claimed: &ClaimedDelivery) -> DeliveryUpdate {
+fn recipient_removed_outcome(claimed: &ClaimedDelivery) -> DeliveryUpdate {
     DeliveryUpdate {
         next: NextStep::DeadLetter,
         outcome_unknown: claimed.prior_outcome_unknown,

@@ -10,33 +10,33 @@ mod oauth;
 mod session;
 
 use super::connect::Connector;
-use super::sender::{NotifyError, Progress};
+use super::sender::{NotifyError, SendProgress};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::settings::smtp_url::SmtpServer;
 use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::{AttemptResult, OutgoingMessage};
-use letter::LetterError;
+use letter::BuildEmailError;
 use lettre::message::{Mailbox, Message, MultiPart};
-use oauth::AccessTokens;
+use oauth::OauthTokenCache;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Semaphore;
 
 /// SMTP connection permits shared by all senders in the process, keyed by server address and
 /// connection limit.
-static PLACES: Mutex<BTreeMap<(String, u32), Arc<Places>>> = Mutex::new(BTreeMap::new());
+static CONNECTION_PERMITS: Mutex<BTreeMap<(String, u32), Arc<ConnectionPermits>>> = Mutex::new(BTreeMap::new());
 
 #[derive(Debug)]
-struct Places {
-    all: Semaphore,
+struct ConnectionPermits {
+    total: Semaphore,
     /// Permits for reports and status page updates, sized to leave one connection free for alerts.
-    for_subscribers: Semaphore,
+    bulk: Semaphore,
 }
 
-impl Places {
+impl ConnectionPermits {
     fn new(count: usize) -> Self {
-        let for_subscribers = Semaphore::new(count.saturating_sub(1).max(1));
-        Self { all: Semaphore::new(count), for_subscribers }
+        let bulk = Semaphore::new(count.saturating_sub(1).max(1));
+        Self { total: Semaphore::new(count), bulk }
     }
 }
 
@@ -46,8 +46,8 @@ pub(super) struct EmailSender {
     connector: Connector,
     server: SmtpServer,
     from: Mailbox,
-    tokens: Option<AccessTokens>,
-    places: Arc<Places>,
+    oauth_tokens: Option<OauthTokenCache>,
+    permits: Arc<ConnectionPermits>,
 }
 
 impl EmailSender {
@@ -55,73 +55,73 @@ impl EmailSender {
         let mail = &settings.mail;
         let server = SmtpServer::parse(mail.smtp_url.expose()).map_err(NotifyError::SmtpUrl)?;
         let key = (format!("{}:{}", server.host(), server.port), mail.connections);
-        let mut places = PLACES.lock().unwrap_or_else(PoisonError::into_inner);
-        let places =
-            places.entry(key).or_insert_with(|| Arc::new(Places::new(mail.connections as usize)));
+        let mut by_server = CONNECTION_PERMITS.lock().unwrap_or_else(PoisonError::into_inner);
+        let permits =
+            by_server.entry(key).or_insert_with(|| Arc::new(ConnectionPermits::new(mail.connections as usize)));
 
         Ok(Self {
-            connector: connector.for_operators_server(),
+            connector: connector.for_operator(),
             server,
-            from: mail.from.parse().map_err(|_| NotifyError::From)?,
-            tokens: AccessTokens::new(&settings.mail_oauth),
-            places: places.clone(),
+            from: mail.from.parse().map_err(|_| NotifyError::InvalidFromAddress)?,
+            oauth_tokens: OauthTokenCache::new(&settings.mail_oauth),
+            permits: permits.clone(),
         })
     }
 
-    pub(super) async fn send(&self, outgoing: &OutgoingMessage, progress: &Progress) -> AttemptResult {
-        let message = letter::write(outgoing, &self.from);
+    pub(super) async fn send(&self, outgoing: &OutgoingMessage, progress: &SendProgress) -> AttemptResult {
+        let message = letter::build_email(outgoing, &self.from);
         self.deliver(message, outgoing.subscription.is_none(), progress).await
     }
 
     /// Sends a non-urgent multipart email. `headers` holds its ID, recipient and subject.
-    pub(super) async fn send_parts(
+    pub(super) async fn send_multipart(
         &self,
-        head: (DeliveryId, &str, &str),
+        headers: (DeliveryId, &str, &str),
         body: MultiPart,
     ) -> AttemptResult {
-        let message = letter::begin(head, &self.from).and_then(|head| Ok(head.multipart(body)?));
-        self.deliver(message, false, &Progress::default()).await
+        let message = letter::base_builder(headers, &self.from).and_then(|builder| Ok(builder.multipart(body)?));
+        self.deliver(message, false, &SendProgress::default()).await
     }
 
     async fn deliver(
         &self,
-        message: Result<Message, LetterError>,
+        message: Result<Message, BuildEmailError>,
         is_urgent: bool,
-        progress: &Progress,
+        progress: &SendProgress,
     ) -> AttemptResult {
-        let failed = |why| AttemptResult::Failed { error: why, retry_after: None };
+        let failed = |reason| AttemptResult::Failed { error: reason, retry_after: None };
         let message = match message {
             Ok(message) => message,
             Err(error) => return failed(format!("no message: {error}")),
         };
 
-        let _turn = match is_urgent {
-            false => Some(self.places.for_subscribers.acquire().await),
+        let _bulk_permit = match is_urgent {
+            false => Some(self.permits.bulk.acquire().await),
             true => None,
         };
-        let _place = self.places.all.acquire().await;
+        let _permit = self.permits.total.acquire().await;
 
-        let login = match self.login().await {
+        let login = match self.credentials().await {
             Ok(login) => login,
-            Err(why) => return failed(format!("no access token for the mail server: {why}")),
+            Err(error) => return failed(format!("no access token for the mail server: {error}")),
         };
         let result =
             session::send(&self.connector, (&self.server, login), &message, progress).await;
 
         // Discard the cached OAuth token after a failure, in case it was revoked.
         if result != AttemptResult::Accepted
-            && let Some(tokens) = &self.tokens
+            && let Some(tokens) = &self.oauth_tokens
         {
-            tokens.forget().await;
+            tokens.invalidate().await;
         }
         result
     }
 
-    async fn login(&self) -> Result<Option<session::Login>, String> {
-        let Some((tokens, user)) = self.tokens.as_ref().zip(self.server.user.clone()) else {
+    async fn credentials(&self) -> Result<Option<session::Login>, String> {
+        let Some((tokens, user)) = self.oauth_tokens.as_ref().zip(self.server.user.clone()) else {
             return Ok(self.server.credentials.clone().map(session::Login::Password));
         };
-        let token = tokens.present(&self.connector).await?;
+        let token = tokens.get_or_refresh(&self.connector).await?;
         Ok(Some(session::Login::Token { user, token }))
     }
 }

@@ -4,11 +4,11 @@
 //! bodies are size-limited, and are only included in errors if they came from a public address, so
 //! that a channel can't be used to read from the operator's internal network.
 
-use super::config::OpenChannel;
+use super::config::DecryptedChannel;
 use super::connect::{Connection, Connector};
-use super::idle::{Idle, Link};
-use super::sender::Progress;
-use crate::limits::{CHANNEL_TEST, DELIVERY_ERROR_CHARS, FETCHED_BYTES, RECEIVER_ANSWER_BYTES};
+use super::idle::{ConnectionPool, HttpConnection};
+use super::sender::SendProgress;
+use crate::limits::{CHANNEL_TEST_TIMEOUT, MAX_DELIVERY_ERROR_CHARS, MAX_FETCH_RESPONSE_BYTES, MAX_RECEIVER_RESPONSE_BYTES};
 use crate::shared::Shared;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -31,128 +31,128 @@ use tokio_util::task::AbortOnDropHandle;
 use url::Url;
 
 /// Timeout for reading a response body.
-const ANSWER_WAIT: Duration = Duration::from_secs(2);
+const BODY_READ_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long to poll for a delivery receipt after a provider has queued a message. If no receipt
 /// arrives, the message is considered accepted.
-const RECEIPT: Duration = Duration::from_secs(10);
-const RECEIPT_POLL: Duration = Duration::from_secs(1);
-const AGENT: &str = concat!("hyperverge/", env!("CARGO_PKG_VERSION"));
+const RECEIPT_TIMEOUT: Duration = Duration::from_secs(10);
+const RECEIPT_POLL_INTERVAL: Duration = Duration::from_secs(1);
+const USER_AGENT: &str = concat!("hyperverge/", env!("CARGO_PKG_VERSION"));
 
 /// Sends a delivery's request, and stores the provider's message reference in `progress` for use in
 /// later requests.
-pub(super) async fn post(
+pub(super) async fn deliver(
     connector: &Connector,
-    channel: &OpenChannel,
+    channel: &DecryptedChannel,
     outgoing: &OutgoingMessage,
     request: HttpRequest,
-    progress: &Progress,
+    progress: &SendProgress,
 ) -> AttemptResult {
-    let answer = match exchange(connector, channel, outgoing.id, request, progress).await {
-        Ok(answer) => answer,
+    let response = match round_trip(connector, channel, outgoing.id, request, progress).await {
+        Ok(response) => response,
         Err(result) => return result,
     };
-    let said = answer.body.clone();
-    let result = channel.config.classify_response(answer);
+    let body = response.body.clone();
+    let result = channel.config.classify_response(response);
     if result != AttemptResult::Accepted {
         return result;
     }
 
-    progress.keep(channel.config.extract_reference(outgoing, &said));
-    let Some(request) = channel.config.receipt_request(&said) else { return result };
-    let receipt = Box::pin(receipt(connector, channel, outgoing.id, request));
-    tokio::time::timeout(RECEIPT, receipt).await.unwrap_or(result)
+    progress.set_reference(channel.config.extract_reference(outgoing, &body));
+    let Some(request) = channel.config.receipt_request(&body) else { return result };
+    let receipt = Box::pin(poll_receipt(connector, channel, outgoing.id, request));
+    tokio::time::timeout(RECEIPT_TIMEOUT, receipt).await.unwrap_or(result)
 }
 
 /// Polls the provider until it reports the message's final delivery status.
-async fn receipt(
+async fn poll_receipt(
     connector: &Connector,
-    channel: &OpenChannel,
+    channel: &DecryptedChannel,
     id: DeliveryId,
     request: HttpRequest,
 ) -> AttemptResult {
     loop {
-        let answer = exchange(connector, channel, id, request.clone(), &Progress::default()).await;
-        if let Some(result) = answer.ok().and_then(|answer| channel.config.classify_receipt(&answer)) {
+        let response = round_trip(connector, channel, id, request.clone(), &SendProgress::default()).await;
+        if let Some(result) = response.ok().and_then(|response| channel.config.classify_receipt(&response)) {
             return result;
         }
-        tokio::time::sleep(RECEIPT_POLL).await;
+        tokio::time::sleep(RECEIPT_POLL_INTERVAL).await;
     }
 }
 
 /// Sends a request that isn't an outbox delivery, so it needs no receipt or message reference.
 pub(super) async fn send(
     connector: &Connector,
-    channel: &OpenChannel,
+    channel: &DecryptedChannel,
     id: DeliveryId,
     request: HttpRequest,
-    progress: &Progress,
+    progress: &SendProgress,
 ) -> AttemptResult {
-    match exchange(connector, channel, id, request, progress).await {
-        Ok(answer) => channel.config.classify_response(answer),
+    match round_trip(connector, channel, id, request, progress).await {
+        Ok(response) => channel.config.classify_response(response),
         Err(result) => result,
     }
 }
 
-async fn exchange(
+async fn round_trip(
     connector: &Connector,
-    channel: &OpenChannel,
+    channel: &DecryptedChannel,
     id: DeliveryId,
     request: HttpRequest,
-    progress: &Progress,
+    progress: &SendProgress,
 ) -> Result<HttpResponse, AttemptResult> {
     let url =
-        parse_url(&request.url).map_err(|rule| failed(format!("the channel's url {rule}")))?;
-    let request = build(&url, channel, id, request)
-        .map_err(|error| failed(format!("no request: {error}")))?;
+        parse_url(&request.url).map_err(|error| retryable_failure(format!("the channel's url {error}")))?;
+    let request = build_request(&url, channel, id, request)
+        .map_err(|error| retryable_failure(format!("no request: {error}")))?;
 
-    let (origin, idle) = (url.origin().ascii_serialization(), connector.idle());
+    let (origin, pool) = (url.origin().ascii_serialization(), connector.pool());
     let mut may_have_arrived = false;
-    if let Some(mut link) = idle.take(&origin) {
-        progress.sent();
-        match link.send(&url, request.clone()).await {
-            Ok(response) => return Ok(finish(response, channel, link, (idle, origin)).await),
+    if let Some(mut connection) = pool.take(&origin) {
+        progress.mark_sent();
+        match connection.send(&url, request.clone()).await {
+            Ok(response) => return Ok(read_and_release(response, channel, connection, (pool, origin)).await),
             // The receiver may have just closed the pooled connection, so resend the message with
             // the same ID on a new connection.
             Err(error) => may_have_arrived = !error.is_canceled(),
         }
     }
 
-    let mut link =
-        connect(connector, &url, Some(progress)).await.map_err(|why| match may_have_arrived {
-            true => AttemptResult::Unknown { error: why },
-            false => failed(why),
+    let mut connection =
+        connect(connector, &url, Some(progress)).await.map_err(|reason| match may_have_arrived {
+            true => AttemptResult::Unknown { error: reason },
+            false => retryable_failure(reason),
         })?;
-    progress.sent();
-    let response = link.send(&url, request).await;
+    progress.mark_sent();
+    let response = connection.send(&url, request).await;
     let response =
         response.map_err(|error| AttemptResult::Unknown { error: format!("no answer: {error}") })?;
-    Ok(finish(response, channel, link, (idle, origin)).await)
+    Ok(read_and_release(response, channel, connection, (pool, origin)).await)
 }
 
 /// Reads the response, and returns the connection to the pool if the body was fully read.
-async fn finish(
+async fn read_and_release(
     response: http::Response<Incoming>,
-    channel: &OpenChannel,
-    link: Link,
-    (idle, origin): (&Idle, String),
+    channel: &DecryptedChannel,
+    connection: HttpConnection,
+    (pool, origin): (&ConnectionPool, String),
 ) -> HttpResponse {
-    let (answer, is_over) = read(response, &channel.config, link.may_quote).await;
-    if is_over {
-        idle.keep(origin, link);
+    let (parsed, is_complete) = read_response(response, &channel.config, connection.may_show_response).await;
+    if is_complete {
+        pool.put(origin, connection);
     }
-    answer
+    parsed
 }
 
 /// Sends a `GET` request to `url` and returns the response status.
 pub(super) async fn get(connector: &Connector, url: &str) -> Result<StatusCode, String> {
-    let url = parse_url(url).map_err(|rule| format!("the URL {rule}"))?;
-    let request = http::Request::get(path(&url))
-        .header(http::header::HOST, host(&url))
-        .header(http::header::USER_AGENT, AGENT)
+    let url = parse_url(url).map_err(|error| format!("the URL {error}"))?;
+    let request = http::Request::get(path_and_query(&url))
+        .header(http::header::HOST, host_header(&url))
+        .header(http::header::USER_AGENT, USER_AGENT)
         .body(Full::default());
     let request = request.map_err(|error| format!("no request: {error}"))?;
-    let mut link = connect(connector, &url, None).await?;
-    let response = link.send(&url, request).await;
+    let mut connection = connect(connector, &url, None).await?;
+    let response = connection.send(&url, request).await;
     response.map(|response| response.status()).map_err(|error| format!("no answer: {error}"))
 }
 
@@ -168,7 +168,7 @@ pub async fn fetch(
 ) -> Result<http::Response<Vec<u8>>, FetchError> {
     let connector = Connector::new(Vec::new(), &shared.settings().egress, shared.roots());
     let connector = connector.map_err(|error| FetchError(error.to_string()))?;
-    fetch_with(&connector.for_operators_server(), request).await
+    fetch_with(&connector.for_operator(), request).await
 }
 
 /// Like [`fetch`], but uses the given connector.
@@ -177,43 +177,43 @@ pub async fn fetch_with(
     request: http::Request<Vec<u8>>,
 ) -> Result<http::Response<Vec<u8>>, FetchError> {
     let url = parse_url(&request.uri().to_string())
-        .map_err(|rule| FetchError(format!("its URL {rule}")))?;
+        .map_err(|error| FetchError(format!("its URL {error}")))?;
     let (mut parts, body) = request.into_parts();
-    parts.uri = path(&url).parse().map_err(|_| FetchError("its URL has no path".to_owned()))?;
-    let host = host(&url).parse().map_err(|_| FetchError("its URL has no host".to_owned()))?;
+    parts.uri = path_and_query(&url).parse().map_err(|_| FetchError("its URL has no path".to_owned()))?;
+    let host = host_header(&url).parse().map_err(|_| FetchError("its URL has no host".to_owned()))?;
     parts.headers.insert(http::header::HOST, host);
     // Firewalls reject requests that have no `User-Agent`.
-    parts.headers.entry(http::header::USER_AGENT).or_insert(http::HeaderValue::from_static(AGENT));
+    parts.headers.entry(http::header::USER_AGENT).or_insert(http::HeaderValue::from_static(USER_AGENT));
 
-    let asking = async {
-        let mut link = connect(connector, &url, None).await.map_err(FetchError)?;
+    let send_request = async {
+        let mut connection = connect(connector, &url, None).await.map_err(FetchError)?;
         let request = http::Request::from_parts(parts, Full::new(Bytes::from(body)));
-        let unanswered = |error: hyper::Error| FetchError(format!("no answer: {error}"));
-        let (parts, body) = link.send(&url, request).await.map_err(unanswered)?.into_parts();
-        let body = Limited::new(body, FETCHED_BYTES).collect().await;
+        let request_error = |error: hyper::Error| FetchError(format!("no answer: {error}"));
+        let (parts, body) = connection.send(&url, request).await.map_err(request_error)?.into_parts();
+        let body = Limited::new(body, MAX_FETCH_RESPONSE_BYTES).collect().await;
         let body = body.map_err(|error| FetchError(format!("no whole answer: {error}")))?;
         Ok(http::Response::from_parts(parts, body.to_bytes().to_vec()))
     };
-    let late = |_| FetchError("no answer in time".to_owned());
-    tokio::time::timeout(CHANNEL_TEST, asking).await.map_err(late)?
+    let timeout_error = |_| FetchError("no answer in time".to_owned());
+    tokio::time::timeout(CHANNEL_TEST_TIMEOUT, send_request).await.map_err(timeout_error)?
 }
 
 async fn connect(
     connector: &Connector,
     url: &Url,
-    progress: Option<&Progress>,
-) -> Result<Link, String> {
+    progress: Option<&SendProgress>,
+) -> Result<HttpConnection, String> {
     // Box the future, because the TLS handshake state is large and most messages reuse a
     // connection.
-    let Connection { stream, may_quote, proxy_login } =
-        Box::pin(connector.to_url(url)).await.map_err(|error| {
+    let Connection { stream, may_show_response, proxy_authorization } =
+        Box::pin(connector.connect(url)).await.map_err(|error| {
             if let Some(progress) = progress {
                 progress.record_connect_error(&error);
             }
             error.to_string()
         })?;
     let handshake = http1::Builder::new()
-        .max_buf_size(RECEIVER_ANSWER_BYTES)
+        .max_buf_size(MAX_RECEIVER_RESPONSE_BYTES)
         .handshake(TokioIo::new(stream))
         .await;
     let (sender, connection) = handshake.map_err(|error| format!("no HTTP: {error}"))?;
@@ -223,33 +223,33 @@ async fn connect(
             debug!(%error, "a receiver's connection ended with an error");
         }
     }));
-    Ok(Link { sender, _driver: driver, may_quote, proxy_login: proxy_login.map(Secret::new) })
+    Ok(HttpConnection { sender, _driver: driver, may_show_response, proxy_authorization: proxy_authorization.map(Secret::new) })
 }
 
-fn failed(why: String) -> AttemptResult {
-    AttemptResult::Failed { error: why, retry_after: None }
+fn retryable_failure(reason: String) -> AttemptResult {
+    AttemptResult::Failed { error: reason, retry_after: None }
 }
 
-fn build(
+fn build_request(
     url: &Url,
-    channel: &OpenChannel,
+    channel: &DecryptedChannel,
     id: DeliveryId,
     HttpRequest { method, content_type, body, headers, .. }: HttpRequest,
 ) -> Result<http::Request<Full<Bytes>>, http::Error> {
     let mut request = http::Request::builder()
         .method(method)
-        .uri(path(url))
-        .header(http::header::HOST, host(url))
+        .uri(path_and_query(url))
+        .header(http::header::HOST, host_header(url))
         .header(http::header::CONTENT_TYPE, content_type)
-        .header(http::header::USER_AGENT, AGENT);
+        .header(http::header::USER_AGENT, USER_AGENT);
     for (name, value) in headers {
         request = request.header(name, value);
     }
 
-    if let Some(keys) = &channel.signing {
+    if let Some(keys) = &channel.signing_keys {
         let (id, timestamp) =
             (id.to_string(), clock::wall().div_euclid(TimeDelta::from_secs(1)));
-        let signature = keys.header(&id, timestamp, body.as_bytes());
+        let signature = keys.signature_header(&id, timestamp, body.as_bytes());
         request = request
             .header("webhook-id", id)
             .header("webhook-timestamp", timestamp)
@@ -258,58 +258,58 @@ fn build(
     request.body(Full::new(Bytes::from(body)))
 }
 
-fn path(url: &Url) -> &str {
+fn path_and_query(url: &Url) -> &str {
     &url[url::Position::BeforePath..url::Position::AfterQuery]
 }
 
 /// Returns the `Host` header value, which includes the port unless it is the default.
-fn host(url: &Url) -> &str {
+fn host_header(url: &Url) -> &str {
     &url[url::Position::BeforeHost..url::Position::AfterPort]
 }
 
 /// Reads a response. Also returns whether its body was read to the end.
-async fn read(
+async fn read_response(
     response: http::Response<Incoming>,
     config: &ChannelConfig,
-    may_quote: bool,
+    may_show_response: bool,
 ) -> (HttpResponse, bool) {
     let status = response.status();
-    let retry_after = retry_after(response.headers(), clock::wall());
-    let mut why = format!("answered {status}");
+    let retry_after = parse_retry_after(response.headers(), clock::wall());
+    let mut description = format!("answered {status}");
     if status.is_redirection() {
-        why.push_str("; redirects are not followed");
+        description.push_str("; redirects are not followed");
     }
 
-    let (body, is_over) = match status.is_success() && !config.needs_response_body() {
+    let (body, is_complete) = match status.is_success() && !config.needs_response_body() {
         // The body isn't needed, so only read what arrived with the headers.
         true => {
-            (String::new(), text(response.into_body()).now_or_never().is_some_and(|read| read.1))
+            (String::new(), read_body(response.into_body()).now_or_never().is_some_and(|read| read.1))
         }
-        false => text(response.into_body()).await,
+        false => read_body(response.into_body()).await,
     };
 
-    let excerpt = super::attempt::one_line(&redact_response(config, &body), DELIVERY_ERROR_CHARS);
-    if may_quote && !excerpt.is_empty() {
-        why = format!("{why}: {excerpt}");
+    let excerpt = super::attempt::to_single_line(&redact_response(config, &body), MAX_DELIVERY_ERROR_CHARS);
+    if may_show_response && !excerpt.is_empty() {
+        description = format!("{description}: {excerpt}");
     }
-    (HttpResponse { status: status.as_u16(), retry_after, body, description: why }, is_over)
+    (HttpResponse { status: status.as_u16(), retry_after, body, description }, is_complete)
 }
 
 /// Parses the `Retry-After` header, which is either a number of seconds or an HTTP date.
-fn retry_after(headers: &http::HeaderMap, wall_ms: Timestamp) -> Option<Duration> {
+fn parse_retry_after(headers: &http::HeaderMap, wall: Timestamp) -> Option<Duration> {
     let text = headers.get(http::header::RETRY_AFTER)?.to_str().ok()?.trim();
     if let Ok(seconds) = text.parse::<u64>() {
         return Some(Duration::from_secs(seconds));
     }
-    let at = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?.as_millisecond();
-    Some(Timestamp::from_millis(at).saturating_since(wall_ms).to_std())
+    let retry_at = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?.as_millisecond();
+    Some(Timestamp::from_millis(retry_at).saturating_since(wall).to_std())
 }
 
 /// Returns the body as text and `true`, or an empty string and `false` if the body is too large or
 /// too slow.
-async fn text(body: Incoming) -> (String, bool) {
-    let read = Limited::new(body, RECEIVER_ANSWER_BYTES).collect();
-    match tokio::time::timeout(ANSWER_WAIT, read).await {
+async fn read_body(body: Incoming) -> (String, bool) {
+    let read = Limited::new(body, MAX_RECEIVER_RESPONSE_BYTES).collect();
+    match tokio::time::timeout(BODY_READ_TIMEOUT, read).await {
         Ok(Ok(body)) => (String::from_utf8_lossy(&body.to_bytes()).into_owned(), true),
         Ok(Err(_)) | Err(_) => (String::new(), false),
     }
@@ -320,23 +320,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn retry_after_is_seconds_or_a_date() {
-        let asked = |text: &str| {
+    fn parses_retry_after_seconds_and_dates() {
+        let parse = |text: &str| {
             let mut headers = http::HeaderMap::new();
             headers.insert(http::header::RETRY_AFTER, text.parse().unwrap());
-            retry_after(&headers, Timestamp::from_millis(1_445_412_480_000))
+            parse_retry_after(&headers, Timestamp::from_millis(1_445_412_480_000))
         };
-        assert_eq!(asked("120"), Some(Duration::from_secs(120)));
-        assert_eq!(asked("Wed, 21 Oct 2015 07:28:30 GMT"), Some(Duration::from_secs(30)));
-        assert_eq!(asked("Wed, 21 Oct 2015 07:00:00 GMT"), Some(Duration::ZERO));
+        assert_eq!(parse("120"), Some(Duration::from_secs(120)));
+        assert_eq!(parse("Wed, 21 Oct 2015 07:28:30 GMT"), Some(Duration::from_secs(30)));
+        assert_eq!(parse("Wed, 21 Oct 2015 07:00:00 GMT"), Some(Duration::ZERO));
         for text in ["", "-5", "soon", "1.5"] {
-            assert_eq!(asked(text), None, "{text}");
+            assert_eq!(parse(text), None, "{text}");
         }
     }
 
     #[test]
-    fn the_host_header_names_a_port_only_where_it_must() {
-        let host = |text: &str| host(&Url::parse(text).unwrap()).to_owned();
+    fn host_header_omits_default_port() {
+        let host = |text: &str| host_header(&Url::parse(text).unwrap()).to_owned();
         assert_eq!(host("https://example.com/x"), "example.com");
         assert_eq!(host("https://example.com:443/x"), "example.com");
         assert_eq!(host("http://[::1]:8080/x"), "[::1]:8080");

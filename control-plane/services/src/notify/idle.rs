@@ -1,6 +1,6 @@
 //! A connection pool, so that a burst of messages to one receiver needs only one handshake.
 
-use crate::limits::{IDLE_RECEIVER_KEPT, IDLE_RECEIVERS};
+use crate::limits::{IDLE_CONNECTION_TIMEOUT, MAX_IDLE_CONNECTIONS};
 use bytes::Bytes;
 use http::header::PROXY_AUTHORIZATION;
 use http::{HeaderValue, Request, Response};
@@ -16,26 +16,26 @@ use url::{Position, Url};
 
 /// An HTTP connection.
 #[derive(Debug)]
-pub(super) struct Link {
+pub(super) struct HttpConnection {
     pub(super) sender: SendRequest<Full<Bytes>>,
     /// Dropping this closes the connection.
     pub(super) _driver: AbortOnDropHandle<()>,
-    pub(super) may_quote: bool,
+    pub(super) may_show_response: bool,
     /// Set if requests are forwarded by a proxy rather than tunnelled. Holds the
     /// `Proxy-Authorization` value, which is empty if there are no credentials.
-    pub(super) proxy_login: Option<Secret>,
+    pub(super) proxy_authorization: Option<Secret>,
 }
 
-impl Link {
+impl HttpConnection {
     /// Sends a request for `url`, using the absolute URI form if it goes through a proxy.
     pub(super) async fn send(
         &mut self,
         url: &Url,
         mut request: Request<Full<Bytes>>,
     ) -> hyper::Result<Response<Incoming>> {
-        if let Some(login) = &self.proxy_login {
-            if let Ok(whole) = url[..Position::AfterQuery].parse() {
-                *request.uri_mut() = whole;
+        if let Some(login) = &self.proxy_authorization {
+            if let Ok(absolute_uri) = url[..Position::AfterQuery].parse() {
+                *request.uri_mut() = absolute_uri;
             }
             let login =
                 HeaderValue::from_str(login.expose()).ok().filter(|login| !login.is_empty());
@@ -48,44 +48,44 @@ impl Link {
 #[derive(Debug)]
 struct IdleConnection {
     origin: String,
-    since: Instant,
-    link: Link,
+    idle_since: Instant,
+    connection: HttpConnection,
 }
 
 /// A pool of idle HTTP connections.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Idle(Arc<Mutex<Vec<IdleConnection>>>);
+pub(super) struct ConnectionPool(Arc<Mutex<Vec<IdleConnection>>>);
 
-impl Idle {
+impl ConnectionPool {
     /// Removes and returns an idle connection to `origin`, if available.
-    pub(super) fn take(&self, origin: &str) -> Option<Link> {
-        let mut kept = self.current();
-        let ready = |one: &IdleConnection| one.origin == origin && one.link.sender.is_ready();
-        let place = kept.iter().position(ready)?;
-        Some(kept.swap_remove(place).link)
+    pub(super) fn take(&self, origin: &str) -> Option<HttpConnection> {
+        let mut connections = self.lock_and_prune();
+        let is_usable = |idle: &IdleConnection| idle.origin == origin && idle.connection.sender.is_ready();
+        let index = connections.iter().position(is_usable)?;
+        Some(connections.swap_remove(index).connection)
     }
 
     /// Returns a connection to the pool, where it stays until `IDLE_CONNECTION_TIMEOUT` elapses.
-    pub(super) fn keep(&self, origin: String, link: Link) {
-        let mut kept = self.current();
-        if kept.len() >= IDLE_RECEIVERS {
+    pub(super) fn put(&self, origin: String, connection: HttpConnection) {
+        let mut connections = self.lock_and_prune();
+        if connections.len() >= MAX_IDLE_CONNECTIONS {
             return;
         }
-        kept.push(IdleConnection { origin, since: clock::monotonic(), link });
-        drop(kept);
+        connections.push(IdleConnection { origin, idle_since: clock::monotonic(), connection });
+        drop(connections);
 
-        let all = self.clone();
+        let pool = self.clone();
         tokio::spawn(async move {
-            tokio::time::sleep(IDLE_RECEIVER_KEPT).await;
-            drop(all.current());
+            tokio::time::sleep(IDLE_CONNECTION_TIMEOUT).await;
+            drop(pool.lock_and_prune());
         });
     }
 
     /// Locks the pool and removes expired or closed connections.
-    fn current(&self) -> MutexGuard<'_, Vec<IdleConnection>> {
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+    fn lock_and_prune(&self) -> MutexGuard<'_, Vec<IdleConnection>> {
+        let mut connections = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = clock::monotonic();
-        kept.retain(|one| now - one.since < IDLE_RECEIVER_KEPT && !one.link.sender.is_closed());
-        kept
+        connections.retain(|idle| now - idle.idle_since < IDLE_CONNECTION_TIMEOUT && !idle.connection.sender.is_closed());
+        connections
     }
 }

@@ -37,22 +37,22 @@ mod test_notice;
 mod watchdog;
 
 pub use account_mail::{
-    AccountEmailError, AccountMail, send_account_mail, send_account_mail_later,
+    AccountEmailError, AccountEmail, send_account_email, spawn_account_email,
 };
 pub use actions::ActionTicket;
 pub use actions::action_links;
 pub use connect::{ConnectError, Connector};
-pub use dispatch::{Notifier, Pace};
+pub use dispatch::{Notifier, DeliveryTimings};
 pub use http::{FetchError, fetch, fetch_with};
-pub use reminders::remind;
-pub use report_letter::ReportLetter;
-pub use secret::sealed_secret_place;
+pub use reminders::refresh_expiring_alerts;
+pub use report_letter::ReportEmail;
+pub use secret::signing_secret_context;
 pub use secret::{SecretError, SigningSecret};
-pub use sender::{NotifyError, Progress, Senders};
-pub use signing::renew_keys;
-pub use signing::{sealed_previous_place, sealed_signer_place};
-pub use subscribers::{Leaving, PendingSubscription, SubscribeError, ask};
-pub use test_notice::{TestError, Tested, send_test};
+pub use sender::{NotifyError, SendProgress, Senders};
+pub use signing::rotate_signing_keys;
+pub use signing::{previous_keys_context, private_key_context};
+pub use subscribers::{UnsubscribeTicket, PendingSubscription, SubscribeError, send_confirmation_request};
+pub use test_notice::{TestError, RecipientTestResult, send_test};
 
 use crate::shared::Shared;
 use futures_util::future::BoxFuture;
@@ -66,13 +66,13 @@ pub fn run(
     cancel: CancellationToken,
 ) -> BoxFuture<'static, Result<(), NotifyError>> {
     Box::pin(async move {
-        let settings = shared.follow_settings();
+        let settings = shared.watch_settings();
         let senders = Senders::new(&shared.settings(), shared.roots())?;
-        let watching = watchdog::run(shared.clone(), cancel.clone());
-        let reminding = reminders::run(shared.clone(), cancel.clone());
-        let updating = subscribers::run(shared.clone(), cancel.clone());
-        let notifier = Notifier::new(shared, senders, Pace::default()).following(settings);
-        tokio::join!(notifier.run(cancel), watching, reminding, updating);
+        let watchdog_task = watchdog::run(shared.clone(), cancel.clone());
+        let reminder_task = reminders::run(shared.clone(), cancel.clone());
+        let subscriber_task = subscribers::run(shared.clone(), cancel.clone());
+        let notifier = Notifier::new(shared, senders, DeliveryTimings::default()).with_settings_updates(settings);
+        tokio::join!(notifier.run(cancel), watchdog_task, reminder_task, subscriber_task);
         Ok(())
     })
 }

@@ -1,8 +1,8 @@
 //! Records attempt results using group commit: results that arrive during a commit are batched into
 //! the next commit.
 
-use super::attempt::{error_chain, one_line};
-use crate::limits::DELIVERY_ERROR_CHARS;
+use super::attempt::{error_chain, to_single_line};
+use crate::limits::MAX_DELIVERY_ERROR_CHARS;
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryUpdate, AttemptResult, NextStep, plan_after_attempt};
@@ -17,7 +17,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// Delay before retrying a failed commit.
-const AGAIN: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// The result of a finished attempt, waiting to be stored.
 #[derive(Debug, Clone)]
@@ -29,70 +29,70 @@ pub(super) struct Outcome {
 }
 
 /// What happens next to a delivery and when that was stored, or `None` if its lease was lost.
-pub(super) type Recorded = Option<(DeliveryUpdate, Timestamp)>;
+pub(super) type RecordedOutcome = Option<(DeliveryUpdate, Timestamp)>;
 
 /// Batches attempt results into shared transactions.
 #[derive(Debug, Default)]
-pub(super) struct Outcomes {
-    waiting: Mutex<Vec<(Outcome, oneshot::Sender<Recorded>)>>,
+pub(super) struct OutcomeRecorder {
+    pending: Mutex<Vec<(Outcome, oneshot::Sender<RecordedOutcome>)>>,
     /// Held for the duration of a commit, so that only one runs at a time.
-    turn: tokio::sync::Mutex<()>,
+    commit_lock: tokio::sync::Mutex<()>,
 }
 
-impl Outcomes {
+impl OutcomeRecorder {
     /// Stores a result, retrying until the commit succeeds.
-    pub(super) async fn record(&self, shared: &Shared, outcome: &Outcome) -> Recorded {
+    pub(super) async fn record(&self, shared: &Shared, outcome: &Outcome) -> RecordedOutcome {
         loop {
-            match self.attempt(shared, outcome).await {
+            match self.try_record(shared, outcome).await {
                 Some(recorded) => return recorded,
-                None => tokio::time::sleep(AGAIN).await,
+                None => tokio::time::sleep(RETRY_DELAY).await,
             }
         }
     }
 
-    async fn attempt(&self, shared: &Shared, outcome: &Outcome) -> Option<Recorded> {
-        let (sender, mut recorded) = oneshot::channel();
-        let waiting = || self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        waiting().push((outcome.clone(), sender));
+    async fn try_record(&self, shared: &Shared, outcome: &Outcome) -> Option<RecordedOutcome> {
+        let (sender, mut receiver) = oneshot::channel();
+        let lock_pending = || self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        lock_pending().push((outcome.clone(), sender));
 
-        let _turn = self.turn.lock().await;
-        match recorded.try_recv() {
+        let _commit_guard = self.commit_lock.lock().await;
+        match receiver.try_recv() {
             Ok(recorded) => return Some(recorded),
             Err(oneshot::error::TryRecvError::Closed) => return None,
             Err(oneshot::error::TryRecvError::Empty) => {}
         }
 
         let (outcomes, senders): (Vec<_>, Vec<_>) =
-            std::mem::take(&mut *waiting()).into_iter().unzip();
+            std::mem::take(&mut *lock_pending()).into_iter().unzip();
         // If the batch fails, commit the results individually so that one bad result doesn't delay
         // the others.
-        let all = match commit(shared, &outcomes).await {
-            Ok(all) => all.into_iter().map(Some).collect(),
+        let results = match commit(shared, &outcomes).await {
+            Ok(results) => results.into_iter().map(Some).collect(),
             Err(_) if outcomes.len() > 1 => {
-                let mut all = Vec::with_capacity(outcomes.len());
-                for one in outcomes.chunks(1) {
-                    all.push(
-                        commit(shared, one)
+                let mut results = Vec::with_capacity(outcomes.len());
+                for single in outcomes.chunks(1) {
+                    results.push(
+                        commit(shared, single)
                             .await
-                            .map_or_else(|error| not_yet(one, &error), |mut one| one.pop()),
+                            .map_or_else(|error| log_commit_failure(single, &error), |mut committed| committed.pop()),
                     );
                 }
-                all
+                results
             }
-            Err(error) => vec![not_yet(&outcomes, &error)],
+            Err(error) => vec![log_commit_failure(&outcomes, &error)],
         };
 
-        for (recorded, sender) in all.into_iter().zip(senders) {
+        for (recorded, sender) in results.into_iter().zip(senders) {
             // Dropping the sender without a value makes the waiting attempt retry.
             if let Some(recorded) = recorded {
                 sender.send(recorded).ok();
             }
         }
-        recorded.try_recv().ok()
+        receiver.try_recv().ok()
     }
 }
 
-fn not_yet(outcomes: &[Outcome], error: &StoreError) -> Option<Recorded> {
+fn log_commit_failure(outcomes: &[Outcome], error: &StoreError) -> Option<RecordedOutcome> {
     for outcome in outcomes {
         warn!(delivery = %outcome.claimed.delivery.id, error = error_chain(error), "the outcome of a delivery is not recorded yet");
     }
@@ -100,32 +100,32 @@ fn not_yet(outcomes: &[Outcome], error: &StoreError) -> Option<Recorded> {
 }
 
 /// Stores all `outcomes` in a single transaction.
-async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, StoreError> {
+async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<RecordedOutcome>, StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let after = |outcome: &Outcome| {
+    let decide_next = |outcome: &Outcome| {
         let Outcome { claimed, result, .. } = outcome;
         let (attempts, rng) = (claimed.delivery.attempts, &mut clock::rng());
-        let mut after = plan_after_attempt(attempts, claimed.prior_outcome_unknown, result.clone(), now, rng);
-        after.error = after.error.map(|why| one_line(&why, DELIVERY_ERROR_CHARS));
-        after
+        let mut decision = plan_after_attempt(attempts, claimed.prior_outcome_unknown, result.clone(), now, rng);
+        decision.error = decision.error.map(|reason| to_single_line(&reason, MAX_DELIVERY_ERROR_CHARS));
+        decision
     };
-    let decided: Vec<(&Outcome, DeliveryUpdate)> =
-        outcomes.iter().map(|one| (one, after(one))).collect();
+    let decisions: Vec<(&Outcome, DeliveryUpdate)> =
+        outcomes.iter().map(|outcome| (outcome, decide_next(outcome))).collect();
 
-    let is_delivered = |after: &DeliveryUpdate| after.next == NextStep::Delivered;
-    let delivered = decided.iter().filter(|(_, after)| is_delivered(after));
+    let is_delivered = |decision: &DeliveryUpdate| decision.next == NextStep::Delivered;
+    let delivered = decisions.iter().filter(|(_, decision)| is_delivered(decision));
     let delivered: Vec<&ClaimedDelivery> = delivered.map(|(outcome, _)| &*outcome.claimed).collect();
-    let settled = deliveries::mark_delivered(&mut tx, &delivered, now).await?;
+    let finished_ids = deliveries::mark_delivered(&mut tx, &delivered, now).await?;
 
-    let (mut recorded, mut health) = (Vec::with_capacity(outcomes.len()), BTreeMap::new());
-    for (outcome, after) in decided {
+    let (mut recorded, mut channel_health) = (Vec::with_capacity(outcomes.len()), BTreeMap::new());
+    for (outcome, decision) in decisions {
         let (claimed, delivery) = (&outcome.claimed, &outcome.claimed.delivery);
-        let is_held = match is_delivered(&after) {
-            true => settled.contains(&delivery.id),
-            false => deliveries::finish_attempt(&mut tx, claimed, &after, now).await?,
+        let holds_lease = match is_delivered(&decision) {
+            true => finished_ids.contains(&delivery.id),
+            false => deliveries::finish_attempt(&mut tx, claimed, &decision, now).await?,
         };
-        if !is_held {
+        if !holds_lease {
             recorded.push(None);
             continue;
         }
@@ -134,15 +134,15 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<Recorded>, 
             deliveries::save_provider_reference(&mut tx, delivery, reference).await?;
         }
         let channel = (delivery.organisation_id, delivery.channel_id);
-        health.insert(channel, (!is_delivered(&after)).then_some(now));
-        if after.disable_channel {
-            let why = after.error.as_deref().unwrap_or("the receiver is gone");
-            channels::disable(&mut tx, channel.0, channel.1, why).await?;
+        channel_health.insert(channel, (!is_delivered(&decision)).then_some(now));
+        if decision.disable_channel {
+            let reason = decision.error.as_deref().unwrap_or("the receiver is gone");
+            channels::disable(&mut tx, channel.0, channel.1, reason).await?;
         }
-        recorded.push(Some((after, now)));
+        recorded.push(Some((decision, now)));
     }
 
-    for ((organisation_id, id), failing_since) in health {
+    for ((organisation_id, id), failing_since) in channel_health {
         channels::update_health(&mut tx, organisation_id, id, failing_since).await?;
     }
     tx.commit().await?;

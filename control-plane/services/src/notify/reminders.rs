@@ -1,8 +1,8 @@
 //! Periodically resends open incidents to receivers whose alerts expire unless they are refreshed.
 
-use super::config::OpenChannel;
+use super::config::DecryptedChannel;
 use super::http;
-use super::sender::{Progress, Senders};
+use super::sender::{SendProgress, Senders};
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::AttemptResult;
@@ -13,24 +13,24 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
-const PERIOD: Duration = Duration::from_secs(60);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(60);
 /// Incidents resolved within this period are also resent, in case the first resolution message was
 /// lost.
-const ENDED_MS: TimeDelta = TimeDelta::from_mins(5);
+const RECENTLY_RESOLVED: TimeDelta = TimeDelta::from_mins(5);
 /// Timeout for the request to each receiver.
-const CALL: Duration = Duration::from_secs(20);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Refreshes alerts until `stop` is cancelled. Multiple processes may send the same refresh.
 pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    while stop.run_until_cancelled(tokio::time::sleep(PERIOD)).await.is_some() {
-        if let Err(error) = remind(&shared).await {
+    while stop.run_until_cancelled(tokio::time::sleep(REFRESH_INTERVAL)).await.is_some() {
+        if let Err(error) = refresh_expiring_alerts(&shared).await {
             warn!(%error, "cannot refresh alerts in channels where they expire");
         }
     }
 }
 
 /// Sends one refresh request to each channel whose alerts expire.
-pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
+pub async fn refresh_expiring_alerts(shared: &Shared) -> Result<(), StoreError> {
     let mut requests = Vec::new();
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
@@ -39,11 +39,11 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
             if !channel.kind().info().alerts_expire || channel.disabled_reason.is_some() {
                 continue;
             }
-            let since = now.saturating_sub(ENDED_MS);
-            let known = deliveries::list_provider_references(&mut tx, organisation, channel.id, since).await?;
-            let Ok(opened) = OpenChannel::open(&shared.keys, &channel, now) else { continue };
-            if let Some(request) = opened.config.refresh_request(known, now) {
-                requests.push((channel.name, opened, request));
+            let since = now.saturating_sub(RECENTLY_RESOLVED);
+            let references = deliveries::list_provider_references(&mut tx, organisation, channel.id, since).await?;
+            let Ok(decrypted) = DecryptedChannel::decrypt(&shared.keys, &channel, now) else { continue };
+            if let Some(request) = decrypted.config.refresh_request(references, now) {
+                requests.push((channel.name, decrypted, request));
             }
         }
     }
@@ -60,12 +60,12 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
         }
     };
 
-    let sending = requests.into_iter().map(|(name, channel, request)| {
+    let sends = requests.into_iter().map(|(name, channel, request)| {
         let connector = senders.connector();
         async move {
-            let progress = Progress::default();
+            let progress = SendProgress::default();
             let post = http::send(connector, &channel, clock::new_id(), request, &progress);
-            match tokio::time::timeout(CALL, post).await {
+            match tokio::time::timeout(REQUEST_TIMEOUT, post).await {
                 Ok(AttemptResult::Accepted) => {}
                 Ok(result) => {
                     warn!(channel = name, ?result, "cannot refresh a channel's alerts");
@@ -74,6 +74,6 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
             }
         }
     });
-    futures_util::future::join_all(sending).await;
+    futures_util::future::join_all(sends).await;
     Ok(())
 }

@@ -10,7 +10,7 @@ use lettre::message::{Attachment, MultiPart};
 
 /// A rendered report email, which is the same for every recipient.
 #[derive(Debug)]
-pub struct ReportLetter {
+pub struct ReportEmail {
     subject: String,
     text: String,
     summary_html: String,
@@ -19,35 +19,35 @@ pub struct ReportLetter {
     csv: String,
 }
 
-impl ReportLetter {
+impl ReportEmail {
     pub fn new(report: &Report) -> Self {
         Self {
             subject: format!("{}: {}", report.title, report.period),
-            text: reports::mail_text(report),
-            summary_html: reports::mail_html(report),
+            text: reports::render_email_text(report),
+            summary_html: reports::render_email_html(report),
             file_stem: report.file_stem(),
-            html: reports::html(report),
-            csv: reports::csv(report, CsvTable::Monitors),
+            html: reports::render_html(report),
+            csv: reports::render_csv(report, CsvTable::Monitors),
         }
     }
 
     /// Returns the total size of the attachments, in bytes.
-    pub fn bytes(&self) -> usize {
+    pub fn attachment_bytes(&self) -> usize {
         self.html.len() + self.csv.len()
     }
 
     /// Makes a single attempt to send the report to the recipient of `queued`.
-    pub async fn send(&self, shared: &Shared, mail: &QueuedEmail) -> anyhow::Result<AttemptResult> {
+    pub async fn send(&self, shared: &Shared, queued: &QueuedEmail) -> anyhow::Result<AttemptResult> {
         let summary =
             MultiPart::alternative_plain_html(self.text.clone(), self.summary_html.clone());
         let mut body = MultiPart::mixed().multipart(summary);
         for (format, content) in [("html", &self.html), ("csv", &self.csv)] {
             let file = Attachment::new(format!("{}.{format}", self.file_stem));
-            let kind = ContentType::parse(&format!("text/{format}; charset=utf-8"))?;
-            body = body.singlepart(file.body(content.clone(), kind));
+            let content_type = ContentType::parse(&format!("text/{format}; charset=utf-8"))?;
+            body = body.singlepart(file.body(content.clone(), content_type));
         }
 
         let senders = Senders::new(&shared.settings(), shared.roots())?;
-        Ok(senders.email().send_parts((mail.id, &mail.recipient, &self.subject), body).await)
+        Ok(senders.email().send_multipart((queued.id, &queued.recipient, &self.subject), body).await)
     }
 }

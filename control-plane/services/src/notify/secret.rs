@@ -11,7 +11,7 @@ use hyperverge_control_store::channels::Channel;
 use rand::{CryptoRng, RngExt};
 
 const PREFIX: &str = "whsec_";
-const BYTES: usize = 32;
+const SECRET_BYTES: usize = 32;
 
 /// A webhook's signing secret. Its value is only exposed by [`Self::reveal`].
 #[derive(Clone, PartialEq, Eq)]
@@ -23,13 +23,13 @@ pub enum SecretError {
     #[error("the channel has no signing secret")]
     Missing,
     #[error("cannot decrypt the channel's signing secret")]
-    Sealed(#[from] DecryptError),
+    Decrypt(#[from] DecryptError),
 }
 
 impl SigningSecret {
     /// Creates a random secret.
     pub fn generate(rng: &mut impl CryptoRng) -> Self {
-        let key: [u8; BYTES] = rng.random();
+        let key: [u8; SECRET_BYTES] = rng.random();
         Self(key.to_vec())
     }
 
@@ -39,25 +39,25 @@ impl SigningSecret {
     }
 
     /// Encrypts the secret for this channel.
-    pub fn seal(
+    pub fn encrypt(
         &self,
         keys: &Keys,
         organisation_id: OrganisationId,
         channel_id: ChannelId,
     ) -> Vec<u8> {
-        keys.encrypt(sealed_secret_place(organisation_id, channel_id).as_bytes(), &self.0)
+        keys.encrypt(signing_secret_context(organisation_id, channel_id).as_bytes(), &self.0)
     }
 
     /// Decrypts a stored channel's signing secret.
-    pub fn open(keys: &Keys, channel: &Channel) -> Result<Self, SecretError> {
-        let sealed = channel.sealed_secret.as_ref().ok_or(SecretError::Missing)?;
-        let place = sealed_secret_place(channel.organisation_id, channel.id);
-        Ok(Self(keys.decrypt(place.as_bytes(), sealed)?))
+    pub fn decrypt(keys: &Keys, channel: &Channel) -> Result<Self, SecretError> {
+        let ciphertext = channel.sealed_secret.as_ref().ok_or(SecretError::Missing)?;
+        let context = signing_secret_context(channel.organisation_id, channel.id);
+        Ok(Self(keys.decrypt(context.as_bytes(), ciphertext)?))
     }
 }
 
 /// Returns the encryption context that binds a signing secret to its channel.
-pub fn sealed_secret_place(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
+pub fn signing_secret_context(organisation_id: OrganisationId, channel_id: ChannelId) -> String {
     format!("channel/{organisation_id}/{channel_id}")
 }
 

@@ -1,10 +1,10 @@
 //! Sends a message over HTTP or email, depending on its channel.
 
-use super::config::OpenChannel;
+use super::config::DecryptedChannel;
 use super::connect::{ConnectError, Connector};
 use super::email::EmailSender;
 use super::http;
-use crate::limits::FOLLOW_UP;
+use crate::limits::MESSAGE_UPDATE_TIMEOUT;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::settings::smtp_url::SmtpUrlError;
 use hyperverge_control_core::notification::{AttemptResult, OutgoingMessage, Payload};
@@ -19,16 +19,16 @@ use std::sync::{Arc, OnceLock};
 
 /// Tracks how far an attempt got. Remains readable after the attempt is cancelled.
 #[derive(Debug, Clone, Default)]
-pub struct Progress {
+pub struct SendProgress {
     is_sent: Arc<AtomicBool>,
     reference: Arc<OnceLock<Value>>,
     blocked_address: Arc<OnceLock<IpAddr>>,
 }
 
-impl Progress {
+impl SendProgress {
     /// Records that the message may have been delivered. Call this before writing any data that
     /// could complete the message.
-    pub fn sent(&self) {
+    pub fn mark_sent(&self) {
         self.is_sent.store(true, Ordering::SeqCst);
     }
 
@@ -38,7 +38,7 @@ impl Progress {
     }
 
     /// Stores the provider's identifier for the message, for use in later requests.
-    pub(super) fn keep(&self, reference: Option<Value>) {
+    pub(super) fn set_reference(&self, reference: Option<Value>) {
         if let Some(reference) = reference {
             self.reference.get_or_init(|| reference);
         }
@@ -46,7 +46,7 @@ impl Progress {
 
     /// Records the private address, if `error` means that the egress policy blocked one.
     pub(super) fn record_connect_error(&self, error: &ConnectError) {
-        if let ConnectError::Refused(EgressViolation::NotPublic(address)) = error {
+        if let ConnectError::Blocked(EgressViolation::NotPublic(address)) = error {
             self.blocked_address.get_or_init(|| *address);
         }
     }
@@ -66,7 +66,7 @@ pub enum NotifyError {
     #[error("mail.smtp_url {0}")]
     SmtpUrl(SmtpUrlError),
     #[error("mail.from must be a mail address, such as Name <name@host>")]
-    From,
+    InvalidFromAddress,
     #[error("egress.allow must hold networks such as 10.0.0.0/8")]
     Egress,
     #[error("outgoing TLS cannot be set up")]
@@ -95,22 +95,22 @@ impl Senders {
     }
 
     /// Sends an email that isn't associated with a channel.
-    pub(super) async fn mail(&self, outgoing: &OutgoingMessage, progress: &Progress) -> AttemptResult {
+    pub(super) async fn send_email(&self, outgoing: &OutgoingMessage, progress: &SendProgress) -> AttemptResult {
         self.email.send(outgoing, progress).await
     }
 
     /// Makes a single delivery attempt. The future may be dropped at any point.
     pub(super) async fn send(
         &self,
-        channel: &OpenChannel,
+        channel: &DecryptedChannel,
         outgoing: &OutgoingMessage,
         trace: Option<TraceContext>,
-        progress: &Progress,
+        progress: &SendProgress,
     ) -> AttemptResult {
         match channel.config.payload(outgoing) {
             Payload::Http(mut request) => {
-                request.headers.extend(trace.map(|it| (TRACEPARENT.to_owned(), it.traceparent())));
-                http::post(&self.connector, channel, outgoing, request, progress).await
+                request.headers.extend(trace.map(|context| (TRACEPARENT.to_owned(), context.traceparent())));
+                http::deliver(&self.connector, channel, outgoing, request, progress).await
             }
             // Box the future, so that the large SMTP session state isn't embedded in every attempt.
             Payload::Email => Box::pin(self.email.send(outgoing, progress)).await,
@@ -119,11 +119,11 @@ impl Senders {
 
     /// Edits the incident's original message after `outgoing` has been delivered, if the channel
     /// supports that.
-    pub(super) async fn follow_up(&self, channel: &OpenChannel, outgoing: &OutgoingMessage) {
+    pub(super) async fn update_original_message(&self, channel: &DecryptedChannel, outgoing: &OutgoingMessage) {
         let Some(request) = channel.config.follow_up_request(outgoing) else { return };
-        let progress = Progress::default();
-        let sending = http::send(&self.connector, channel, outgoing.id, request, &progress);
-        match tokio::time::timeout(FOLLOW_UP, sending).await {
+        let progress = SendProgress::default();
+        let update = http::send(&self.connector, channel, outgoing.id, request, &progress);
+        match tokio::time::timeout(MESSAGE_UPDATE_TIMEOUT, update).await {
             Ok(AttemptResult::Accepted) => {}
             result => {
                 info!(channel = outgoing.channel_name, ?result, "cannot update an earlier message")
@@ -147,8 +147,8 @@ mod tests {
     #[test]
     fn only_private_address_errors_record_blocked_address() {
         let address = IpAddr::from([10, 0, 0, 7]);
-        let progress = Progress::default();
-        progress.record_connect_error(&ConnectError::Plain(address));
+        let progress = SendProgress::default();
+        progress.record_connect_error(&ConnectError::PlainHttpNotAllowed(address));
         assert_eq!(progress.blocked_address(), None);
 
         progress.record_connect_error(&EgressViolation::NotPublic(address).into());

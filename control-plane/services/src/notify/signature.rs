@@ -17,8 +17,8 @@ pub(super) fn sign(key: &[u8], id: &str, timestamp: i64, body: &[u8]) -> String 
 }
 
 pub(super) fn sign_asymmetric(key: &SigningKey, id: &str, timestamp: i64, body: &[u8]) -> String {
-    let signed = [format!("{id}.{timestamp}.").as_bytes(), body].concat();
-    format!("v1a,{}", STANDARD.encode(key.sign(&signed).to_bytes()))
+    let payload = [format!("{id}.{timestamp}.").as_bytes(), body].concat();
+    format!("v1a,{}", STANDARD.encode(key.sign(&payload).to_bytes()))
 }
 
 #[cfg(test)]
@@ -26,10 +26,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_published_example_of_standard_webhooks() {
+    fn matches_standard_webhooks_test_vector() {
         let key = STANDARD.decode("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").unwrap();
-        let signed =
+        let signature =
             sign(&key, "msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330, br#"{"test": 2432232314}"#);
-        assert_eq!(signed, "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
+        assert_eq!(signature, "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
     }
 }

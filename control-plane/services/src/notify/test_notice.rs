@@ -1,9 +1,9 @@
 //! Sends a test notification to a channel immediately, bypassing the outbox.
 
-use super::attempt::one_line;
-use super::config::OpenChannel;
-use super::sender::{NotifyError, Progress, Senders};
-use crate::limits::{CHANNEL_TEST, DELIVERY_ERROR_CHARS};
+use super::attempt::to_single_line;
+use super::config::DecryptedChannel;
+use super::sender::{NotifyError, SendProgress, Senders};
+use crate::limits::{CHANNEL_TEST_TIMEOUT, MAX_DELIVERY_ERROR_CHARS};
 use crate::shared::Shared;
 use futures_util::future::join_all;
 use hyperverge_control_base::clock;
@@ -22,7 +22,7 @@ pub enum TestError {
 
 /// The outcome of sending a test notification to one recipient.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Tested {
+pub struct RecipientTestResult {
     /// Empty if this kind of channel has no recipients.
     pub recipient: String,
     pub accepted: bool,
@@ -33,17 +33,17 @@ pub struct Tested {
 }
 
 /// Sends a test message to each recipient of `channel` and waits for the results.
-pub async fn send_test(shared: &Shared, channel: &Channel) -> Result<Vec<Tested>, TestError> {
+pub async fn send_test(shared: &Shared, channel: &Channel) -> Result<Vec<RecipientTestResult>, TestError> {
     let _permit = shared.channel_test_permits.try_acquire().map_err(|_| TestError::Busy)?;
     let senders = Senders::new(&shared.settings(), shared.roots())?;
 
     let tests = channel.config.recipients().into_iter().map(|recipient| {
         let senders = &senders;
         async move {
-            let progress = Progress::default();
-            let result = send_one(shared, senders, channel, &recipient, &progress).await;
-            let error = result.error().map(|why| one_line(why, DELIVERY_ERROR_CHARS));
-            Tested {
+            let progress = SendProgress::default();
+            let result = send_to_recipient(shared, senders, channel, &recipient, &progress).await;
+            let error = result.error().map(|message| to_single_line(message, MAX_DELIVERY_ERROR_CHARS));
+            RecipientTestResult {
                 recipient,
                 accepted: error.is_none(),
                 error,
@@ -54,16 +54,16 @@ pub async fn send_test(shared: &Shared, channel: &Channel) -> Result<Vec<Tested>
     Ok(join_all(tests).await)
 }
 
-async fn send_one(
+async fn send_to_recipient(
     shared: &Shared,
     senders: &Senders,
     channel: &Channel,
     recipient: &str,
-    progress: &Progress,
+    progress: &SendProgress,
 ) -> AttemptResult {
-    let opened = match OpenChannel::open(&shared.keys, channel, clock::wall()) {
-        Ok(opened) => opened,
-        Err(why) => return AttemptResult::Failed { error: why, retry_after: None },
+    let open_channel = match DecryptedChannel::decrypt(&shared.keys, channel, clock::wall()) {
+        Ok(open_channel) => open_channel,
+        Err(reason) => return AttemptResult::Failed { error: reason, retry_after: None },
     };
 
     let outgoing = OutgoingMessage {
@@ -71,18 +71,18 @@ async fn send_one(
         channel_name: channel.name.clone(),
         recipient: recipient.to_owned(),
         content: Content::Test { at: clock::wall() },
-        message: words(channel, shared),
+        message: test_message(channel, shared),
         channel_id: None,
         opening_id: None,
         reference: None,
         subscription: None,
     };
 
-    let sending = senders.send(&opened, &outgoing, None, progress);
-    match tokio::time::timeout(CHANNEL_TEST, sending).await {
+    let send_future = senders.send(&open_channel, &outgoing, None, progress);
+    match tokio::time::timeout(CHANNEL_TEST_TIMEOUT, send_future).await {
         Ok(result) => {
             if result == AttemptResult::Accepted {
-                senders.follow_up(&opened, &outgoing).await;
+                senders.update_original_message(&open_channel, &outgoing).await;
             }
             result
         }
@@ -90,7 +90,7 @@ async fn send_one(
     }
 }
 
-fn words(channel: &Channel, shared: &Shared) -> Message {
+fn test_message(channel: &Channel, shared: &Shared) -> Message {
     Message {
         headline: format!("[TEST] {}: a test message", channel.name),
         lead: "This is a test message. Nothing is wrong.".to_owned(),

@@ -17,58 +17,58 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
-const PERIOD: Duration = Duration::from_secs(60);
+const PING_INTERVAL: Duration = Duration::from_secs(60);
 /// Delay before the first health check, which gives background tasks time to start.
-const START: Duration = Duration::from_secs(3);
+const STARTUP_DELAY: Duration = Duration::from_secs(3);
 /// Delay before retrying after a ping failed or was skipped.
-const AGAIN: Duration = Duration::from_secs(15);
-const CALL: Duration = Duration::from_secs(20);
+const RETRY_DELAY: Duration = Duration::from_secs(15);
+const PING_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Pings the watchdog periodically until `stop` is cancelled.
 pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let mut pause = START;
-    while stop.run_until_cancelled(tokio::time::sleep(pause)).await.is_some() {
-        pause = match beat(&shared).await {
-            Ok(()) => PERIOD,
+    let mut delay = STARTUP_DELAY;
+    while stop.run_until_cancelled(tokio::time::sleep(delay)).await.is_some() {
+        delay = match ping_if_healthy(&shared).await {
+            Ok(()) => PING_INTERVAL,
             Err(why) => {
                 warn!(why, "the watchdog was not called");
-                AGAIN
+                RETRY_DELAY
             }
         };
     }
 }
 
-async fn beat(shared: &Shared) -> Result<(), String> {
+async fn ping_if_healthy(shared: &Shared) -> Result<(), String> {
     let settings = shared.settings();
     let url = settings.watchdog.url.expose();
     if url.is_empty() {
         return Ok(());
     }
 
-    let pulse = read(shared).await.map_err(|error| format!("the database: {error}"))?;
-    if let Some(why) = stall_reason(&pulse) {
-        return Err(why.to_owned());
+    let health = load_pipeline_health(shared).await.map_err(|error| format!("the database: {error}"))?;
+    if let Some(reason) = stall_reason(&health) {
+        return Err(reason.to_owned());
     }
 
     // The operator configured this URL, so its address is exempt from the egress rules.
     let connector =
         Connector::new(Vec::new(), &settings.egress, shared.roots()).map_err(NotifyError::Tls);
-    let connector = connector.map_err(|error| error.to_string())?.for_operators_server();
-    match tokio::time::timeout(CALL, http::get(&connector, url)).await {
+    let connector = connector.map_err(|error| error.to_string())?.for_operator();
+    match tokio::time::timeout(PING_TIMEOUT, http::get(&connector, url)).await {
         Ok(Ok(status)) if status.is_success() => Ok(()),
         Ok(Ok(status)) => Err(format!("it answered {status}")),
-        Ok(Err(why)) => Err(why),
-        Err(_) => Err(format!("no answer within {} s", CALL.as_secs())),
+        Ok(Err(error)) => Err(error),
+        Err(_) => Err(format!("no answer within {} s", PING_TIMEOUT.as_secs())),
     }
 }
 
-async fn read(shared: &Shared) -> Result<PipelineHealth, StoreError> {
+async fn load_pipeline_health(shared: &Shared) -> Result<PipelineHealth, StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let pulse = pulse::load(&mut tx, now).await?;
+    let health = pulse::load(&mut tx, now).await?;
     tx.commit().await?;
 
-    let last = &shared.metrics.task_last_success_timestamp_seconds;
-    let sent_at = last.with_label_values(&["delivery"]).get() * 1_000.0;
-    Ok(PipelineHealth { outbox_age: clock::wall() - Timestamp::from_millis(sent_at as i64), ..pulse })
+    let last_success = &shared.metrics.task_last_success_timestamp_seconds;
+    let sent_at = last_success.with_label_values(&["delivery"]).get() * 1_000.0;
+    Ok(PipelineHealth { outbox_age: clock::wall() - Timestamp::from_millis(sent_at as i64), ..health })
 }

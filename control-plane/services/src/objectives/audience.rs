@@ -18,12 +18,12 @@ pub struct Audience<'a> {
     recipients: &'a RecipientResolver,
     channels: BTreeSet<ChannelId>,
     /// Channels that were notified of an outage that did not reach the whole audience.
-    informed: BTreeSet<ChannelId>,
+    notified_channels: BTreeSet<ChannelId>,
 }
 
 impl<'a> Audience<'a> {
     /// Collects the channels that receive the SLO's alerts at any severity.
-    pub fn of(spec: &ObjectiveSpec, recipients: &'a RecipientResolver) -> Self {
+    pub fn new(spec: &ObjectiveSpec, recipients: &'a RecipientResolver) -> Self {
         let facts = |severity| IncidentAttributes {
             subject: SubjectKind::Objective,
             name: spec.name.clone(),
@@ -33,31 +33,31 @@ impl<'a> Audience<'a> {
             scope: Scope::Global,
         };
         let channels = [Severity::Warning, Severity::Critical]
-            .map(|it| recipients.resolve(&spec.notify, &facts(it)));
+            .map(|severity| recipients.resolve(&spec.notify, &facts(severity)));
         Self {
             recipients,
             channels: channels.into_iter().flatten().collect(),
-            informed: BTreeSet::new(),
+            notified_channels: BTreeSet::new(),
         }
     }
 
     /// Returns a single-channel audience for each channel that was notified of an outage that other
     /// channels missed.
-    pub fn informed(&self) -> Vec<(ChannelId, Self)> {
-        let alone = |id: &ChannelId| {
-            (*id, Self { channels: [*id].into(), informed: BTreeSet::new(), ..*self })
+    pub fn split_notified_channels(&self) -> Vec<(ChannelId, Self)> {
+        let single_channel = |id: &ChannelId| {
+            (*id, Self { channels: [*id].into(), notified_channels: BTreeSet::new(), ..*self })
         };
-        self.informed.iter().map(alone).collect()
+        self.notified_channels.iter().map(single_channel).collect()
     }
 
     /// Sets [`OutageIncident::is_notified`] on each of `outages`, which is keyed by monitor ID.
-    pub(super) async fn judge(
+    pub(super) async fn mark_notified(
         &mut self,
         tx: &mut Tx,
         organisation: OrganisationId,
         outages: &mut BTreeMap<MonitorId, Vec<OutageIncident>>,
     ) -> Result<(), StoreError> {
-        let ids: Vec<IncidentId> = outages.values().flatten().map(|it| it.id).collect();
+        let ids: Vec<IncidentId> = outages.values().flatten().map(|outage| outage.id).collect();
         if ids.is_empty() {
             return Ok(());
         }
@@ -65,46 +65,46 @@ impl<'a> Audience<'a> {
         let stored = incidents::get_many(tx, organisation, ids.clone()).await?;
         // An outage suppressed by a parent monitor is listed in the parent's alert, so look up that
         // alert too.
-        let listed = stored.iter().filter(|it| !it.paged).filter_map(|it| it.group_id).collect();
-        let listing =
-            groups::get_many(tx, organisation, listed).await?.into_iter().filter(|it| !it.quiet);
-        let leads: BTreeMap<GroupId, IncidentId> =
-            listing.map(|it| (it.id, it.lead_incident_id)).collect();
+        let group_ids = stored.iter().filter(|incident| !incident.paged).filter_map(|incident| incident.group_id).collect();
+        let alerting_groups =
+            groups::get_many(tx, organisation, group_ids).await?.into_iter().filter(|group| !group.quiet);
+        let lead_by_group: BTreeMap<GroupId, IncidentId> =
+            alerting_groups.map(|group| (group.id, group.lead_incident_id)).collect();
         let receptions = alerts::load_delivery_statuses(
             tx,
             organisation,
-            ids.into_iter().chain(leads.values().copied()).collect(),
+            ids.into_iter().chain(lead_by_group.values().copied()).collect(),
         )
         .await?;
         let specs =
             monitors::latest_specs(tx, organisation, outages.keys().copied().collect()).await?;
-        let stored: BTreeMap<IncidentId, Incident> =
-            stored.into_iter().map(|it| (it.id, it)).collect();
+        let incidents_by_id: BTreeMap<IncidentId, Incident> =
+            stored.into_iter().map(|incident| (incident.id, incident)).collect();
 
         for (monitor, outage) in
-            outages.iter_mut().flat_map(|(id, all)| all.iter_mut().map(move |it| (id, it)))
+            outages.iter_mut().flat_map(|(id, monitor_outages)| monitor_outages.iter_mut().map(move |outage| (id, outage)))
         {
-            let Some(incident) = stored.get(&outage.id).filter(|it| !it.has_legacy_announcement())
+            let Some(incident) = incidents_by_id.get(&outage.id).filter(|incident| !incident.has_legacy_announcement())
             else {
                 continue;
             };
 
-            let lead = incident.group_id.and_then(|id| leads.get(&id)).unwrap_or(&incident.id);
-            let mut known = receptions.get(lead).cloned().unwrap_or_default();
+            let lead_id = incident.group_id.and_then(|id| lead_by_group.get(&id)).unwrap_or(&incident.id);
+            let mut status_by_channel = receptions.get(lead_id).cloned().unwrap_or_default();
             if outage.is_open
                 && let Some(spec) = specs.get(monitor)
             {
                 for channel in self.recipients.resolve(&spec.notify, &incident.match_attributes(Some(&spec.labels)))
                 {
-                    known.entry(channel).or_insert(AlertDeliveryStatus::Pending);
+                    status_by_channel.entry(channel).or_insert(AlertDeliveryStatus::Pending);
                 }
             }
 
-            let knows = |id: &&ChannelId| known.get(id).is_some_and(|it| *it != AlertDeliveryStatus::Failed);
-            let knowing: Vec<ChannelId> = self.channels.iter().filter(knows).copied().collect();
-            outage.is_notified = !knowing.is_empty() && knowing.len() == self.channels.len();
+            let was_notified = |id: &&ChannelId| status_by_channel.get(id).is_some_and(|status| *status != AlertDeliveryStatus::Failed);
+            let notified: Vec<ChannelId> = self.channels.iter().filter(was_notified).copied().collect();
+            outage.is_notified = !notified.is_empty() && notified.len() == self.channels.len();
             if !outage.is_notified {
-                self.informed.extend(knowing);
+                self.notified_channels.extend(notified);
             }
         }
         Ok(())

@@ -5,7 +5,7 @@ mod slow;
 
 pub use audience::Audience;
 
-use crate::limits::PASTS_READ;
+use crate::limits::HISTORY_BATCH_SIZE;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::objective::burn::MAX_BURN_WINDOW;
 use hyperverge_control_core::objective::{MemberHistory, ObjectiveHistory, ObjectiveSpec};
@@ -18,41 +18,41 @@ use std::ops::Range;
 /// Loads the combined history of an SLO's `members` within `range`.
 ///
 /// If `audience` is `None`, the returned history does not trigger alerts.
-pub async fn past(
+pub async fn load_history(
     store: &Store,
     organisation: OrganisationId,
     (spec, members): (&ObjectiveSpec, &[SelectedMonitor<'_>]),
     range: &Range<Timestamp>,
     mut audience: Option<&mut Audience<'_>>,
 ) -> Result<ObjectiveHistory, StoreError> {
-    let (mut whole, recent) = (ObjectiveHistory::default(), range.end - MAX_BURN_WINDOW..range.end);
-    for some in members.chunks(PASTS_READ) {
-        let ids = Vec::from_iter(some.iter().map(|it| it.monitor.id));
+    let (mut combined, recent) = (ObjectiveHistory::default(), range.end - MAX_BURN_WINDOW..range.end);
+    for batch in members.chunks(HISTORY_BATCH_SIZE) {
+        let ids = Vec::from_iter(batch.iter().map(|member| member.monitor.id));
         let mut tx = store.read().await?;
-        let mut pasts = pasts::load(&mut tx, organisation, &ids, range).await?;
+        let mut histories = pasts::load(&mut tx, organisation, &ids, range).await?;
         let mut incidents = pasts::outage_incidents(&mut tx, organisation, &ids, &recent).await?;
         if let Some(audience) = &mut audience {
-            audience.judge(&mut tx, organisation, &mut incidents).await?;
+            audience.mark_notified(&mut tx, organisation, &mut incidents).await?;
         }
         let mut suppressed = suppressions::suppressed_periods(&mut tx, organisation, ids, &recent).await?;
         drop(tx);
 
-        let mut parts = vec![whole];
-        for member in some {
+        let mut parts = vec![combined];
+        for member in batch {
             let monitor = member.monitor.id;
             let slow = match spec.latency {
                 Some(limit) => {
-                    let key = SlowDayKey {
+                    let cache_key = SlowDayKey {
                         organisation,
                         monitor,
                         limit: TimeDelta::from_millis(limit.as_millis() as i64),
                     };
-                    Some(slow::timeline(store, key, range).await?)
+                    Some(slow::load_timeline(store, cache_key, range).await?)
                 }
                 None => None,
             };
             let member = MemberHistory {
-                history: pasts.remove(&monitor).unwrap_or_default(),
+                history: histories.remove(&monitor).unwrap_or_default(),
                 slow,
                 selected: member.time_ranges(),
                 suppressed: suppressed.remove(&monitor).unwrap_or_default(),
@@ -60,8 +60,8 @@ pub async fn past(
             };
             parts.push(ObjectiveHistory::from_member(spec, member, range.end));
         }
-        whole = ObjectiveHistory::merge_worst(&parts);
+        combined = ObjectiveHistory::merge_worst(&parts);
     }
 
-    Ok(whole)
+    Ok(combined)
 }

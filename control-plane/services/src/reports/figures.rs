@@ -26,12 +26,12 @@ impl From<TimeSpent> for TimeByVerdict {
     fn from(time: TimeSpent) -> Self {
         Self {
             uptime: time.uptime(),
-            up: seconds(time.up),
-            degraded: seconds(time.degraded),
-            down: seconds(time.down),
-            unknown: seconds(time.unknown),
-            maintenance: seconds(time.maintenance),
-            excluded: (time.excluded > TimeDelta::ZERO).then(|| seconds(time.excluded)),
+            up: to_seconds(time.up),
+            degraded: to_seconds(time.degraded),
+            down: to_seconds(time.down),
+            unknown: to_seconds(time.unknown),
+            maintenance: to_seconds(time.maintenance),
+            excluded: (time.excluded > TimeDelta::ZERO).then(|| to_seconds(time.excluded)),
         }
     }
 }
@@ -48,8 +48,8 @@ pub struct CheckCounts {
 
 impl CheckCounts {
     pub fn new((total, failed): (u64, u64)) -> Self {
-        let millionths = ((total - failed) * 1_000_000).checked_div(total);
-        Self { good_share: millionths.map(|good| good as f64 / 1e6), total, failed }
+        let success_ppm = ((total - failed) * 1_000_000).checked_div(total);
+        Self { good_share: success_ppm.map(|ppm| ppm as f64 / 1e6), total, failed }
     }
 }
 
@@ -68,7 +68,7 @@ impl From<&Histogram> for ReportChecks {
     fn from(checks: &Histogram) -> Self {
         let counts = CheckCounts::new((checks.success_count() + checks.failed, checks.failed));
         let [p50_ms, p95_ms, p99_ms] = [0.5, 0.95, 0.99]
-            .map(|share| checks.quantile(share).map(|us| us.as_micros() as f64 / 1e3));
+            .map(|quantile| checks.quantile(quantile).map(|micros| micros.as_micros() as f64 / 1e3));
         Self { counts, p50_ms, p95_ms, p99_ms }
     }
 }
@@ -89,7 +89,8 @@ impl ReportRegion {
 /// Statistics for a monitor or a group of monitors. For a group, durations are summed, so the
 /// uptime is the group's average.
 #[derive(Debug, Serialize, ToSchema)]
-pub(super) struct ReportFigures {
+#[schema(as = ReportFigures)]
+pub(super) struct ReportStats {
     pub(super) monitors: usize,
     pub(super) time: TimeByVerdict,
     /// The time spent in each verdict before corrections are applied.
@@ -105,9 +106,9 @@ pub(super) struct ReportFigures {
     pub(super) mean_seconds_to_recover: Option<f64>,
 }
 
-impl ReportFigures {
+impl ReportStats {
     /// Returns the total time covered, summed over all monitors.
-    pub(super) fn seconds(&self) -> f64 {
+    pub(super) fn total_seconds(&self) -> f64 {
         let TimeByVerdict { up, degraded, down, unknown, maintenance, excluded, .. } = self.time;
         up + degraded
             + down
@@ -118,21 +119,21 @@ impl ReportFigures {
     }
 }
 
-impl From<&ReportTotals> for ReportFigures {
+impl From<&ReportTotals> for ReportStats {
     fn from(tally: &ReportTotals) -> Self {
         Self {
             monitors: tally.monitor_count,
             time: tally.time_spent.into(),
             measured: tally.measured.into(),
-            unchecked_seconds: seconds(tally.unchecked),
+            unchecked_seconds: to_seconds(tally.unchecked),
             checks: (&tally.checks).into(),
             outages: tally.outage_count,
-            mean_seconds_to_acknowledge: tally.time_to_acknowledge.mean().map(seconds),
-            mean_seconds_to_recover: tally.time_to_recover.mean().map(seconds),
+            mean_seconds_to_acknowledge: tally.time_to_acknowledge.mean().map(to_seconds),
+            mean_seconds_to_recover: tally.time_to_recover.mean().map(to_seconds),
         }
     }
 }
 
-pub(super) fn seconds(ms: TimeDelta) -> f64 {
+pub(super) fn to_seconds(ms: TimeDelta) -> f64 {
     ms.as_secs_f64()
 }

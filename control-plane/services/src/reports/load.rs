@@ -17,7 +17,7 @@ pub(super) struct LoadedMonitor<'a> {
     pub(super) title: Option<String>,
     /// The monitor's target at the end of the period.
     pub(super) target: Option<String>,
-    pub(super) past: MonitorHistory,
+    pub(super) history: MonitorHistory,
     pub(super) incidents: Vec<OutageIncident>,
     pub(super) checks: Vec<RegionChecks>,
 }
@@ -30,7 +30,7 @@ pub(super) struct RegionChecks {
     pub(super) histogram: Histogram,
 }
 
-pub(super) async fn monitors<'a>(
+pub(super) async fn load_monitors<'a>(
     store: &Store,
     organisation: OrganisationId,
     members: &'a [SelectedMonitor<'a>],
@@ -38,39 +38,39 @@ pub(super) async fn monitors<'a>(
     checks_until: Option<Timestamp>,
 ) -> Result<Vec<LoadedMonitor<'a>>, StoreError> {
     let tx = &mut store.read().await?;
-    let ids = Vec::from_iter(members.iter().map(|it| it.monitor.id));
+    let ids = Vec::from_iter(members.iter().map(|member| member.monitor.id));
     // Read up to the current time, because an outage may end after the reporting period.
     let until_now = period.start..tx.now().await? + TimeDelta::MILLISECOND;
-    let mut pasts = pasts::load(tx, organisation, &ids, &until_now).await?;
+    let mut histories = pasts::load(tx, organisation, &ids, &until_now).await?;
     let mut incidents = pasts::outage_incidents(tx, organisation, &ids, period).await?;
-    let mut then = pasts::specs_before(tx, organisation, &ids, period.end).await?;
-    let mut present = monitors::latest_specs(tx, organisation, ids.clone()).await?;
+    let mut specs_at_end = pasts::specs_before(tx, organisation, &ids, period.end).await?;
+    let mut current_specs = monitors::latest_specs(tx, organisation, ids.clone()).await?;
     let all_series = series::list_for_monitors(tx, organisation, ids).await?;
 
-    let (mut loaded, mut wanted, mut owners) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut loaded, mut queries, mut query_owners) = (Vec::new(), Vec::new(), Vec::new());
     for member in members {
         let id = &member.monitor.id;
-        for series in all_series.iter().filter(|it| it.monitor_id == *id) {
+        for series in all_series.iter().filter(|series| series.monitor_id == *id) {
             let until = checks_until.unwrap_or(period.end);
             for (time, _) in member.periods.iter().filter(|(time, _)| time.start < until) {
-                wanted.push((series.id, time.start..time.end.min(until)));
-                owners.push((loaded.len(), series, time.start));
+                queries.push((series.id, time.start..time.end.min(until)));
+                query_owners.push((loaded.len(), series, time.start));
             }
         }
         loaded.push(LoadedMonitor {
             member,
-            title: present.remove(id).and_then(|spec| spec.title),
-            target: then.remove(id).map(|spec| spec.target),
-            past: pasts.remove(id).unwrap_or_default(),
+            title: current_specs.remove(id).and_then(|spec| spec.title),
+            target: specs_at_end.remove(id).map(|spec| spec.target),
+            history: histories.remove(id).unwrap_or_default(),
             incidents: incidents.remove(id).unwrap_or_default(),
             checks: Vec::new(),
         });
     }
 
-    let histograms = durations::load_histograms(tx, &wanted).await?;
-    for ((place, series, starts_at), histogram) in owners.into_iter().zip(histograms) {
+    let histograms = durations::load_histograms(tx, &queries).await?;
+    for ((index, series, starts_at), histogram) in query_owners.into_iter().zip(histograms) {
         if histogram != Histogram::default() {
-            loaded[place].checks.push(RegionChecks {
+            loaded[index].checks.push(RegionChecks {
                 region: series.region.clone(),
                 starts_at,
                 histogram,

@@ -13,15 +13,15 @@ mod public;
 mod sums;
 mod text;
 
-pub use csv::{CsvTable, csv};
+pub use csv::{CsvTable, render_csv};
 pub use figures::{CheckCounts, TimeByVerdict};
-pub use html::{STYLE, html};
-pub use mail::{mail_html, mail_text};
+pub use html::{STYLE, render_html};
+pub use mail::{render_email_html, render_email_text};
 pub use model::Report;
 
 use crate::limits::{
-    MIN_COMPACTION_AGE, COMPACTION_INTERVAL, PASTS_READ, REPORT_MONITORS, REPORT_READERS,
-    REPORTS_AT_ONCE,
+    MIN_COMPACTION_AGE, COMPACTION_INTERVAL, HISTORY_BATCH_SIZE, MAX_REPORT_MONITORS, CONNECTIONS_PER_REPORT,
+    MAX_CONCURRENT_REPORTS,
 };
 use crate::objectives;
 use futures_util::future::BoxFuture;
@@ -41,10 +41,10 @@ use hyperverge_protocol::problem::FieldProblem;
 use model::ReportObjective;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use sums::Sums;
+use sums::ReportBuilder;
 use tokio::sync::Semaphore;
 
-static PLACES: Semaphore = Semaphore::const_new(REPORTS_AT_ONCE);
+static REPORT_PERMITS: Semaphore = Semaphore::const_new(MAX_CONCURRENT_REPORTS);
 
 /// The period, monitors and options for a report.
 #[derive(Debug)]
@@ -58,11 +58,11 @@ pub struct ReportRequest {
     pub title: Option<String>,
     pub is_public: bool,
     /// If the report has more monitors than this, its check statistics omit the last few hours.
-    pub recent_monitors: usize,
+    pub max_monitors_for_recent_checks: usize,
 }
 
 impl ReportRequest {
-    pub fn of_schedule(schedule: ScheduleSpec, period: Range<Timestamp>) -> Self {
+    pub fn from_schedule(schedule: ScheduleSpec, period: Range<Timestamp>) -> Self {
         let calendar = schedule.calendar();
         let ScheduleSpec { monitors, labels, group_by, title, public: is_public, .. } = schedule;
         Self {
@@ -73,15 +73,15 @@ impl ReportRequest {
             group_by,
             title,
             is_public,
-            recent_monitors: REPORT_MONITORS,
+            max_monitors_for_recent_checks: MAX_REPORT_MONITORS,
         }
     }
 
     /// Returns the time after which checks are omitted, or `None` if all checks are included.
-    fn checks_until(&self, monitors: usize, now: Timestamp) -> Option<Timestamp> {
-        let packed_until = now - TimeDelta::from_std(MIN_COMPACTION_AGE + COMPACTION_INTERVAL);
-        let summarised_until = packed_until - packed_until % MIN_SUMMARY_STEP.to_millis();
-        (monitors > self.recent_monitors && packed_until < self.period.end)
+    fn checks_cutoff(&self, monitor_count: usize, now: Timestamp) -> Option<Timestamp> {
+        let compacted_until = now - TimeDelta::from_std(MIN_COMPACTION_AGE + COMPACTION_INTERVAL);
+        let summarised_until = compacted_until - compacted_until % MIN_SUMMARY_STEP.to_millis();
+        (monitor_count > self.max_monitors_for_recent_checks && compacted_until < self.period.end)
             .then_some(summarised_until)
     }
 
@@ -109,35 +109,35 @@ pub fn build<'a>(
     request: &'a ReportRequest,
 ) -> BoxFuture<'a, Result<Report, ReportError>> {
     Box::pin(async move {
-        let (_place, period) = (PLACES.acquire().await, &request.period);
+        let (_permit, period) = (REPORT_PERMITS.acquire().await, &request.period);
         let mut tx = store.read().await?;
-        let known = pasts::load_known_monitors(&mut tx, organisation, period.start).await?;
+        let known_monitors = pasts::load_known_monitors(&mut tx, organisation, period.start).await?;
         let name = organisations::name(&mut tx, organisation).await?;
         let name = name.filter(|name| name != organisations::DEFAULT_NAME).unwrap_or_default();
         let now = tx.now().await?;
         drop(tx);
 
-        let mut members = request.selection().select(&known, period);
-        if members.len() > REPORT_MONITORS {
-            let rule = format!("must select at most {REPORT_MONITORS} monitors");
-            return Err(ReportError::TooLarge(FieldProblem::new("label", rule)));
+        let mut members = request.selection().select(&known_monitors, period);
+        if members.len() > MAX_REPORT_MONITORS {
+            let message = format!("must select at most {MAX_REPORT_MONITORS} monitors");
+            return Err(ReportError::TooLarge(FieldProblem::new("label", message)));
         }
-        members.sort_by_key(|it| (it.latest_identity().name.clone(), it.monitor.id));
+        members.sort_by_key(|member| (member.latest_identity().name.clone(), member.monitor.id));
 
-        let mut sums = Sums::new(request, &members).map_err(ReportError::TooLarge)?;
-        let checks_until = request.checks_until(members.len(), now);
-        let read = |some| load::monitors(store, organisation, some, period, checks_until);
-        let batches = Vec::from_iter(members.chunks(PASTS_READ).map(read));
-        let mut batches = stream::iter(batches).buffered(REPORT_READERS);
+        let mut builder = ReportBuilder::new(request, &members).map_err(ReportError::TooLarge)?;
+        let checks_until = request.checks_cutoff(members.len(), now);
+        let load_batch = |batch| load::load_monitors(store, organisation, batch, period, checks_until);
+        let batches = Vec::from_iter(members.chunks(HISTORY_BATCH_SIZE).map(load_batch));
+        let mut batches = stream::iter(batches).buffered(CONNECTIONS_PER_REPORT);
         while let Some(batch) = batches.try_next().await? {
-            batch.iter().for_each(|monitor| sums.add(monitor));
+            batch.iter().for_each(|monitor| builder.add(monitor));
         }
 
-        let mut report = sums.finish(name, now);
+        let mut report = builder.finish(name, now);
         report.checks_until = checks_until.map(ApiTimestamp::from);
-        report.objectives = judge(store, organisation, (&known, &members), period).await?;
+        report.objectives = evaluate_objectives(store, organisation, (&known_monitors, &members), period).await?;
         if request.is_public {
-            public::remove_internals(&mut report);
+            public::redact(&mut report);
         }
         Ok(report)
     })
@@ -146,45 +146,45 @@ pub fn build<'a>(
 /// Evaluates the SLOs whose monitors and time ranges are fully covered by the report.
 ///
 /// Other SLOs are omitted because they may belong to a different customer.
-async fn judge(
+async fn evaluate_objectives(
     store: &Store,
     organisation: OrganisationId,
-    (known, reported): (&[KnownMonitor], &[SelectedMonitor<'_>]),
+    (known_monitors, report_members): (&[KnownMonitor], &[SelectedMonitor<'_>]),
     period: &Range<Timestamp>,
 ) -> Result<Vec<ReportObjective>, StoreError> {
-    let reported = BTreeMap::from_iter(reported.iter().map(|it| (it.monitor.id, it)));
+    let members_by_id = BTreeMap::from_iter(report_members.iter().map(|member| (member.monitor.id, member)));
     let is_reported =
-        |member: &SelectedMonitor<'_>| reported.get(&member.monitor.id).is_some_and(|it| it.covers(member));
-    let all: Vec<StoredObjective> =
+        |member: &SelectedMonitor<'_>| members_by_id.get(&member.monitor.id).is_some_and(|included| included.covers(member));
+    let stored_objectives: Vec<StoredObjective> =
         definitions::find(&mut store.read().await?, organisation, None).await?;
 
-    let mut judged = Vec::new();
-    for StoredObjective { spec, .. } in all {
-        let mut members = spec.selection().select(known, period);
-        members.retain(|it| is_reported(it) || it.monitor.existed_before(period.end));
+    let mut rows = Vec::new();
+    for StoredObjective { spec, .. } in stored_objectives {
+        let mut members = spec.selection().select(known_monitors, period);
+        members.retain(|member| is_reported(member) || member.monitor.existed_before(period.end));
         if members.is_empty() || !members.iter().all(is_reported) {
             continue;
         }
 
-        let past = objectives::past(store, organisation, (&spec, &members), period, None).await?;
-        let budget = Budget::from_timeline(&past.corrected, spec.target, period, period.end);
+        let history = objectives::load_history(store, organisation, (&spec, &members), period, None).await?;
+        let budget = Budget::from_timeline(&history.corrected, spec.target, period, period.end);
         if budget.time.known_time() == TimeDelta::ZERO
-            && !members.iter().any(|it| it.monitor.existed_before(period.end))
+            && !members.iter().any(|member| member.monitor.existed_before(period.end))
         {
             continue;
         }
 
-        judged.push(ReportObjective {
+        rows.push(ReportObjective {
             name: spec.name,
             title: spec.title,
             target: spec.target.percent(),
-            latency: spec.latency.map(|it| it.to_string()),
+            latency: spec.latency.map(|latency| latency.to_string()),
             count_maintenance: spec.count_maintenance,
-            budget: ErrorBudget::new(&budget, past.measured.time_spent(period.clone()).uptime()),
-            curve: budget.burn_down_curve(&past.corrected, period),
+            budget: ErrorBudget::new(&budget, history.measured.time_spent(period.clone()).uptime()),
+            curve: budget.burn_down_curve(&history.corrected, period),
         });
     }
 
-    judged.sort_by(|one, other| one.name.cmp(&other.name));
-    Ok(judged)
+    rows.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(rows)
 }

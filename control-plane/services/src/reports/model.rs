@@ -1,6 +1,6 @@
 //! The report data model, as returned by the API.
 
-use super::figures::{ReportFigures, ReportRegion, TimeByVerdict, seconds};
+use super::figures::{ReportStats, ReportRegion, TimeByVerdict, to_seconds};
 use hyperverge_api_types::{CorrectedSpan, ErrorBudget, Timestamp as ApiTimestamp};
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::explain_reason;
@@ -29,7 +29,7 @@ pub struct Report {
     /// Only shown in the HTML page, so that the data for a past period is reproducible.
     #[serde(skip)]
     pub(super) created_at: ApiTimestamp,
-    pub(super) total: ReportFigures,
+    pub(super) total: ReportStats,
     pub(super) days: Vec<ReportDay>,
     /// The SLOs whose monitors are all included in the report, evaluated over the reporting period.
     pub(super) objectives: Vec<ReportObjective>,
@@ -82,7 +82,7 @@ pub(super) struct ReportMonitor {
     pub(super) target: Option<String>,
     pub(super) labels: BTreeMap<String, String>,
     pub(super) deleted_at: Option<ApiTimestamp>,
-    pub(super) figures: ReportFigures,
+    pub(super) figures: ReportStats,
     pub(super) regions: Vec<ReportRegion>,
     /// The monitor's uptime for each entry in the report's `days`.
     pub(super) days: Vec<Option<f64>>,
@@ -96,7 +96,7 @@ pub(super) struct ReportMonitor {
 pub(super) struct ReportGroup {
     pub(super) label: String,
     pub(super) value: String,
-    pub(super) figures: ReportFigures,
+    pub(super) figures: ReportStats,
 }
 
 /// An outage that overlaps the reporting period.
@@ -123,23 +123,23 @@ pub(super) struct ReportOutage {
 }
 
 impl ReportOutage {
-    pub(super) fn new((place, monitor): (usize, &str), outage: &ReportedOutage<'_>) -> Self {
+    pub(super) fn new((monitor_index, monitor): (usize, &str), outage: &ReportedOutage<'_>) -> Self {
         Self {
             monitor: monitor.to_owned(),
-            place,
+            place: monitor_index,
             started_at: ApiTimestamp::from(outage.range.start),
             ended_at: Some(outage.range.end)
                 .filter(|end| *end < Timestamp::MAX)
                 .map(ApiTimestamp::from),
-            counted_seconds: seconds(outage.downtime),
-            seconds_to_acknowledge: outage.acknowledged_after.map(seconds),
-            seconds_to_recover: outage.recovered_after.map(seconds),
+            counted_seconds: to_seconds(outage.downtime),
+            seconds_to_acknowledge: outage.acknowledged_after.map(to_seconds),
+            seconds_to_recover: outage.recovered_after.map(to_seconds),
             added: outage.is_manual,
             cause: outage
                 .incident
                 .and_then(|incident| incident.cause.as_deref())
                 .map(|cause| explain_reason(cause).into()),
-            incident: outage.incident.map(|it| it.id).map(IncidentId::as_uuid),
+            incident: outage.incident.map(|incident| incident.id).map(IncidentId::as_uuid),
         }
     }
 }

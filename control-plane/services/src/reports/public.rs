@@ -7,16 +7,16 @@ use std::collections::BTreeMap;
 
 /// Removes internal details, and replaces names with titles. Items without a title are numbered
 /// instead.
-pub(super) fn remove_internals(report: &mut Report) {
+pub(super) fn redact(report: &mut Report) {
     let numbered = report
         .regions
         .iter()
         .zip(1..)
-        .map(|(it, number)| (it.region.clone(), format!("Region {number}")));
-    let regions = BTreeMap::from_iter(numbered);
-    let of_monitors = report.monitors.iter_mut().flat_map(|monitor| &mut monitor.regions);
-    for row in of_monitors.chain(&mut report.regions) {
-        row.region = regions.get(&row.region).cloned().unwrap_or_default();
+        .map(|(row, number)| (row.region.clone(), format!("Region {number}")));
+    let region_aliases = BTreeMap::from_iter(numbered);
+    let monitor_regions = report.monitors.iter_mut().flat_map(|monitor| &mut monitor.regions);
+    for row in monitor_regions.chain(&mut report.regions) {
+        row.region = region_aliases.get(&row.region).cloned().unwrap_or_default();
     }
 
     for (monitor, number) in report.monitors.iter_mut().zip(1..) {
@@ -28,11 +28,11 @@ pub(super) fn remove_internals(report: &mut Report) {
         objective.name = objective.title.take().unwrap_or_else(|| format!("Objective {number}"));
     }
 
-    let name = |place: &usize| report.monitors[*place].name.clone();
+    let monitor_name = |index: &usize| report.monitors[*index].name.clone();
     for outage in &mut report.outages {
-        (outage.monitor, outage.cause, outage.incident) = (name(&outage.place), None, None);
+        (outage.monitor, outage.cause, outage.incident) = (monitor_name(&outage.place), None, None);
     }
     for correction in &mut report.corrections {
-        correction.monitors = correction.places.iter().map(name).collect();
+        correction.monitors = correction.places.iter().map(monitor_name).collect();
     }
 }

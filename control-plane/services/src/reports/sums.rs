@@ -4,7 +4,7 @@ use super::ReportRequest;
 use super::figures::ReportRegion;
 use super::load::LoadedMonitor;
 use super::model::{Report, ReportCorrection, ReportDay, ReportGroup, ReportMonitor, ReportOutage};
-use crate::limits::{REPORT_DEFAULT_GROUPS, REPORT_GROUPS, REPORT_OUTAGES};
+use crate::limits::{MAX_DEFAULT_REPORT_GROUPS, MAX_REPORT_GROUPS, MAX_REPORT_OUTAGES};
 use hyperverge_api_types::Timestamp as ApiTimestamp;
 use hyperverge_control_core::ids::CorrectionId;
 use hyperverge_control_core::report::{ReportTotals, select_group_labels, count_label_values, list_outages};
@@ -16,11 +16,11 @@ use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-const TITLE: &str = "Availability report";
+const DEFAULT_TITLE: &str = "Availability report";
 
 /// Builds a report one monitor at a time.
 #[derive(Debug)]
-pub(super) struct Sums<'a> {
+pub(super) struct ReportBuilder<'a> {
     request: &'a ReportRequest,
     /// The label keys to group monitors by.
     labels: Vec<&'a str>,
@@ -34,22 +34,22 @@ pub(super) struct Sums<'a> {
     corrections: BTreeMap<(Timestamp, CorrectionId), ReportCorrection>,
 }
 
-impl<'a> Sums<'a> {
+impl<'a> ReportBuilder<'a> {
     pub(super) fn new(
         request: &'a ReportRequest,
         members: &[SelectedMonitor<'a>],
     ) -> Result<Self, FieldProblem> {
-        let values = count_label_values(members);
+        let value_counts = count_label_values(members);
         let labels = match request.group_by.as_deref() {
-            Some(label) if values.get(label).is_some_and(|count| *count > REPORT_GROUPS) => {
+            Some(label) if value_counts.get(label).is_some_and(|count| *count > MAX_REPORT_GROUPS) => {
                 return Err(FieldProblem::new(
                     "group_by",
-                    format!("must be a label with at most {REPORT_GROUPS} values"),
+                    format!("must be a label with at most {MAX_REPORT_GROUPS} values"),
                 ));
             }
             Some(label) => vec![label],
             None if request.is_public => Vec::new(),
-            None => select_group_labels(&values, REPORT_DEFAULT_GROUPS),
+            None => select_group_labels(&value_counts, MAX_DEFAULT_REPORT_GROUPS),
         };
 
         let days = request.calendar.split_into_days(&request.period).into_iter();
@@ -69,29 +69,29 @@ impl<'a> Sums<'a> {
 
     pub(super) fn add(&mut self, monitor: &LoadedMonitor<'a>) {
         let (member, times) = (monitor.member, monitor.member.time_ranges());
-        let mut own = ReportTotals::default();
-        tally(&mut own, monitor, &times);
-        if own.time_spent == TimeSpent::default()
+        let mut monitor_tally = ReportTotals::default();
+        add_to_tally(&mut monitor_tally, monitor, &times);
+        if monitor_tally.time_spent == TimeSpent::default()
             && !member.monitor.existed_before(self.request.period.end)
         {
             return;
         }
 
-        tally(&mut self.total, monitor, &times);
+        add_to_tally(&mut self.total, monitor, &times);
         for label in &self.labels {
             for (value, times) in member.ranges_by_label_value(label) {
-                tally(self.groups.entry((label, value)).or_default(), monitor, &times);
+                add_to_tally(self.groups.entry((label, value)).or_default(), monitor, &times);
             }
         }
 
         let mut regions: BTreeMap<String, Histogram> = BTreeMap::new();
         for checks in &monitor.checks {
-            for all in [&mut regions, &mut self.regions] {
-                all.entry(checks.region.clone()).or_default().merge(&checks.histogram);
+            for histograms in [&mut regions, &mut self.regions] {
+                histograms.entry(checks.region.clone()).or_default().merge(&checks.histogram);
             }
         }
 
-        let timeline = monitor.past.corrected_timeline().restrict_to(&times);
+        let timeline = monitor.history.corrected_timeline().restrict_to(&times);
         let days = self.days.iter_mut().map(|(day, sum)| {
             let time = timeline.time_spent(day.clone());
             *sum += time;
@@ -106,7 +106,7 @@ impl<'a> Sums<'a> {
             target: monitor.target.clone(),
             labels: member.latest_identity().labels.clone(),
             deleted_at: member.monitor.deleted_at.map(ApiTimestamp::from),
-            figures: (&own).into(),
+            figures: (&monitor_tally).into(),
             regions: regions.into_iter().map(ReportRegion::new).collect(),
             days: day_times.iter().map(TimeSpent::uptime).collect(),
             day_times,
@@ -118,22 +118,22 @@ impl<'a> Sums<'a> {
     /// Records a monitor's outages and corrections. Must be called before the monitor's row is
     /// pushed.
     fn add_events(&mut self, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
-        let (place, name) = (self.monitors.len(), &monitor.member.latest_identity().name);
-        let found = list_outages(&monitor.past, &monitor.incidents, times);
-        self.outage_count += found.len();
-        let listed = found.iter().take(REPORT_OUTAGES - self.outages.len());
-        self.outages.extend(listed.map(|outage| ReportOutage::new((place, name), outage)));
+        let (monitor_index, name) = (self.monitors.len(), &monitor.member.latest_identity().name);
+        let monitor_outages = list_outages(&monitor.history, &monitor.incidents, times);
+        self.outage_count += monitor_outages.len();
+        let listed = monitor_outages.iter().take(MAX_REPORT_OUTAGES - self.outages.len());
+        self.outages.extend(listed.map(|outage| ReportOutage::new((monitor_index, name), outage)));
 
-        for one in &monitor.past.corrections {
-            if times.iter().any(|time| !intersection(time, &one.time).is_empty()) {
-                let new = || ReportCorrection {
-                    span: one.into(),
+        for correction in &monitor.history.corrections {
+            if times.iter().any(|time| !intersection(time, &correction.time).is_empty()) {
+                let new_row = || ReportCorrection {
+                    span: correction.into(),
                     monitors: Vec::new(),
                     places: Vec::new(),
                 };
-                let row = self.corrections.entry((one.time.start, one.id)).or_insert_with(new);
+                let row = self.corrections.entry((correction.time.start, correction.id)).or_insert_with(new_row);
                 row.monitors.push(name.clone());
-                row.places.push(place);
+                row.places.push(monitor_index);
             }
         }
     }
@@ -146,14 +146,14 @@ impl<'a> Sums<'a> {
             day: calendar.to_local(day.start).date().to_string(),
             time: time.into(),
         };
-        let group = |((label, value), tally): ((&str, &str), ReportTotals)| ReportGroup {
+        let group_row = |((label, value), tally): ((&str, &str), ReportTotals)| ReportGroup {
             label: label.into(),
             value: value.into(),
             figures: (&tally).into(),
         };
 
         Report {
-            title: title.clone().unwrap_or(TITLE.to_owned()),
+            title: title.clone().unwrap_or(DEFAULT_TITLE.to_owned()),
             organisation,
             period: calendar.describe(period),
             from: ApiTimestamp::from(period.start),
@@ -165,7 +165,7 @@ impl<'a> Sums<'a> {
             days: self.days.into_iter().map(day).collect(),
             objectives: Vec::new(),
             monitors: self.monitors,
-            labels: self.groups.into_iter().map(group).collect(),
+            labels: self.groups.into_iter().map(group_row).collect(),
             regions: self.regions.into_iter().map(ReportRegion::new).collect(),
             outages_left_out: self.outage_count - self.outages.len(),
             outages: self.outages,
@@ -174,9 +174,9 @@ impl<'a> Sums<'a> {
     }
 }
 
-fn tally(sum: &mut ReportTotals, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
-    sum.add_monitor(&monitor.past, &monitor.incidents, times);
-    let within =
-        monitor.checks.iter().filter(|it| times.iter().any(|time| time.contains(&it.starts_at)));
-    within.for_each(|it| sum.checks.merge(&it.histogram));
+fn add_to_tally(sum: &mut ReportTotals, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
+    sum.add_monitor(&monitor.history, &monitor.incidents, times);
+    let checks_in_range =
+        monitor.checks.iter().filter(|checks| times.iter().any(|time| time.contains(&checks.starts_at)));
+    checks_in_range.for_each(|checks| sum.checks.merge(&checks.histogram));
 }

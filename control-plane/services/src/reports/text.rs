@@ -1,53 +1,53 @@
 //! Formats report statistics for display.
 
-use super::figures::ReportFigures;
+use super::figures::ReportStats;
 use super::model::{Report, ReportObjective};
 use hyperverge_control_core::time::{Micros, TimeDelta};
 use hyperverge_control_core::time_text::{self, format_elapsed};
 
-const NEARLY_ALL: f64 = 0.99;
-const SMALLEST_SHARE: f64 = 0.000_01;
+const FULL_COVERAGE_THRESHOLD: f64 = 0.99;
+const MIN_DISPLAYED_RATIO: f64 = 0.000_01;
 /// Placeholder for a missing value.
-pub(super) const NONE: &str = "–";
+pub(super) const NO_VALUE: &str = "–";
 
 /// Describes how much of the period an SLO's result is based on. Returns `None` if coverage is
 /// nearly complete.
-pub(super) fn coverage(report: &Report, objective: &ReportObjective) -> Option<String> {
-    let counted = objective.budget.good_seconds + objective.budget.bad_seconds;
+pub(super) fn format_coverage(report: &Report, objective: &ReportObjective) -> Option<String> {
+    let counted_seconds = objective.budget.good_seconds + objective.budget.bad_seconds;
     let period = (report.to.0 - report.from.0) as f64 / 1e3;
-    let is_partial = counted > 0.0 && counted < period * NEARLY_ALL;
-    is_partial.then(|| format!("judged on {} of {}", duration(counted), duration(period)))
+    let is_partial = counted_seconds > 0.0 && counted_seconds < period * FULL_COVERAGE_THRESHOLD;
+    is_partial.then(|| format!("judged on {} of {}", format_duration(counted_seconds), format_duration(period)))
 }
 
 /// Formats an SLO's target, such as `99.9% up` or `99% within 300ms`.
-pub(super) fn promise(objective: &ReportObjective) -> String {
-    let good = objective.latency.as_ref().map_or("up".to_owned(), |it| format!("within {it}"));
+pub(super) fn format_target(objective: &ReportObjective) -> String {
+    let criterion = objective.latency.as_ref().map_or("up".to_owned(), |latency| format!("within {latency}"));
     let maintenance = if objective.count_maintenance { ", maintenance included" } else { "" };
-    format!("{}% {good}{maintenance}", objective.target)
+    format!("{}% {criterion}{maintenance}", objective.target)
 }
 
-pub(super) fn percent(share: Option<f64>) -> String {
-    share.map_or("no data".to_owned(), |share| time_text::format_percent(share, 3))
+pub(super) fn format_percent(ratio: Option<f64>) -> String {
+    ratio.map_or("no data".to_owned(), |ratio| time_text::format_percent(ratio, 3))
 }
 
 /// Formats `seconds` as a duration for a single monitor. For several monitors, uses a percentage of
 /// the row's total time, because summed durations are hard to interpret.
-pub(super) fn amount(row: &ReportFigures, seconds: f64) -> String {
-    match seconds / row.seconds() {
-        _ if row.monitors <= 1 || seconds == 0.0 => duration(seconds),
-        ..SMALLEST_SHARE => format!("<{}", percent(Some(SMALLEST_SHARE))),
-        share => percent(Some(share)),
+pub(super) fn format_time_spent(row: &ReportStats, seconds: f64) -> String {
+    match seconds / row.total_seconds() {
+        _ if row.monitors <= 1 || seconds == 0.0 => format_duration(seconds),
+        ..MIN_DISPLAYED_RATIO => format!("<{}", format_percent(Some(MIN_DISPLAYED_RATIO))),
+        ratio => format_percent(Some(ratio)),
     }
 }
 
-pub(super) fn duration(seconds: impl Into<Option<f64>>) -> String {
+pub(super) fn format_duration(seconds: impl Into<Option<f64>>) -> String {
     match seconds.into() {
-        None | Some(0.0) => NONE.to_owned(),
+        None | Some(0.0) => NO_VALUE.to_owned(),
         Some(..1.0) => "<1s".to_owned(),
         Some(seconds) => format_elapsed(TimeDelta::from_millis((seconds * 1e3) as i64)),
     }
 }
 
-pub(super) fn latency(ms: Option<f64>) -> String {
-    ms.map_or(NONE.to_owned(), |ms| time_text::format_latency(Micros::from_micros((ms * 1e3) as i64)))
+pub(super) fn format_latency(ms: Option<f64>) -> String {
+    ms.map_or(NO_VALUE.to_owned(), |ms| time_text::format_latency(Micros::from_micros((ms * 1e3) as i64)))
 }

@@ -1,7 +1,7 @@
 //! Reads secrets from AWS Secrets Manager, using only the explicitly configured credentials or
 //! role.
 
-use super::{Managers, SecretReadError, aws_role};
+use super::{SecretManagers, SecretReadError, aws_role};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::SecretsSettings;
 use hyperverge_protocol::egress::parse_url;
@@ -16,10 +16,10 @@ const HEADERS: [(&str, &str); 2] = [
     ("x-amz-target", "secretsmanager.GetSecretValue"),
 ];
 /// Maximum number of characters of an AWS error code to include in a message.
-pub(super) const ERROR_CHARS: usize = 100;
+pub(super) const MAX_ERROR_CHARS: usize = 100;
 
 #[derive(Default, Deserialize)]
-struct Answer {
+struct GetSecretValueResponse {
     #[serde(rename = "SecretString")]
     text: Option<String>,
     #[serde(rename = "__type", default)]
@@ -27,42 +27,42 @@ struct Answer {
 }
 
 /// Reads the current version of a secret. `id` is the secret's name or ARN.
-pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, SecretReadError> {
+pub(super) async fn read(managers: &SecretManagers, id: &str) -> Result<String, SecretReadError> {
     let settings = &managers.settings;
     let url = match settings.aws_url.as_str() {
         "" => parse_url(&format!("https://secretsmanager.{}.amazonaws.com/", settings.aws_region)),
         url => parse_url(url),
     };
     let url = url.map_err(SecretReadError::InvalidAwsUrl)?;
-    let keys = match settings.aws_role_arn.is_empty() {
-        true => configured_keys(settings),
-        false => managers.role_keys.get_or_init(|| aws_role::assume(managers)).await.clone()?,
+    let credentials = match settings.aws_role_arn.is_empty() {
+        true => static_credentials(settings),
+        false => managers.role_credentials.get_or_init(|| aws_role::assume_role(managers)).await.clone()?,
     };
 
     let body = json!({ "SecretId": id }).to_string().into_bytes();
-    let signed = sigv4::Request { method: "POST", url: &url, headers: HEADERS.into(), body: &body };
+    let signing_input = sigv4::Request { method: "POST", url: &url, headers: HEADERS.into(), body: &body };
     let mut request = http::Request::post(url.as_str());
-    let own = HEADERS.map(|(name, value)| (name, value.to_owned()));
+    let base_headers = HEADERS.map(|(name, value)| (name, value.to_owned()));
     for (name, value) in
-        own.into_iter().chain(sigv4::sign(&keys, &signed, clock::wall().as_millis()))
+        base_headers.into_iter().chain(sigv4::sign(&credentials, &signing_input, clock::wall().as_millis()))
     {
         request = request.header(name, value);
     }
 
     let response = managers.send(request.body(body)).await?;
-    let answer: Answer = serde_json::from_slice(response.body()).unwrap_or_default();
+    let parsed: GetSecretValueResponse = serde_json::from_slice(response.body()).unwrap_or_default();
     if !response.status().is_success() {
-        let error = excerpt(&answer.error, ERROR_CHARS);
+        let error = excerpt(&parsed.error, MAX_ERROR_CHARS);
         return Err(SecretReadError::AwsStatus {
             service: "AWS",
             status: response.status(),
             code: error,
         });
     }
-    answer.text.ok_or(SecretReadError::MissingSecretString)
+    parsed.text.ok_or(SecretReadError::MissingSecretString)
 }
 
-pub(super) fn configured_keys(settings: &SecretsSettings) -> AwsSigv4 {
+pub(super) fn static_credentials(settings: &SecretsSettings) -> AwsSigv4 {
     let token = settings.aws_session_token.expose().trim();
     AwsSigv4 {
         access_key_id: settings.aws_access_key_id.trim().to_owned(),

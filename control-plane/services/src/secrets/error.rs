@@ -1,6 +1,6 @@
 //! Errors from reading a secret from a secret manager.
 
-use crate::limits::SECRET_READ;
+use crate::limits::SECRET_READ_TIMEOUT;
 use http::StatusCode;
 use hyperverge_control_core::secrets::named::SecretValueError;
 use hyperverge_control_core::secrets::source::SelectKeyError;
@@ -15,7 +15,7 @@ pub enum SecretReadError {
     NotAllowed,
     #[error("the operator's `[secrets]` needs {0}")]
     MissingSettings(&'static str),
-    #[error("no answer within {} s", SECRET_READ.as_secs())]
+    #[error("no answer within {} s", SECRET_READ_TIMEOUT.as_secs())]
     Timeout,
     #[error("its value {0}")]
     InvalidValue(SecretValueError),

@@ -1,7 +1,7 @@
 //! Reads secrets from files on the control plane's host.
 
 use super::SecretReadError;
-use crate::limits::SECRET_FILE_BYTES;
+use crate::limits::MAX_SECRET_FILE_BYTES;
 use std::fs::{File, canonicalize};
 use std::io::{Error, Read};
 
@@ -11,26 +11,26 @@ use std::io::{Error, Read};
 /// mounts are fine, because their symlinks stay in the same directory.
 pub(super) async fn read(
     path: String,
-    granted: Option<Vec<String>>,
+    allowed_paths: Option<Vec<String>>,
 ) -> Result<String, SecretReadError> {
-    let reading = tokio::task::spawn_blocking(move || {
-        let real = canonicalize(path)?;
-        let is_within = |folder: &String| canonicalize(folder).is_ok_and(|it| real.starts_with(it));
-        if granted.is_some_and(|granted| !granted.iter().any(is_within)) {
+    let task = tokio::task::spawn_blocking(move || {
+        let resolved_path = canonicalize(path)?;
+        let is_within = |directory: &String| canonicalize(directory).is_ok_and(|root| resolved_path.starts_with(root));
+        if allowed_paths.is_some_and(|paths| !paths.iter().any(is_within)) {
             return Err(Error::other("a link leads out of the allowed folder"));
         }
 
         // Check the file type first, because opening a named pipe could block forever.
-        let metadata = real.metadata()?;
-        if !metadata.is_file() || metadata.len() > SECRET_FILE_BYTES {
+        let metadata = resolved_path.metadata()?;
+        if !metadata.is_file() || metadata.len() > MAX_SECRET_FILE_BYTES {
             return Err(Error::other(format!(
-                "it must be a file of at most {SECRET_FILE_BYTES} bytes"
+                "it must be a file of at most {MAX_SECRET_FILE_BYTES} bytes"
             )));
         }
 
         let mut text = String::new();
-        File::open(real)?.take(SECRET_FILE_BYTES).read_to_string(&mut text)?;
+        File::open(resolved_path)?.take(MAX_SECRET_FILE_BYTES).read_to_string(&mut text)?;
         Ok(text)
     });
-    reading.await.map_err(SecretReadError::io)?.map_err(SecretReadError::io)
+    task.await.map_err(SecretReadError::io)?.map_err(SecretReadError::io)
 }

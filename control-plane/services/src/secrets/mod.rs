@@ -11,10 +11,10 @@ mod settings;
 mod vault;
 
 pub use error::SecretReadError;
-pub use owners::{RenewError, renew_owners};
+pub use owners::{PropagateError, propagate_to_owners};
 pub use settings::{load_settings, read_settings};
 
-use crate::limits::SECRET_READ;
+use crate::limits::SECRET_READ_TIMEOUT;
 use crate::notify::{Connector, fetch_with};
 use futures_util::{StreamExt, stream};
 use hyperverge_control_base::settings::{SecretsSettings, Settings};
@@ -32,64 +32,64 @@ pub type SourceValues = BTreeMap<SecretSource, Result<String, SecretReadError>>;
 
 /// A client for the secret managers that the operator has configured.
 #[derive(Debug)]
-pub struct Managers {
+pub struct SecretManagers {
     settings: SecretsSettings,
     connector: Result<Connector, SecretReadError>,
     /// Cached AWS role credentials. They expire after an hour, so create a new client for each
     /// refresh.
-    role_keys: OnceCell<Result<AwsSigv4, SecretReadError>>,
+    role_credentials: OnceCell<Result<AwsSigv4, SecretReadError>>,
 }
 
-impl Managers {
+impl SecretManagers {
     pub fn new(settings: &Settings, roots: Arc<Roots>) -> Self {
         let connector = Connector::new(Vec::new(), &settings.egress, roots);
         let connector = connector
-            .map(|connector| connector.for_operators_server())
+            .map(|connector| connector.for_operator())
             .map_err(SecretReadError::io);
-        Self { settings: settings.secrets.clone(), connector, role_keys: OnceCell::new() }
+        Self { settings: settings.secrets.clone(), connector, role_credentials: OnceCell::new() }
     }
 
     /// Fetches the values of an organisation's secrets.
     ///
     /// Once a manager times out, its remaining secrets are skipped, so that an unresponsive manager
     /// costs only one timeout.
-    pub async fn values(
+    pub async fn fetch_all(
         &self,
         organisation: OrganisationId,
         sources: Vec<SecretSource>,
     ) -> SourceValues {
-        let late = std::sync::Mutex::new(Vec::new());
-        let is_late = |manager| late.lock().is_ok_and(|late| late.contains(&manager));
-        let value = |source: SecretSource| async {
-            let answer = match is_late(source.manager) {
+        let timed_out = std::sync::Mutex::new(Vec::new());
+        let has_timed_out = |manager| timed_out.lock().is_ok_and(|managers| managers.contains(&manager));
+        let fetch = |source: SecretSource| async {
+            let response = match has_timed_out(source.manager) {
                 true => None,
                 false => {
-                    tokio::time::timeout(SECRET_READ, self.value(organisation, &source)).await.ok()
+                    tokio::time::timeout(SECRET_READ_TIMEOUT, self.fetch_if_allowed(organisation, &source)).await.ok()
                 }
             };
-            if let (None, Ok(mut late)) = (&answer, late.lock()) {
-                late.push(source.manager);
+            if let (None, Ok(mut managers)) = (&response, timed_out.lock()) {
+                managers.push(source.manager);
             }
-            (source, answer.unwrap_or(Err(SecretReadError::Timeout)))
+            (source, response.unwrap_or(Err(SecretReadError::Timeout)))
         };
 
         stream::iter(sources)
-            .map(value)
-            .buffer_unordered(crate::limits::SECRET_READS)
+            .map(fetch)
+            .buffer_unordered(crate::limits::MAX_CONCURRENT_SECRET_READS)
             .collect()
             .await
     }
 
-    async fn value(
+    async fn fetch_if_allowed(
         &self,
         organisation: OrganisationId,
         source: &SecretSource,
     ) -> Result<String, SecretReadError> {
-        let granted = self.settings.granted_paths(organisation, source);
-        if granted.is_empty() {
+        let allowed_paths = self.settings.granted_paths(organisation, source);
+        if allowed_paths.is_empty() {
             return Err(SecretReadError::NotAllowed);
         }
-        let value = self.read(source, Some(granted)).await?;
+        let value = self.read(source, Some(allowed_paths)).await?;
         normalise_value(&value).map_err(SecretReadError::InvalidValue)
     }
 
@@ -100,13 +100,13 @@ impl Managers {
     async fn read(
         &self,
         source: &SecretSource,
-        granted: Option<Vec<String>>,
+        allowed_paths: Option<Vec<String>>,
     ) -> Result<String, SecretReadError> {
-        if let Some(keys) = self.settings.missing_settings(source.manager) {
-            return Err(SecretReadError::MissingSettings(keys));
+        if let Some(missing_keys) = self.settings.missing_settings(source.manager) {
+            return Err(SecretReadError::MissingSettings(missing_keys));
         }
         let content = match source.manager {
-            SecretManagerKind::File => file::read(source.path.clone(), granted).await?,
+            SecretManagerKind::File => file::read(source.path.clone(), allowed_paths).await?,
             SecretManagerKind::Vault => vault::read(self, &source.path).await?,
             SecretManagerKind::Aws => aws::read(self, &source.path).await?,
         };

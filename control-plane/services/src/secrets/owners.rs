@@ -12,11 +12,11 @@ use hyperverge_protocol::problem::FieldProblem;
 
 /// An error that prevents a secret update from being committed.
 #[derive(Debug, thiserror::Error)]
-pub enum RenewError {
+pub enum PropagateError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error("does not suit the {} {}, whose {problem}", owner.kind, owner.name)]
-    Unfit { owner: Owner, problem: FieldProblem },
+    InvalidForOwner { owner: Owner, problem: FieldProblem },
 }
 
 /// Validates an updated secret against every monitor and channel that uses it.
@@ -25,22 +25,22 @@ pub enum RenewError {
 /// changes by revision. Nothing is written if validation fails.
 ///
 /// The caller must hold the secret's lock, and should wake the planner after committing.
-pub async fn renew_owners(
+pub async fn propagate_to_owners(
     tx: &mut Tx,
     keys: &Keys,
     (organisation, secret): (OrganisationId, SecretId),
     has_new_value: bool,
-) -> Result<(), RenewError> {
+) -> Result<(), PropagateError> {
     let mut owners = uses::list_owners(tx, organisation, secret, i64::MAX).await?;
     // Use the same lock order as other transactions: monitors by ID, then channels.
     owners.sort_by_key(|owner| (owner.kind == "channel", owner.id));
 
     for owner in &owners {
-        renew(tx, keys, organisation, owner, false).await?;
+        propagate_to_owner(tx, keys, organisation, owner, false).await?;
     }
     if has_new_value {
         for owner in &owners {
-            renew(tx, keys, organisation, owner, true).await?;
+            propagate_to_owner(tx, keys, organisation, owner, true).await?;
         }
     }
     Ok(())
@@ -50,15 +50,15 @@ pub async fn renew_owners(
 ///
 /// Skips the owner if its other secrets can't be decrypted because their key was lost. It is
 /// updated when a user re-enters those secrets.
-async fn renew(
+async fn propagate_to_owner(
     tx: &mut Tx,
     keys: &Keys,
     organisation: OrganisationId,
     owner: &Owner,
-    writes: bool,
-) -> Result<(), RenewError> {
-    let unfit = |problems: Vec<FieldProblem>| match problems.into_iter().next() {
-        Some(problem) => Err(RenewError::Unfit { owner: owner.clone(), problem }),
+    should_write: bool,
+) -> Result<(), PropagateError> {
+    let reject_if_invalid = |problems: Vec<FieldProblem>| match problems.into_iter().next() {
+        Some(problem) => Err(PropagateError::InvalidForOwner { owner: owner.clone(), problem }),
         None => Ok(()),
     };
 
@@ -70,13 +70,13 @@ async fn renew(
     };
     let secrets = match uses::decrypt_secrets(tx, keys, organisation, owner.id).await {
         Err(StoreError::Column { .. }) => return Ok(()),
-        read => read?,
+        result => result?,
     };
 
     if let Some(monitor) = monitor
         && let Ok(spec) = monitor.decrypt_spec(keys, organisation)
     {
-        if writes {
+        if should_write {
             let (revision, now) = (monitor.revision + 1, tx.now().await?);
             return Ok(monitors::replace(
                 tx,
@@ -89,7 +89,7 @@ async fn renew(
             )
             .await?);
         }
-        return unfit(
+        return reject_if_invalid(
             substitute_monitor_secrets(&spec, &secrets)
                 .map_or_else(|problems| problems, |resolved| feasible::validate_tls_key(&resolved)),
         );
@@ -98,17 +98,17 @@ async fn renew(
     let Some(mut channel) = channel else { return Ok(()) };
     let Ok(config) = decrypt_config(keys, &channel) else { return Ok(()) };
     match resolve_channel_secrets(&config, &secrets) {
-        Ok(filled) if writes => {
+        Ok(resolved) if should_write => {
             (channel.config, channel.sealed_config) = encrypt_resolved_config(
                 keys,
                 (organisation, ChannelId::from_uuid(owner.id)),
                 &config,
-                &filled,
+                &resolved,
             )?;
             channel.revision += 1;
             channels::update(tx, &channel, channel.revision - 1).await?;
             Ok(())
         }
-        filled => unfit(filled.err().unwrap_or_default()),
+        result => reject_if_invalid(result.err().unwrap_or_default()),
     }
 }

@@ -1,7 +1,7 @@
 //! Loads the configuration, resolving settings that refer to a secret manager.
 
-use super::{Managers, SecretReadError};
-use crate::limits::SECRET_READ;
+use super::{SecretManagers, SecretReadError};
+use crate::limits::SECRET_READ_TIMEOUT;
 use hyperverge_control_base::settings::{LoadError, LoadedSettings, Settings, SettingsArgs, ConfigLoader};
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_trust::Roots;
@@ -11,8 +11,8 @@ use std::sync::Arc;
 pub fn read_settings(source: &ConfigLoader) -> Result<LoadedSettings, LoadError> {
     source.load(&|settings, source| {
         // Use a separate thread, because the caller may or may not be inside a Tokio runtime.
-        let read = std::thread::scope(|scope| scope.spawn(|| value(settings, source)).join());
-        Ok(read.unwrap_or(Err(SecretReadError::ThreadPanicked))?)
+        let result = std::thread::scope(|scope| scope.spawn(|| fetch_blocking(settings, source)).join());
+        Ok(result.unwrap_or(Err(SecretReadError::ThreadPanicked))?)
     })
 }
 
@@ -21,14 +21,14 @@ pub fn load_settings(args: &SettingsArgs) -> anyhow::Result<Settings> {
     Ok(read_settings(&args.source()?)?.into_result()?.0)
 }
 
-fn value(settings: &Settings, source: &SecretSource) -> Result<String, SecretReadError> {
+fn fetch_blocking(settings: &Settings, source: &SecretSource) -> Result<String, SecretReadError> {
     let roots = Roots::default().with_file(&settings.tls.ca_file).map_err(SecretReadError::io)?;
-    let managers = Managers::new(settings, Arc::new(roots.with_host_store()));
+    let managers = SecretManagers::new(settings, Arc::new(roots.with_host_store()));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(SecretReadError::io)?;
-    let read = runtime
-        .block_on(async { tokio::time::timeout(SECRET_READ, managers.read(source, None)).await });
+    let result = runtime
+        .block_on(async { tokio::time::timeout(SECRET_READ_TIMEOUT, managers.read(source, None)).await });
     // Shut down without waiting, so that a hung lookup can't block the caller.
     runtime.shutdown_background();
-    read.map_err(|_| SecretReadError::Timeout)?
+    result.map_err(|_| SecretReadError::Timeout)?
 }

@@ -5,7 +5,7 @@
 
 use super::span::Span;
 use super::{Exporter, IncidentEvent};
-use crate::limits::SPAN_CHECKS;
+use crate::limits::MAX_QUEUED_SPAN_CHECKS;
 use hyperverge_api_types::Word;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
@@ -24,7 +24,7 @@ use uuid::Uuid;
 
 const PHASES: [&str; 5] = ["resolve", "connect", "tls", "processing", "transfer"];
 
-type Names = BTreeMap<Uuid, String>;
+type NamesById = BTreeMap<Uuid, String>;
 
 #[derive(Debug)]
 pub(super) struct TracedCheck {
@@ -32,20 +32,20 @@ pub(super) struct TracedCheck {
     pub(super) origin: Origin,
     pub(super) row: NewResult,
     /// Start and end time of the transaction that stored the check.
-    pub(super) ingest: Range<SystemTime>,
+    pub(super) ingest_time: Range<SystemTime>,
     pub(super) events: Vec<IncidentEvent>,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct WaitingChecks(Mutex<Vec<TracedCheck>>);
+pub(super) struct PendingChecks(Mutex<Vec<TracedCheck>>);
 
-impl WaitingChecks {
+impl PendingChecks {
     /// Queues a check for export, or drops it if the queue is full.
     pub(super) fn push(&self, check: TracedCheck) {
-        let limit = if check.events.is_empty() { SPAN_CHECKS } else { 2 * SPAN_CHECKS };
-        let mut waiting = self.lock();
-        if waiting.len() < limit {
-            waiting.push(check);
+        let limit = if check.events.is_empty() { MAX_QUEUED_SPAN_CHECKS } else { 2 * MAX_QUEUED_SPAN_CHECKS };
+        let mut pending = self.lock();
+        if pending.len() < limit {
+            pending.push(check);
         }
     }
 
@@ -62,9 +62,9 @@ impl Exporter {
             return;
         }
 
-        let names = names(store, &checks).await.unwrap_or_else(|error| {
+        let names = load_names(store, &checks).await.unwrap_or_else(|error| {
             debug!(%error, "spans lack the names of monitors and regions");
-            Names::new()
+            NamesById::new()
         });
 
         // Export checks with incident events first, because later spans are dropped if the queue
@@ -78,13 +78,13 @@ impl Exporter {
     }
 }
 
-async fn names(store: &Store, checks: &[TracedCheck]) -> Result<Names, StoreError> {
+async fn load_names(store: &Store, checks: &[TracedCheck]) -> Result<NamesById, StoreError> {
     let mut monitors: BTreeMap<OrganisationId, Vec<MonitorId>> = BTreeMap::new();
     for check in checks {
         monitors.entry(check.origin.organisation_id).or_default().push(check.row.monitor_id);
     }
 
-    let (mut tx, mut names) = (store.read().await?, Names::new());
+    let (mut tx, mut names) = (store.read().await?, NamesById::new());
     for (organisation_id, ids) in monitors {
         names.extend(spans::load_names(&mut tx, organisation_id, ids).await?);
     }
@@ -92,50 +92,50 @@ async fn names(store: &Store, checks: &[TracedCheck]) -> Result<Names, StoreErro
 }
 
 impl TracedCheck {
-    fn export_root(&self, exporter: &Exporter, names: &Names) {
+    fn export_root(&self, exporter: &Exporter, names: &NamesById) {
         let Self { origin, row, .. } = self;
         let outcome = history::decode_outcome(row.outcome);
-        Span::new("check", self.context, None, time(row.started))
+        Span::new("check", self.context, None, system_time_from_micros(row.started))
             .kind(SpanKind::Client)
-            .with("hyperverge.organisation.id", origin.organisation_id.to_string())
-            .with("hyperverge.monitor.id", row.monitor_id.to_string())
-            .with_some("hyperverge.monitor.name", names.get(&row.monitor_id.as_uuid()).cloned())
-            .with_some("hyperverge.region", names.get(&origin.region_id.as_uuid()).cloned())
-            .with("hyperverge.agent.id", origin.agent_id.clone())
-            .with("hyperverge.check.confirmation", row.confirmation_index > 0)
-            .with("hyperverge.check.outcome", Word::from(outcome).to_string())
-            .with_some("hyperverge.check.reason", row.reason.clone())
-            .with_some("hyperverge.check.status", row.status)
+            .with_attribute("hyperverge.organisation.id", origin.organisation_id.to_string())
+            .with_attribute("hyperverge.monitor.id", row.monitor_id.to_string())
+            .with_optional_attribute("hyperverge.monitor.name", names.get(&row.monitor_id.as_uuid()).cloned())
+            .with_optional_attribute("hyperverge.region", names.get(&origin.region_id.as_uuid()).cloned())
+            .with_attribute("hyperverge.agent.id", origin.agent_id.clone())
+            .with_attribute("hyperverge.check.confirmation", row.confirmation_index > 0)
+            .with_attribute("hyperverge.check.outcome", Word::from(outcome).to_string())
+            .with_optional_attribute("hyperverge.check.reason", row.reason.clone())
+            .with_optional_attribute("hyperverge.check.status", row.status)
             .error(row.reason.as_deref().filter(|_| outcome == Outcome::Fail))
-            .end(exporter, time(row.ended));
+            .end(exporter, system_time_from_micros(row.ended));
     }
 
     /// Exports one span per phase. Results only store durations, so the phases are laid out back to
     /// back.
     fn export_phases(&self, exporter: &Exporter) {
-        let mut at_us = self.row.started;
+        let mut phase_start_us = self.row.started;
         for (name, duration_us) in PHASES.into_iter().zip(self.row.phases_us()) {
             let Some(duration_us) = duration_us else { continue };
-            Span::new(name, self.context.child(name.as_bytes()), Some(self.context), time(at_us))
-                .end(exporter, time(at_us + duration_us));
-            at_us += duration_us;
+            Span::new(name, self.context.child(name.as_bytes()), Some(self.context), system_time_from_micros(phase_start_us))
+                .end(exporter, system_time_from_micros(phase_start_us + duration_us));
+            phase_start_us += duration_us;
         }
     }
 
     fn export_ingest(&self, exporter: &Exporter) {
-        let (ingest, Range { start, end }) = (self.context.child(b"ingest"), self.ingest.clone());
+        let (ingest, Range { start, end }) = (self.context.child(b"ingest"), self.ingest_time.clone());
         Span::new("ingest", ingest, Some(self.context), start).end(exporter, end);
         for event in &self.events {
             let name = format!("incident {}", event.kind);
             Span::new(name, event.context(self.context), Some(ingest), start)
-                .with("hyperverge.incident.id", event.key.incident_id.to_string())
-                .with("hyperverge.incident.verdict", event.verdict.as_str())
-                .with("hyperverge.incident.scope", event.scope.as_str())
+                .with_attribute("hyperverge.incident.id", event.key.incident_id.to_string())
+                .with_attribute("hyperverge.incident.verdict", event.verdict.as_str())
+                .with_attribute("hyperverge.incident.scope", event.scope.as_str())
                 .end(exporter, end);
         }
     }
 }
 
-fn time(unix_us: TimestampMicros) -> SystemTime {
-    UNIX_EPOCH + Duration::from_micros(unix_us.as_micros().max(0).unsigned_abs())
+fn system_time_from_micros(unix: TimestampMicros) -> SystemTime {
+    UNIX_EPOCH + Duration::from_micros(unix.as_micros().max(0).unsigned_abs())
 }

@@ -24,12 +24,12 @@ pub(crate) struct DeliveryTrace {
 
 impl DeliveryTrace {
     /// Loads the trace context for a delivery. Returns `None` if delivery spans are not exported.
-    pub(crate) async fn read(
+    pub(crate) async fn load(
         tx: &mut Tx,
         exporter: Option<&Exporter>,
         delivery: &Delivery,
     ) -> Result<Option<Self>, StoreError> {
-        if !exporter.is_some_and(Exporter::samples_incidents) {
+        if !exporter.is_some_and(Exporter::should_sample_incidents) {
             return Ok(None);
         }
 
@@ -47,17 +47,17 @@ impl DeliveryTrace {
         delivery: &Delivery,
         kind: ChannelKind,
         error: Option<&'static str>,
-        took: Duration,
+        elapsed: Duration,
     ) {
         let now = clock::system_time();
-        Span::new(format!("notify {}", kind.as_str()), self.context, self.parent, now - took)
+        Span::new(format!("notify {}", kind.as_str()), self.context, self.parent, now - elapsed)
             .kind(SpanKind::Client)
-            .with("hyperverge.incident.id", delivery.notice.incident_id.to_string())
-            .with("hyperverge.channel.id", delivery.channel_id.to_string())
-            .with("hyperverge.delivery.id", delivery.id.to_string())
-            .with("hyperverge.delivery.kind", delivery.notice.kind.as_str())
-            .with("hyperverge.delivery.attempt", i64::from(delivery.attempts))
-            .with("hyperverge.delivery.result", error.unwrap_or("accepted"))
+            .with_attribute("hyperverge.incident.id", delivery.notice.incident_id.to_string())
+            .with_attribute("hyperverge.channel.id", delivery.channel_id.to_string())
+            .with_attribute("hyperverge.delivery.id", delivery.id.to_string())
+            .with_attribute("hyperverge.delivery.kind", delivery.notice.kind.as_str())
+            .with_attribute("hyperverge.delivery.attempt", i64::from(delivery.attempts))
+            .with_attribute("hyperverge.delivery.result", error.unwrap_or("accepted"))
             .error(error)
             .end(exporter, now);
     }

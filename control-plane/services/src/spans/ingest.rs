@@ -49,7 +49,7 @@ impl IncidentEvent {
 /// disabled.
 #[derive(Debug, Default)]
 pub struct StoredChecks {
-    is_exported: bool,
+    is_export_enabled: bool,
     batches: Vec<(Origin, Vec<NewResult>)>,
     /// Incident events, keyed by the trace ID of the check that caused them.
     events: BTreeMap<[u8; 16], Vec<IncidentEvent>>,
@@ -57,11 +57,11 @@ pub struct StoredChecks {
 
 impl StoredChecks {
     pub fn new(exporter: Option<&Exporter>) -> Self {
-        Self { is_exported: exporter.is_some_and(Exporter::samples_incidents), ..Self::default() }
+        Self { is_export_enabled: exporter.is_some_and(Exporter::should_sample_incidents), ..Self::default() }
     }
 
     pub fn add(&mut self, origin: Origin, rows: Vec<NewResult>) {
-        if self.is_exported && !origin.undated {
+        if self.is_export_enabled && !origin.undated {
             self.batches.push((origin, rows));
         }
     }
@@ -70,7 +70,7 @@ impl StoredChecks {
     ///
     /// The cause is the monitor's latest failure in this transaction, or its latest success if the
     /// event is a recovery.
-    pub async fn connect(
+    pub async fn link_events(
         &mut self,
         tx: &mut Tx,
         events: &[IncidentEvent],
@@ -93,7 +93,7 @@ impl StoredChecks {
             let cause =
                 checks.max_by_key(|(_, row)| (row.reason.is_none() == is_recovery, row.started));
             let Some((origin, row)) = cause else { continue };
-            let check = context(origin, row);
+            let check = derive_check_context(origin, row);
             self.events.entry(check.trace_id).or_default().push(*event);
             let traceparent = event.context(check).traceparent();
             by_organisation
@@ -110,14 +110,14 @@ impl StoredChecks {
 
     /// Queues the selected checks for export. Call this after committing, with the transaction's
     /// duration.
-    pub fn export(mut self, exporter: Option<&Exporter>, took: Duration) {
+    pub fn export(mut self, exporter: Option<&Exporter>, elapsed: Duration) {
         let Some(exporter) = exporter else { return };
         let now = clock::system_time();
         for (origin, rows) in self.batches {
             for row in rows {
-                let context = context(&origin, &row);
+                let context = derive_check_context(&origin, &row);
                 let events = self.events.remove(&context.trace_id).unwrap_or_default();
-                if events.is_empty() && !exporter.samples(context.trace_id, None) {
+                if events.is_empty() && !exporter.should_sample(context.trace_id, None) {
                     continue;
                 }
 
@@ -130,8 +130,8 @@ impl StoredChecks {
                 }
 
                 let row = NewResult { message: None, sample: None, details: None, ..row };
-                let (origin, ingest) = (origin.clone(), now - took..now);
-                exporter.checks.push(TracedCheck { context, origin, row, ingest, events });
+                let (origin, ingest_time) = (origin.clone(), now - elapsed..now);
+                exporter.checks.push(TracedCheck { context, origin, row, ingest_time, events });
             }
         }
     }
@@ -139,7 +139,7 @@ impl StoredChecks {
 
 /// Derives the trace context that the agent sent to the target. Checks that sent no `traceparent`
 /// header also get a context.
-fn context(origin: &Origin, row: &NewResult) -> TraceContext {
+fn derive_check_context(origin: &Origin, row: &NewResult) -> TraceContext {
     let seed = row.details.as_deref().and_then(TraceSeed::from_details).unwrap_or_else(|| {
         TraceSeed::new(
             row.monitor_id.as_uuid(),

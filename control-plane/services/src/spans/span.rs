@@ -35,7 +35,7 @@ impl Span {
                 false,
                 TraceState::NONE,
             ),
-            parent_span_id: parent.map_or(SpanId::INVALID, |it| SpanId::from_bytes(it.span_id)),
+            parent_span_id: parent.map_or(SpanId::INVALID, |parent| SpanId::from_bytes(parent.span_id)),
             parent_span_is_remote: false,
             span_kind: SpanKind::Internal,
             name: name.into(),
@@ -57,26 +57,26 @@ impl Span {
         self
     }
 
-    pub(super) fn with(self, key: &'static str, value: impl Into<Value>) -> Self {
-        self.with_some(key, Some(value))
+    pub(super) fn with_attribute(self, key: &'static str, value: impl Into<Value>) -> Self {
+        self.with_optional_attribute(key, Some(value))
     }
 
-    pub(super) fn with_some(mut self, key: &'static str, value: Option<impl Into<Value>>) -> Self {
+    pub(super) fn with_optional_attribute(mut self, key: &'static str, value: Option<impl Into<Value>>) -> Self {
         self.0.attributes.extend(value.map(|value| KeyValue::new(key, value)));
         self
     }
 
     /// Marks the span as failed if `error_type` is `Some`.
-    pub(super) fn error(mut self, word: Option<&str>) -> Self {
-        if word.is_some() {
+    pub(super) fn error(mut self, error_type: Option<&str>) -> Self {
+        if error_type.is_some() {
             self.0.status = Status::error("");
         }
-        self.with_some("error.type", word.map(str::to_owned))
+        self.with_optional_attribute("error.type", error_type.map(str::to_owned))
     }
 
-    pub(super) fn end(mut self, exporter: &Exporter, at: SystemTime) {
-        self.0.end_time = at.max(self.0.start_time);
-        exporter.queue(self.0);
+    pub(super) fn end(mut self, exporter: &Exporter, end_time: SystemTime) {
+        self.0.end_time = end_time.max(self.0.start_time);
+        exporter.enqueue(self.0);
     }
 }
 
@@ -90,8 +90,8 @@ pub(super) fn random_context(parent: Option<TraceContext>) -> TraceContext {
 /// needs.
 pub(super) fn parse_context(traceparent: &str) -> Option<(TraceContext, Context)> {
     let headers = HashMap::from([(TRACEPARENT.to_owned(), traceparent.to_owned())]);
-    let whole = TraceContextPropagator::new().extract(&headers);
-    let span = whole.span().span_context().clone();
+    let remote_context = TraceContextPropagator::new().extract(&headers);
+    let span = remote_context.span().span_context().clone();
     let (trace_id, span_id) = (span.trace_id().to_bytes(), span.span_id().to_bytes());
-    span.is_valid().then_some((TraceContext { trace_id, span_id }, whole))
+    span.is_valid().then_some((TraceContext { trace_id, span_id }, remote_context))
 }

@@ -1,6 +1,6 @@
 //! Renders a component's daily uptime bar.
 
-use super::html::percent;
+use super::html::format_percent;
 use super::post_marks;
 use hyperverge_control_core::status_page::{HISTORY_DAYS, DailyUptime, ComponentStatus, PageSnapshot};
 use hyperverge_protocol::date::utc;
@@ -10,10 +10,10 @@ use maud::{Markup, html};
 pub(super) const DAY_WIDTH: usize = 10;
 const HEIGHT: f64 = 44.0;
 /// Minimum height of an outage as a fraction of the bar, so that short outages stay visible.
-const LEAST: f64 = 0.35;
+const MIN_HEIGHT_RATIO: f64 = 0.35;
 
 /// Defines the mask drawn over every bar, with a rounded hole for each day.
-pub(super) fn grid() -> Markup {
+pub(super) fn render_mask() -> Markup {
     let hole = |day: i64| format!("M{} 2q0-2 2-2h4q2 0 2 2v40q0 2-2 2h-4q-2 0-2-2z", day * 10 + 1);
     let holes: String = (0..HISTORY_DAYS).map(hole).collect();
     html! {
@@ -24,21 +24,21 @@ pub(super) fn grid() -> Markup {
 }
 
 /// Renders a component's uptime bar. Narrow screens show only the most recent half.
-pub(super) fn days(standing: &PageSnapshot, part: &ComponentStatus) -> Markup {
-    let Some(uptime) = part.uptime.map(percent) else { return Markup::default() };
-    let placed: Vec<_> = part.days.iter().enumerate().collect();
+pub(super) fn render(status: &PageSnapshot, component: &ComponentStatus) -> Markup {
+    let Some(uptime) = component.uptime.map(format_percent) else { return Markup::default() };
+    let indexed_days: Vec<_> = component.days.iter().enumerate().collect();
     html! {
         div class="bar" {
             svg class="days" viewBox="0 0 900 44" preserveAspectRatio="none" role="img"
                 aria-label={ (uptime) " up in " (HISTORY_DAYS) " days" } {
                 rect width="900" height="44" {}
-                @for run in placed.split(|(_, day)| !day.is_unknown).filter(|run| !run.is_empty()) {
+                @for run in indexed_days.split(|(_, day)| !day.is_unknown).filter(|run| !run.is_empty()) {
                     rect class="none" x=(run[0].0 * DAY_WIDTH) width=(run.len() * DAY_WIDTH) height="44" { title { "No data" } }
                 }
-                @for (place, day) in &placed { (trouble(*place, day)) }
+                @for (index, day) in &indexed_days { (render_day(*index, day)) }
                 use href="#days" {}
             }
-            (post_marks::marks(standing, part))
+            (post_marks::render_markers(status, component))
         }
         div class="legend" {
             span class="wide" { (HISTORY_DAYS) " days ago" }
@@ -49,17 +49,17 @@ pub(super) fn days(standing: &PageSnapshot, part: &ComponentStatus) -> Markup {
     }
 }
 
-fn trouble(place: usize, day: &DailyUptime) -> Markup {
-    let block = |kind: &str, share: f64, words: &str| {
-        let height = (HEIGHT * (LEAST + (1.0 - LEAST) * share)).round();
+fn render_day(index: usize, day: &DailyUptime) -> Markup {
+    let block = |kind: &str, ratio: f64, label: &str| {
+        let height = (HEIGHT * (MIN_HEIGHT_RATIO + (1.0 - MIN_HEIGHT_RATIO) * ratio)).round();
         html! {
-            rect class=(kind) x=(place * DAY_WIDTH) y=(HEIGHT - height) width=(DAY_WIDTH) height=(height) {
-                title { (utc(day.starts_at.as_millis()).strftime("%-d %b")) ": " (words) }
+            rect class=(kind) x=(index * DAY_WIDTH) y=(HEIGHT - height) width=(DAY_WIDTH) height=(height) {
+                title { (utc(day.starts_at.as_millis()).strftime("%-d %b")) ": " (label) }
             }
         }
     };
     html! {
         @if day.degraded_fraction > 0.0 { (block("degraded", day.down_fraction + day.degraded_fraction, "degraded")) }
-        @if day.down_fraction > 0.0 { (block("down", day.down_fraction, &format!("{} up", percent(1.0 - day.down_fraction)))) }
+        @if day.down_fraction > 0.0 { (block("down", day.down_fraction, &format!("{} up", format_percent(1.0 - day.down_fraction)))) }
     }
 }

@@ -1,10 +1,10 @@
 //! An in-memory cache of rendered status pages. Each page is rendered at most once per
-//! [`STATUS_PAGE_AGE`], regardless of traffic.
+//! [`STATUS_PAGE_CACHE_TTL`], regardless of traffic.
 
-use super::own_host::Hosts;
-use super::response_times::KeptTimes;
-use super::{Form, PagePolicy, facts, feed, html};
-use crate::limits::{STATUS_PAGE_AGE, STATUS_PAGE_MAKING, STATUS_PAGES_KEPT};
+use super::own_host::CustomDomains;
+use super::response_times::CachedResponseTimes;
+use super::{PageFormat, PagePolicy, facts, feed, html};
+use crate::limits::{STATUS_PAGE_CACHE_TTL, STATUS_PAGE_BUILD_TIMEOUT, MAX_CACHED_STATUS_PAGES};
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -22,51 +22,51 @@ use std::time::Instant;
 
 /// A status page, rendered in every format.
 #[derive(Debug)]
-pub struct Made {
+pub struct RenderedPage {
     pub id: StatusPageId,
     pub page: StatusPage,
     pub policy: PagePolicy,
     /// The HTTP `ETag`, derived from the page's content.
-    pub tag: String,
+    pub etag: String,
     /// The uncompressed and gzipped body for each format, in the order of [`PageFormat::ALL`].
-    forms: Vec<(Bytes, Bytes)>,
-    times: KeptTimes,
+    bodies: Vec<(Bytes, Bytes)>,
+    response_times: CachedResponseTimes,
 }
 
-impl Made {
+impl RenderedPage {
     fn new(
         id: StatusPageId,
         page: StatusPage,
-        standing: &PageSnapshot,
-        times: KeptTimes,
+        status: &PageSnapshot,
+        response_times: CachedResponseTimes,
         public_url: &str,
     ) -> Self {
-        let forms = Form::ALL.map(|(form, _, _)| match form {
-            Form::Html => html::page(&page, (standing, &times.parts), public_url),
-            Form::Json => feed::json(standing, &times.parts),
-            Form::Atom => feed::atom(&page.url(public_url), standing),
-            Form::Badge => feed::badge(standing),
-            Form::Shields => feed::shields(standing),
+        let bodies = PageFormat::ALL.map(|(format, _, _)| match format {
+            PageFormat::Html => html::render_page(&page, (status, &response_times.by_component), public_url),
+            PageFormat::Json => feed::json(status, &response_times.by_component),
+            PageFormat::Atom => feed::atom(&page.url(public_url), status),
+            PageFormat::Badge => feed::badge(status),
+            PageFormat::Shields => feed::shields_json(status),
         });
-        let tag = format!("\"{}\"", hex::encode(&Sha256::digest(&forms[0])[..8]));
+        let etag = format!("\"{}\"", hex::encode(&Sha256::digest(&bodies[0])[..8]));
         Self {
-            policy: PagePolicy::of(&page.appearance),
+            policy: PagePolicy::from_appearance(&page.appearance),
             id,
             page,
-            times,
-            tag,
-            forms: forms.into_iter().map(|text| (text.clone().into(), packed(&text))).collect(),
+            response_times,
+            etag,
+            bodies: bodies.into_iter().map(|text| (text.clone().into(), gzip(&text))).collect(),
         }
     }
 
-    pub fn form(&self, format: Form) -> (Bytes, Bytes) {
+    pub fn body(&self, format: PageFormat) -> (Bytes, Bytes) {
         let index =
-            Form::ALL.iter().position(|(candidate, _, _)| *candidate == format).unwrap_or(0);
-        self.forms[index].clone()
+            PageFormat::ALL.iter().position(|(candidate, _, _)| *candidate == format).unwrap_or(0);
+        self.bodies[index].clone()
     }
 }
 
-fn packed(text: &str) -> Bytes {
+fn gzip(text: &str) -> Bytes {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
     // Writing to memory cannot fail.
     encoder.write_all(text.as_bytes()).ok();
@@ -76,13 +76,13 @@ fn packed(text: &str) -> Bytes {
 /// A cached page, with a lock that prevents concurrent rendering.
 #[derive(Debug, Default)]
 struct CacheEntry {
-    made: Mutex<Option<(Option<Arc<Made>>, Instant)>>,
-    making: tokio::sync::Mutex<()>,
+    rendered: Mutex<Option<(Option<Arc<RenderedPage>>, Instant)>>,
+    render_lock: tokio::sync::Mutex<()>,
 }
 
 impl CacheEntry {
-    fn last(&self) -> Option<(Option<Arc<Made>>, Instant)> {
-        self.made.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    fn cached(&self) -> Option<(Option<Arc<RenderedPage>>, Instant)> {
+        self.rendered.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
@@ -90,7 +90,7 @@ impl CacheEntry {
 #[derive(Debug, Default)]
 pub struct PageCache {
     pages: Mutex<HashMap<String, Arc<CacheEntry>>>,
-    hosts: RwLock<Hosts>,
+    hosts: RwLock<CustomDomains>,
 }
 
 impl PageCache {
@@ -102,53 +102,53 @@ impl PageCache {
         store: &Store,
         server: &ServerSettings,
         name: &str,
-    ) -> Result<Option<Arc<Made>>, StoreError> {
+    ) -> Result<Option<Arc<RenderedPage>>, StoreError> {
         let entry = self.entry(name);
-        let is_fresh = |at: Instant| clock::monotonic() - at < STATUS_PAGE_AGE;
-        let last = entry.last();
-        if let Some((made, _)) = last.clone().filter(|(_, at)| is_fresh(*at)) {
-            return Ok(made);
+        let is_fresh = |rendered_at: Instant| clock::monotonic() - rendered_at < STATUS_PAGE_CACHE_TTL;
+        let cached = entry.cached();
+        if let Some((page, _)) = cached.clone().filter(|(_, rendered_at)| is_fresh(*rendered_at)) {
+            return Ok(page);
         }
 
         // If another task is already rendering the page, serve the stale version instead of
         // waiting.
-        let _making = match last {
-            Some((made, _)) => match entry.making.try_lock() {
-                Ok(making) => making,
-                Err(_) => return Ok(made),
+        let _render_guard = match cached {
+            Some((page, _)) => match entry.render_lock.try_lock() {
+                Ok(guard) => guard,
+                Err(_) => return Ok(page),
             },
-            None => entry.making.lock().await,
+            None => entry.render_lock.lock().await,
         };
-        if let Some((made, _)) = entry.last().filter(|(_, at)| is_fresh(*at)) {
-            return Ok(made);
+        if let Some((page, _)) = entry.cached().filter(|(_, rendered_at)| is_fresh(*rendered_at)) {
+            return Ok(page);
         }
 
-        let made = match make(store, server, name, entry.last().and_then(|(made, _)| made)).await {
-            Ok(made) => made,
-            Err(error) => match entry.last() {
-                Some((old, _)) => {
+        let page = match load_and_render(store, server, name, entry.cached().and_then(|(page, _)| page)).await {
+            Ok(page) => page,
+            Err(error) => match entry.cached() {
+                Some((stale, _)) => {
                     warn!(%error, page = name, "a status page shows older data");
-                    old
+                    stale
                 }
                 None => return Err(error),
             },
         };
 
-        *entry.made.lock().unwrap_or_else(PoisonError::into_inner) =
-            Some((made.clone(), clock::monotonic()));
-        Ok(made)
+        *entry.rendered.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some((page.clone(), clock::monotonic()));
+        Ok(page)
     }
 
     /// Pre-renders every published page, so that pages stay available during a database outage.
     pub async fn refresh(&self, store: &Store, server: &ServerSettings) -> Result<(), StoreError> {
         let mut tx = store.read().await?;
         let pages = status_pages::names_by_host(&mut tx).await?;
-        let hosts = Hosts { pages, organisations: organisations::list_ids(&mut tx).await?.len() };
+        let hosts = CustomDomains { pages, organisation_count: organisations::list_ids(&mut tx).await?.len() };
         let names = status_pages::list_published_names(&mut tx).await?;
         drop(tx);
 
         *self.hosts.write().unwrap_or_else(PoisonError::into_inner) = hosts;
-        for name in names.into_iter().take(STATUS_PAGES_KEPT) {
+        for name in names.into_iter().take(MAX_CACHED_STATUS_PAGES) {
             self.get(store, server, &name).await?;
         }
         Ok(())
@@ -156,44 +156,44 @@ impl PageCache {
 
     /// Marks every page as stale, so that the next request re-renders it. Other replicas catch up
     /// when their own cache entries expire.
-    pub fn outdate(&self) {
-        let all = self.pages.lock().unwrap_or_else(PoisonError::into_inner);
-        for entry in all.values() {
-            let mut made = entry.made.lock().unwrap_or_else(PoisonError::into_inner);
-            if let Some((_, at)) = made.as_mut() {
-                *at = at.checked_sub(STATUS_PAGE_AGE).unwrap_or(*at);
+    pub fn invalidate(&self) {
+        let pages = self.pages.lock().unwrap_or_else(PoisonError::into_inner);
+        for entry in pages.values() {
+            let mut rendered = entry.rendered.lock().unwrap_or_else(PoisonError::into_inner);
+            if let Some((_, rendered_at)) = rendered.as_mut() {
+                *rendered_at = rendered_at.checked_sub(STATUS_PAGE_CACHE_TTL).unwrap_or(*rendered_at);
             }
         }
     }
 
-    pub(super) fn hosts(&self) -> RwLockReadGuard<'_, Hosts> {
+    pub(super) fn hosts(&self) -> RwLockReadGuard<'_, CustomDomains> {
         self.hosts.read().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn entry(&self, name: &str) -> Arc<CacheEntry> {
-        let mut all = self.pages.lock().unwrap_or_else(PoisonError::into_inner);
-        if all.len() >= STATUS_PAGES_KEPT && !all.contains_key(name) {
+        let mut pages = self.pages.lock().unwrap_or_else(PoisonError::into_inner);
+        if pages.len() >= MAX_CACHED_STATUS_PAGES && !pages.contains_key(name) {
             // Make room by evicting entries for names that have no page.
-            all.retain(|_, entry| matches!(entry.last(), Some((Some(_), _))));
+            pages.retain(|_, entry| matches!(entry.cached(), Some((Some(_), _))));
         }
-        all.entry(name.to_owned()).or_default().clone()
+        pages.entry(name.to_owned()).or_default().clone()
     }
 }
 
-async fn make(
+async fn load_and_render(
     store: &Store,
     server: &ServerSettings,
     name: &str,
-    last: Option<Arc<Made>>,
-) -> Result<Option<Arc<Made>>, StoreError> {
-    let found = tokio::time::timeout(STATUS_PAGE_MAKING, facts::standing_of(store, name)).await;
-    let found = found.map_err(|_| StoreError::NoWritableServer("no answer in time".to_owned()))??;
-    let Some((organisation, stored, standing)) = found else { return Ok(None) };
+    previous: Option<Arc<RenderedPage>>,
+) -> Result<Option<Arc<RenderedPage>>, StoreError> {
+    let result = tokio::time::timeout(STATUS_PAGE_BUILD_TIMEOUT, facts::published_page(store, name)).await;
+    let loaded = result.map_err(|_| StoreError::NoWritableServer("no answer in time".to_owned()))??;
+    let Some((organisation, stored, status)) = loaded else { return Ok(None) };
 
-    let times = match last.filter(|last| last.times.fit(&stored)) {
-        Some(last) => last.times.clone(),
-        None => KeptTimes::read(store, organisation, &stored).await,
+    let times = match previous.filter(|previous| previous.response_times.is_fresh_for(&stored)) {
+        Some(previous) => previous.response_times.clone(),
+        None => CachedResponseTimes::load(store, organisation, &stored).await,
     };
     let page = server.effective_page(&stored.page);
-    Ok(Some(Arc::new(Made::new(stored.id, page, &standing, times, &server.public_url))))
+    Ok(Some(Arc::new(RenderedPage::new(stored.id, page, &status, times, &server.public_url))))
 }

@@ -1,24 +1,24 @@
 //! Renders a component's uptime corrections, alongside its measured uptime.
 
-use super::html::{moment, percent};
+use super::html::{render_timestamp, format_percent};
 use hyperverge_control_core::status_page::ComponentStatus;
 use hyperverge_control_core::uptime::CorrectionKind;
 use maud::{Markup, html};
 
-const FORMAT: &str = "%-d %b, %H:%M UTC";
+const TIME_FORMAT: &str = "%-d %b, %H:%M UTC";
 
-pub(super) fn details(part: &ComponentStatus) -> Markup {
+pub(super) fn render(component: &ComponentStatus) -> Markup {
     html! {
-        @if !part.corrections.is_empty() {
+        @if !component.corrections.is_empty() {
             details class="corrections" {
-                summary { "Corrected. Measured uptime: " (part.measured_uptime.map_or("no data".to_owned(), percent)) }
-                @for one in &part.corrections {
+                summary { "Corrected. Measured uptime: " (component.measured_uptime.map_or("no data".to_owned(), format_percent)) }
+                @for correction in &component.corrections {
                     p {
-                        @match one.kind {
+                        @match correction.kind {
                             CorrectionKind::Exclude => "Not counted from ",
                             CorrectionKind::Outage => "Outage added from ",
                         }
-                        (moment(one.time.start, FORMAT)) " to " (moment(one.time.end, FORMAT)) ": " (one.reason)
+                        (render_timestamp(correction.time.start, TIME_FORMAT)) " to " (render_timestamp(correction.time.end, TIME_FORMAT)) ": " (correction.reason)
                     }
                 }
             }

@@ -9,57 +9,57 @@ use hyperverge_control_core::time::{Micros, Timestamp};
 use maud::{PreEscaped, html};
 use serde_json::{Value, json};
 
-pub(super) fn json(standing: &PageSnapshot, times: &ResponseTimes) -> String {
+pub(super) fn json(status: &PageSnapshot, times: &ResponseTimes) -> String {
     let parts = |parts: &Vec<ComponentStatus>| -> Value {
-        parts.iter().map(|one| part(one, times.get(&one.name))).collect()
+        parts.iter().map(|component| component_json(component, times.get(&component.name))).collect()
     };
-    let groups = standing.groups.iter();
-    let posts = [&standing.active_posts, &standing.scheduled_posts, &standing.past_posts].into_iter().flatten();
+    let groups = status.groups.iter();
+    let posts = [&status.active_posts, &status.scheduled_posts, &status.past_posts].into_iter().flatten();
     let page = json!({
-        "title": standing.title,
-        "state": standing.state,
-        "headline": standing.headline,
-        "at": rfc3339(standing.generated_at),
-        "groups": groups.map(|(name, all)| json!({ "name": name, "parts": parts(all) })).collect::<Value>(),
-        "posts": posts.map(|one| post(one, standing.generated_at)).collect::<Value>(),
+        "title": status.title,
+        "state": status.state,
+        "headline": status.headline,
+        "at": rfc3339(status.generated_at),
+        "groups": groups.map(|(name, components)| json!({ "name": name, "parts": parts(components) })).collect::<Value>(),
+        "posts": posts.map(|entry| post_json(entry, status.generated_at)).collect::<Value>(),
     });
     page.to_string()
 }
 
-fn part(one: &ComponentStatus, times: Option<&Vec<RegionResponseTimes>>) -> Value {
-    let mut part = json!({ "name": one.name, "state": one.state, "uptime": one.uptime });
-    if !one.corrections.is_empty() {
-        part["measured_uptime"] = json!(one.measured_uptime);
-        part["corrections"] =
-            one.corrections.iter().map(|it| json!(CorrectedSpan::from(it))).collect();
+fn component_json(component: &ComponentStatus, times: Option<&Vec<RegionResponseTimes>>) -> Value {
+    let mut value = json!({ "name": component.name, "state": component.state, "uptime": component.uptime });
+    if !component.corrections.is_empty() {
+        value["measured_uptime"] = json!(component.measured_uptime);
+        value["corrections"] =
+            component.corrections.iter().map(|correction| json!(CorrectedSpan::from(correction))).collect();
     }
     if let Some(regions) = times {
-        part["response_times"] = regions.iter().map(region).collect();
+        value["response_times"] = regions.iter().map(region_json).collect();
     }
-    part
+    value
 }
 
-fn region(times: &RegionResponseTimes) -> Value {
-    let ms = |us: Option<Micros>| us.map(|us| (us.as_micros() / 100) as f64 / 10.0);
-    let half_hours = Vec::from_iter(times.half_hour_medians.iter().copied().map(ms));
-    json!({ "label": times.label, "median_ms": ms(times.median()), "half_hours_ms": half_hours })
+fn region_json(times: &RegionResponseTimes) -> Value {
+    let to_millis = |micros: Option<Micros>| micros.map(|micros| (micros.as_micros() / 100) as f64 / 10.0);
+    let half_hours = Vec::from_iter(times.half_hour_medians.iter().copied().map(to_millis));
+    json!({ "label": times.label, "median_ms": to_millis(times.median()), "half_hours_ms": half_hours })
 }
 
 /// Converts an update to JSON, omitting its timestamp.
-pub(crate) fn update(update: &Update) -> Value {
-    let mut shown = json!({ "state": update.state, "text": update.text });
+pub(crate) fn update_json(update: &Update) -> Value {
+    let mut value = json!({ "state": update.state, "text": update.text });
     if update.cancelled {
-        shown["cancelled"] = true.into();
+        value["cancelled"] = true.into();
     }
-    shown
+    value
 }
 
 /// Converts a post and its updates to JSON.
-pub(crate) fn post(post: &Post, now: Timestamp) -> Value {
-    let updates = post.updates.iter().map(|one| {
-        let mut shown = update(one);
-        shown["at"] = rfc3339(one.at).into();
-        shown
+pub(crate) fn post_json(post: &Post, now: Timestamp) -> Value {
+    let updates = post.updates.iter().map(|update| {
+        let mut value = update_json(update);
+        value["at"] = rfc3339(update.at).into();
+        value
     });
     json!({
         "id": post.id,
@@ -73,18 +73,18 @@ pub(crate) fn post(post: &Post, now: Timestamp) -> Value {
 }
 
 /// Renders an Atom feed with one entry per post, most recently updated first.
-pub(super) fn atom(url: &str, standing: &PageSnapshot) -> String {
+pub(super) fn atom(url: &str, status: &PageSnapshot) -> String {
     let mut posts: Vec<&Post> =
-        [&standing.active_posts, &standing.scheduled_posts, &standing.past_posts].into_iter().flatten().collect();
+        [&status.active_posts, &status.scheduled_posts, &status.past_posts].into_iter().flatten().collect();
     posts.sort_by_key(|post| std::cmp::Reverse(post.updated_at()));
     let updated = posts.first().map_or(Timestamp::UNIX_EPOCH, |post| post.updated_at());
 
     let feed = html! {
         feed xmlns="http://www.w3.org/2005/Atom" {
             id { (url) }
-            title { (standing.title) }
+            title { (status.title) }
             updated { (rfc3339(updated)) }
-            author { name { (standing.title) } }
+            author { name { (status.title) } }
             link rel="self" href=(format!("{url}.atom")) {}
             link href=(url) {}
             @for post in posts {
@@ -94,7 +94,7 @@ pub(super) fn atom(url: &str, standing: &PageSnapshot) -> String {
                     published { (rfc3339(post.starts_at)) }
                     updated { (rfc3339(post.updated_at())) }
                     link href={ (url) "#post-" (post.id) } {}
-                    content type="html" { (content(post)) }
+                    content type="html" { (updates_html(post)) }
                 }
             }
         }
@@ -106,7 +106,7 @@ pub(super) fn atom(url: &str, standing: &PageSnapshot) -> String {
 }
 
 /// Renders a post's updates as HTML, latest first.
-fn content(post: &Post) -> String {
+fn updates_html(post: &Post) -> String {
     let content = html! {
         @for update in post.updates.iter().rev() {
             p { (rfc3339(update.at)) " " b { (update.label()) "." } }
@@ -118,7 +118,7 @@ fn content(post: &Post) -> String {
 }
 
 /// Returns the badge label and colour for a state.
-fn word(state: ComponentState) -> (&'static str, &'static str) {
+fn label_and_colour(state: ComponentState) -> (&'static str, &'static str) {
     match state {
         ComponentState::Up => ("up", "#1a7f5a"),
         ComponentState::Degraded => ("degraded", "#b26a00"),
@@ -128,24 +128,24 @@ fn word(state: ComponentState) -> (&'static str, &'static str) {
     }
 }
 
-pub(super) fn shields(standing: &PageSnapshot) -> String {
-    let (message, color) = word(standing.state);
-    json!({ "schemaVersion": 1, "label": standing.title, "message": message, "color": color })
+pub(super) fn shields_json(status: &PageSnapshot) -> String {
+    let (message, color) = label_and_colour(status.state);
+    json!({ "schemaVersion": 1, "label": status.title, "message": message, "color": color })
         .to_string()
 }
 
-pub(super) fn badge(standing: &PageSnapshot) -> String {
-    let (message, color) = word(standing.state);
+pub(super) fn badge(status: &PageSnapshot) -> String {
+    let (message, color) = label_and_colour(status.state);
     let width = |text: &str| 12 + text.chars().count() * 7;
-    let (left, right) = (width(&standing.title), width(message));
+    let (label_width, message_width) = (width(&status.title), width(message));
     let badge = html! {
-        svg xmlns="http://www.w3.org/2000/svg" width=(left + right) height="20" role="img"
-            aria-label=(format!("{}: {message}", standing.title)) {
-            rect width=(left) height="20" fill="#3a424d" {}
-            rect x=(left) width=(right) height="20" fill=(color) {}
+        svg xmlns="http://www.w3.org/2000/svg" width=(label_width + message_width) height="20" role="img"
+            aria-label=(format!("{}: {message}", status.title)) {
+            rect width=(label_width) height="20" fill="#3a424d" {}
+            rect x=(label_width) width=(message_width) height="20" fill=(color) {}
             g fill="#fff" font-family="Verdana,sans-serif" font-size="11" text-anchor="middle" {
-                text x=(left / 2) y="14" textLength=(left - 12) { (standing.title) }
-                text x=(left + right / 2) y="14" textLength=(right - 12) { (message) }
+                text x=(label_width / 2) y="14" textLength=(label_width - 12) { (status.title) }
+                text x=(label_width + message_width / 2) y="14" textLength=(message_width - 12) { (message) }
             }
         }
     };

@@ -13,18 +13,18 @@ pub(super) fn rfc3339(ms: Timestamp) -> String {
 }
 
 /// Renders a `<time>` element in UTC. The page's script converts it to the visitor's time zone.
-pub(super) fn moment(ms: Timestamp, format: &str) -> Markup {
-    html! { time datetime=(rfc3339(ms)) { (utc(ms.as_millis()).strftime(format)) } }
+pub(super) fn render_timestamp(time: Timestamp, format: &str) -> Markup {
+    html! { time datetime=(rfc3339(time)) { (utc(time.as_millis()).strftime(format)) } }
 }
 
-pub(super) fn page(
+pub(super) fn render_page(
     page: &StatusPage,
-    (standing, times): (&PageSnapshot, &ResponseTimes),
+    (status, times): (&PageSnapshot, &ResponseTimes),
     public_url: &str,
 ) -> String {
     let name = &page.name;
-    let PageSnapshot { title, state, headline, groups, active_posts: under_way, scheduled_posts: planned, past_posts: past, generated_at: at } = standing;
-    let page = html! {
+    let PageSnapshot { title, state, headline, groups, active_posts, scheduled_posts, past_posts, generated_at } = status;
+    let markup = html! {
         (DOCTYPE)
         html lang="en" {
             head {
@@ -33,28 +33,28 @@ pub(super) fn page(
                 title { (headline) " · " (title) }
                 link rel="icon" href="data:,";
                 link rel="stylesheet" href="status.css";
-                @if let Some(rules) = policy::style(&page.appearance) { style { (PreEscaped(rules)) } }
+                @if let Some(rules) = policy::brand_css(&page.appearance) { style { (PreEscaped(rules)) } }
                 link rel="alternate" type="application/atom+xml" title=(title) href=(format!("{name}.atom"));
                 script src="status.js" defer {}
             }
             body {
-                (bar::grid())
-                (header(page, public_url))
+                (bar::render_mask())
+                (render_header(page, public_url))
                 main {
                     div class={ "banner " (state) } {
-                        (mark(*state))
-                        div { h1 { (headline) } p { "As of " (moment(*at, "%-d %b %Y, %H:%M UTC")) } }
+                        (state_icon(*state))
+                        div { h1 { (headline) } p { "As of " (render_timestamp(*generated_at, "%-d %b %Y, %H:%M UTC")) } }
                     }
-                    @for post in under_way { (posts::full(post)) }
-                    @if !planned.is_empty() { (posts::list("Planned work", planned, *at)) }
+                    @for post in active_posts { (posts::render_ongoing(post)) }
+                    @if !scheduled_posts.is_empty() { (posts::render_list("Planned work", scheduled_posts, *generated_at)) }
                     @for (name, parts) in groups {
                         section {
-                            @if !name.is_empty() { h2 { (name) } } @else if !planned.is_empty() { h2 { "Components" } }
-                            ul class="card" { @for one in parts { li { (part(standing, one)) } } }
+                            @if !name.is_empty() { h2 { (name) } } @else if !scheduled_posts.is_empty() { h2 { "Components" } }
+                            ul class="card" { @for component in parts { li { (render_component(status, component)) } } }
                         }
                     }
-                    (response_times::section(page, times))
-                    @if !past.is_empty() { (posts::list("Past incidents", past, *at)) }
+                    (response_times::render_section(page, times))
+                    @if !past_posts.is_empty() { (posts::render_list("Past incidents", past_posts, *generated_at)) }
                 }
                 footer {
                     a target="_top" href=(format!("{name}.atom")) { "Atom feed" }
@@ -64,12 +64,12 @@ pub(super) fn page(
             }
         }
     };
-    page.into_string()
+    markup.into_string()
 }
 
 /// Renders the page header. Links use `target="_top"` so that they navigate out of an embedding
 /// frame.
-fn header(page: &StatusPage, public_url: &str) -> Markup {
+fn render_header(page: &StatusPage, public_url: &str) -> Markup {
     html! {
         header {
             span { @if let Some(logo) = &page.appearance.logo { img src=(logo) alt=""; } (page.title) }
@@ -81,7 +81,7 @@ fn header(page: &StatusPage, public_url: &str) -> Markup {
     }
 }
 
-fn mark(state: ComponentState) -> Markup {
+fn state_icon(state: ComponentState) -> Markup {
     let shape = match state {
         ComponentState::Up => "M8 13l3 3 6-7",
         ComponentState::Degraded => "M7 12q2.5-4 5 0t5 0",
@@ -92,15 +92,15 @@ fn mark(state: ComponentState) -> Markup {
     html! { svg class={ "mark " (state) } viewBox="0 0 24 24" aria-hidden="true" { circle cx="12" cy="12" r="11" {} path d=(shape) {} } }
 }
 
-fn part(standing: &PageSnapshot, one: &ComponentStatus) -> Markup {
+fn render_component(status: &PageSnapshot, component: &ComponentStatus) -> Markup {
     html! {
-        div class="part" { b { (one.name) } span class={ "state " (one.state) } { (mark(one.state)) (one.state.label()) } }
-        (bar::days(standing, one))
-        (corrections::details(one))
+        div class="part" { b { (component.name) } span class={ "state " (component.state) } { (state_icon(component.state)) (component.state.label()) } }
+        (bar::render(status, component))
+        (corrections::render(component))
     }
 }
 
 /// Formats a ratio as a percentage, rounding down so that 100% means no downtime at all.
-pub(super) fn percent(share: f64) -> String {
-    hyperverge_control_core::time_text::format_percent(share, 2)
+pub(super) fn format_percent(ratio: f64) -> String {
+    hyperverge_control_core::time_text::format_percent(ratio, 2)
 }

@@ -14,8 +14,8 @@ mod posts;
 mod response_times;
 
 pub(crate) use cache::PageCache;
-pub(crate) use feed::{post as post_for_programs, update as update_for_programs};
-pub use own_host::at_own_host;
+pub(crate) use feed::{post_json as post_for_programs, update_json as update_for_programs};
+pub use own_host::rewrite_for_custom_domain;
 pub use policy::PagePolicy;
 
 use hyperverge_control_core::ids::OrganisationId;
@@ -23,12 +23,12 @@ use hyperverge_control_core::status_page::StatusPage;
 use hyperverge_control_store::{StoreError, Tx, status_pages};
 
 /// Content type of badges. No other format uses it.
-pub const BADGE_TYPE: &str = "image/svg+xml";
+pub const BADGE_CONTENT_TYPE: &str = "image/svg+xml";
 
 /// An output format of a status page. Links between formats are relative, so that they work on any
 /// host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Form {
+pub enum PageFormat {
     Html,
     Json,
     Atom,
@@ -38,13 +38,13 @@ pub enum Form {
     Shields,
 }
 
-impl Form {
+impl PageFormat {
     /// All formats, with their path suffix and content type.
     pub const ALL: [(Self, &str, &str); 5] = [
         (Self::Html, "", "text/html; charset=utf-8"),
         (Self::Json, ".json", "application/json"),
         (Self::Atom, ".atom", "application/atom+xml; charset=utf-8"),
-        (Self::Badge, ".svg", BADGE_TYPE),
+        (Self::Badge, ".svg", BADGE_CONTENT_TYPE),
         (Self::Shields, ".shields.json", "application/json"),
     ];
 }
@@ -58,7 +58,7 @@ pub async fn preview(
 ) -> Result<String, StoreError> {
     let stored = status_pages::find_by_name(tx, &page.name).await?;
     let page_id = stored.filter(|(owner, _)| *owner == organisation).map(|(_, stored)| stored.id);
-    let status = facts::now(tx, organisation, (page, page_id)).await?;
+    let status = facts::current_status(tx, organisation, (page, page_id)).await?;
     let times = facts::response_times(tx, organisation, page).await?;
-    Ok(html::page(page, (&status, &times), public_url))
+    Ok(html::render_page(page, (&status, &times), public_url))
 }

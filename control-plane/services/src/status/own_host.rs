@@ -22,29 +22,29 @@ use hyperverge_control_base::settings::ServerSettings;
 use std::collections::BTreeMap;
 
 /// A path that never matches a status page.
-const NOWHERE: &str = "/status/-";
-const HEALTH: [&str; 3] = ["/health", "/live", "/ready"];
+const NOT_FOUND_PATH: &str = "/status/-";
+const HEALTH_PATHS: [&str; 3] = ["/health", "/live", "/ready"];
 /// Control plane paths, other than health checks, that could collide with a page name.
-const OTHER_PATHS: [&str; 3] = ["/metrics", "/monitors", "/ui"];
+const RESERVED_PATHS: [&str; 3] = ["/metrics", "/monitors", "/ui"];
 
 /// The custom domains of all status pages.
 #[derive(Debug, Default)]
-pub(super) struct Hosts {
+pub(super) struct CustomDomains {
     /// Maps each domain to its page's current name, followed by any former names.
     pub(super) pages: BTreeMap<String, Vec<String>>,
-    pub(super) organisations: usize,
+    pub(super) organisation_count: usize,
 }
 
 /// Whether a custom domain serves only its status page, or is shared with the control plane.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Use {
-    OnlyPage,
-    Both,
+enum DomainMode {
+    Exclusive,
+    Shared,
 }
 
-impl Hosts {
+impl CustomDomains {
     /// Returns the names of the page served on `host`, and the domain's mode.
-    fn find(&self, host: &str, settings: &ServerSettings) -> Option<(&[String], Use)> {
+    fn find(&self, host: &str, settings: &ServerSettings) -> Option<(&[String], DomainMode)> {
         let names = self.pages.get(host)?;
         if !settings.allows_page_host(host) {
             return None;
@@ -52,25 +52,25 @@ impl Hosts {
 
         // A page cannot take over the console's host.
         let public_url = url::Url::parse(&settings.public_url).ok();
-        let console = public_url.as_ref().and_then(url::Url::host_str).unwrap_or_default();
-        let is_shared = settings.page_hosts.is_empty() && self.organisations > 1;
-        let usage = if is_shared { Use::Both } else { Use::OnlyPage };
-        (console.trim_end_matches('.') != host).then_some((names.as_slice(), usage))
+        let console_host = public_url.as_ref().and_then(url::Url::host_str).unwrap_or_default();
+        let is_shared = settings.page_hosts.is_empty() && self.organisation_count > 1;
+        let mode = if is_shared { DomainMode::Shared } else { DomainMode::Exclusive };
+        (console_host.trim_end_matches('.') != host).then_some((names.as_slice(), mode))
     }
 }
 
 /// Rewrites the URI of a request for a custom domain, so that it is routed to the status page.
-pub fn at_own_host(cache: &PageCache, settings: &ServerSettings, mut request: Request) -> Request {
+pub fn rewrite_for_custom_domain(cache: &PageCache, settings: &ServerSettings, mut request: Request) -> Request {
     let hosts = cache.hosts();
     if hosts.pages.is_empty() {
         return request;
     }
 
-    let named = request.headers().get(HOST).and_then(|host| host.to_str().ok());
-    let named = named.or(request.uri().host()).unwrap_or_default();
-    let host = named.split(':').next().unwrap_or_default().trim_end_matches('.').to_lowercase();
+    let host_header = request.headers().get(HOST).and_then(|host| host.to_str().ok());
+    let authority = host_header.or(request.uri().host()).unwrap_or_default();
+    let host = authority.split(':').next().unwrap_or_default().trim_end_matches('.').to_lowercase();
     let (page, path) = (hosts.find(&host, settings), request.uri().path());
-    let Some(path) = page.and_then(|(names, usage)| directed(path, meant(path, names)?, usage))
+    let Some(path) = page.and_then(|(names, mode)| rewrite_path(path, page_name_for_path(path, names)?, mode))
     else {
         return request;
     };
@@ -81,32 +81,32 @@ pub fn at_own_host(cache: &PageCache, settings: &ServerSettings, mut request: Re
     };
     let mut parts = request.uri().clone().into_parts();
     parts.path_and_query = PathAndQuery::try_from(path).ok();
-    *request.uri_mut() = Uri::from_parts(parts).unwrap_or_else(|_| Uri::from_static(NOWHERE));
+    *request.uri_mut() = Uri::from_parts(parts).unwrap_or_else(|_| Uri::from_static(NOT_FOUND_PATH));
     request
 }
 
 /// Returns the page name that `path` refers to, defaulting to the page's current name.
-fn meant<'a>(path: &str, names: &'a [String]) -> Option<&'a str> {
-    let used = names.iter().find(|name| !HEALTH.contains(&path) && belongs(path, name));
-    used.or(names.first()).map(String::as_str)
+fn page_name_for_path<'a>(path: &str, names: &'a [String]) -> Option<&'a str> {
+    let matched = names.iter().find(|name| !HEALTH_PATHS.contains(&path) && is_page_path(path, name));
+    matched.or(names.first()).map(String::as_str)
 }
 
 /// Maps a path on a custom domain to an internal path. Returns `None` if no rewrite is needed.
-fn directed(path: &str, name: &str, usage: Use) -> Option<String> {
-    let is_health = HEALTH.contains(&path);
-    let is_shared = usage == Use::Both;
+fn rewrite_path(path: &str, name: &str, mode: DomainMode) -> Option<String> {
+    let is_health = HEALTH_PATHS.contains(&path);
+    let is_shared = mode == DomainMode::Shared;
     match path {
         "/" => Some(format!("/status/{name}")),
         "/pages.css" => None,
-        _ if is_shared && (is_health || OTHER_PATHS.contains(&path)) => None,
-        _ if belongs(path, name) => Some(format!("/status{path}")),
+        _ if is_shared && (is_health || RESERVED_PATHS.contains(&path)) => None,
+        _ if is_page_path(path, name) => Some(format!("/status{path}")),
         _ if is_shared || is_health || path.starts_with("/ping/") => None,
-        _ => Some(NOWHERE.to_owned()),
+        _ => Some(NOT_FOUND_PATH.to_owned()),
     }
 }
 
 /// Returns `true` if `path` belongs to the page called `name`.
-fn belongs(path: &str, name: &str) -> bool {
+fn is_page_path(path: &str, name: &str) -> bool {
     match path.split('/').skip(1).collect::<Vec<_>>()[..] {
         ["status.css" | "status.js"] => true,
         [file] => file.split('.').next() == Some(name),
@@ -122,8 +122,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn page_keeps_its_paths_at_its_host() {
-        for (path, leads) in [
+    fn page_paths_are_rewritten_on_custom_domain() {
+        for (path, expected) in [
             ("/", "/status/store"),
             ("/store", "/status/store"),
             ("/store.atom", "/status/store.atom"),
@@ -132,29 +132,29 @@ mod tests {
             ("/earlier/unsubscribe/x", "/status/earlier/unsubscribe/x"),
             ("/status.css", "/status/status.css"),
         ] {
-            for usage in [Use::OnlyPage, Use::Both] {
-                assert_eq!(directed(path, "store", usage).as_deref(), Some(leads), "{path}");
+            for mode in [DomainMode::Exclusive, DomainMode::Shared] {
+                assert_eq!(rewrite_path(path, "store", mode).as_deref(), Some(expected), "{path}");
             }
         }
     }
 
     #[test]
-    fn own_host_hides_the_control_plane_except_reports_and_health() {
+    fn exclusive_domain_hides_control_plane_except_pings_and_health() {
         for path in ["/api/v1/monitors", "/metrics", "/ui/", "/status/other", "/stores"] {
-            assert_eq!(directed(path, "store", Use::OnlyPage).as_deref(), Some(NOWHERE), "{path}");
+            assert_eq!(rewrite_path(path, "store", DomainMode::Exclusive).as_deref(), Some(NOT_FOUND_PATH), "{path}");
         }
         for path in ["/ping/key", "/ping/key/fail", "/ready", "/live", "/health"] {
-            assert_eq!(directed(path, "store", Use::OnlyPage), None, "{path}");
+            assert_eq!(rewrite_path(path, "store", DomainMode::Exclusive), None, "{path}");
         }
     }
 
     #[test]
-    fn name_of_a_page_takes_no_path_at_a_shared_host() {
+    fn page_name_cannot_shadow_paths_on_shared_domain() {
         let paths = "/ping/key /ping/key/0 /ready /live /health /metrics /api/v1/monitors /monitors \
             /monitors/id /auth/login /ui /ui/monitors /assets/a.js /status/other /status/a/subscribe";
         for path in paths.split_whitespace() {
             let name = path.split('/').nth(1).expect("a first part");
-            assert_eq!(directed(path, name, Use::Both), None, "{path}");
+            assert_eq!(rewrite_path(path, name, DomainMode::Shared), None, "{path}");
         }
     }
 }

@@ -7,11 +7,11 @@ use hyperverge_control_core::status_page::{Appearance, Colour};
 use sha2::{Digest, Sha256};
 
 /// The lowest-contrast backgrounds in `status.css`, for the light and dark themes.
-const GROUNDS: [Colour; 2] = [Colour([0xf6, 0xf7, 0xf9]), Colour([0x14, 0x17, 0x1b])];
+const BACKGROUNDS: [Colour; 2] = [Colour([0xf6, 0xf7, 0xf9]), Colour([0x14, 0x17, 0x1b])];
 
-pub(super) fn style(appearance: &Appearance) -> Option<String> {
+pub(super) fn brand_css(appearance: &Appearance) -> Option<String> {
     let colour = appearance.colour()?;
-    let [light, dark] = GROUNDS.map(|ground| colour.readable_on(ground));
+    let [light, dark] = BACKGROUNDS.map(|background| colour.readable_on(background));
     Some(format!(":root{{--brand:{colour};--link:light-dark({light},{dark})}}"))
 }
 
@@ -19,31 +19,31 @@ pub(super) fn style(appearance: &Appearance) -> Option<String> {
 #[derive(Debug, Clone)]
 pub struct PagePolicy {
     style_hash: Option<String>,
-    ancestors: String,
+    frame_ancestors: String,
 }
 
 impl PagePolicy {
-    pub(super) fn of(appearance: &Appearance) -> Self {
+    pub(super) fn from_appearance(appearance: &Appearance) -> Self {
         Self {
-            style_hash: style(appearance).as_deref().map(hash),
-            ancestors: appearance.embed_in.join(" "),
+            style_hash: brand_css(appearance).as_deref().map(sha256_base64),
+            frame_ancestors: appearance.embed_in.join(" "),
         }
     }
 
     /// Creates a policy that allows the given inline style sheet.
     pub fn with_style(style: &str) -> Self {
-        Self { style_hash: Some(hash(style)), ancestors: String::new() }
+        Self { style_hash: Some(sha256_base64(style)), frame_ancestors: String::new() }
     }
 
     /// Sets the security headers to `default_policy` plus this page's exceptions.
-    pub fn apply(&self, usual_policy: &str, headers: &mut HeaderMap) {
-        let mut policy = usual_policy.to_owned();
+    pub fn apply(&self, default_policy: &str, headers: &mut HeaderMap) {
+        let mut policy = default_policy.to_owned();
         if let Some(hash) = &self.style_hash {
             policy = policy.replace("style-src", &format!("style-src 'sha256-{hash}'"));
         }
-        if !self.ancestors.is_empty() {
+        if !self.frame_ancestors.is_empty() {
             policy = policy
-                .replace("frame-ancestors 'none'", &format!("frame-ancestors {}", self.ancestors));
+                .replace("frame-ancestors 'none'", &format!("frame-ancestors {}", self.frame_ancestors));
             headers.remove(X_FRAME_OPTIONS);
         }
         if let Ok(policy) = HeaderValue::try_from(policy) {
@@ -52,6 +52,6 @@ impl PagePolicy {
     }
 }
 
-fn hash(style: &str) -> String {
+fn sha256_base64(style: &str) -> String {
     BASE64_STANDARD.encode(Sha256::digest(style))
 }

@@ -5,35 +5,35 @@ use hyperverge_control_core::status_page::{HISTORY_DAYS, ComponentStatus, Post, 
 use maud::{Markup, html};
 
 /// Maximum number of posts listed in a day's tooltip.
-const NAMED: usize = 5;
+const MAX_TOOLTIP_POSTS: usize = 5;
 
 /// Renders the markers as an overlay for pointer users. Keyboard and screen reader users have the
 /// post lists instead.
-pub(super) fn marks(standing: &PageSnapshot, part: &ComponentStatus) -> Markup {
-    let posts: Vec<_> = standing.posts_for_component(part).collect();
+pub(super) fn render_markers(status: &PageSnapshot, component: &ComponentStatus) -> Markup {
+    let posts: Vec<_> = status.posts_for_component(component).collect();
     if posts.is_empty() {
         return Markup::default();
     }
 
-    let on = |day: i64| -> (i64, Vec<&Post>) {
-        let touching = posts.iter().filter(|(_, days)| days.contains(&day));
-        (day, touching.map(|(post, _)| *post).take(NAMED).collect())
+    let posts_on_day = |day: i64| -> (i64, Vec<&Post>) {
+        let overlapping = posts.iter().filter(|(_, days)| days.contains(&day));
+        (day, overlapping.map(|(post, _)| *post).take(MAX_TOOLTIP_POSTS).collect())
     };
-    let days: Vec<_> = (0..HISTORY_DAYS).map(on).collect();
+    let days: Vec<_> = (0..HISTORY_DAYS).map(posts_on_day).collect();
     let runs = days
-        .chunk_by(|(_, one), (_, next)| one.iter().map(|it| it.id).eq(next.iter().map(|it| it.id)));
+        .chunk_by(|(_, previous), (_, next)| previous.iter().map(|post| post.id).eq(next.iter().map(|post| post.id)));
 
     html! {
         svg class="posts" viewBox="0 0 900 54" preserveAspectRatio="none" aria-hidden="true" {
-            @for run in runs { (mark(run[0].0, run.len(), &run[0].1)) }
+            @for run in runs { (render_marker(run[0].0, run.len(), &run[0].1)) }
         }
     }
 }
 
-fn mark(day: i64, days: usize, posts: &[&Post]) -> Markup {
+fn render_marker(first_day: i64, day_count: usize, posts: &[&Post]) -> Markup {
     let Some(first) = posts.first() else { return Markup::default() };
     let titles: Vec<&str> = posts.iter().map(|post| post.title.as_str()).collect();
-    let (x, width) = (usize::try_from(day).unwrap_or(0) * DAY_WIDTH, days * DAY_WIDTH);
+    let (x, width) = (usize::try_from(first_day).unwrap_or(0) * DAY_WIDTH, day_count * DAY_WIDTH);
     html! {
         a href={ "#post-" (first.id) } tabindex="-1" {
             title { (titles.join("\n")) }

@@ -1,73 +1,73 @@
 //! Renders incident and maintenance posts for the HTML status page.
 
-use super::html::moment;
+use super::html::render_timestamp;
 use hyperverge_control_core::status_page::{Post, PostKind, Update, markdown};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use maud::{Markup, PreEscaped, html};
 
-const MINUTE: &str = "%-d %b, %H:%M UTC";
+const TIME_FORMAT: &str = "%-d %b, %H:%M UTC";
 
 /// Renders an ongoing post in full, with the latest update first.
-pub(super) fn full(post: &Post) -> Markup {
+pub(super) fn render_ongoing(post: &Post) -> Markup {
     html! {
         article class={ "card " (post.kind) } id={ "post-" (post.id) } {
             div class="head" {
                 h2 { (post.title) }
                 p {
-                    "Since " (moment(post.starts_at, MINUTE))
-                    @if let (PostKind::Maintenance, Some(end)) = (post.kind, post.ends_at) { ", until " (moment(end, MINUTE)) }
-                    (affected(post))
+                    "Since " (render_timestamp(post.starts_at, TIME_FORMAT))
+                    @if let (PostKind::Maintenance, Some(end)) = (post.kind, post.ends_at) { ", until " (render_timestamp(end, TIME_FORMAT)) }
+                    (render_affected_components(post))
                 }
             }
-            @for update in post.updates.iter().rev() { (news(update)) }
+            @for update in post.updates.iter().rev() { (render_update(update)) }
         }
     }
 }
 
 /// Renders a list of scheduled or past posts, each of which expands to show its updates.
-pub(super) fn list(heading: &str, posts: &[Post], now: Timestamp) -> Markup {
-    html! { section { h2 { (heading) } ul class="card" { @for post in posts { li { (brief(post, now)) } } } } }
+pub(super) fn render_list(heading: &str, posts: &[Post], now: Timestamp) -> Markup {
+    html! { section { h2 { (heading) } ul class="card" { @for post in posts { li { (render_collapsed(post, now)) } } } } }
 }
 
-fn brief(post: &Post, now: Timestamp) -> Markup {
+fn render_collapsed(post: &Post, now: Timestamp) -> Markup {
     let is_cancelled = post.is_cancelled();
     let end = post.ended_at(now).filter(|_| !is_cancelled).or(post.ends_at);
-    let is_work = post.kind == PostKind::Maintenance;
+    let is_maintenance = post.kind == PostKind::Maintenance;
     html! {
         details class={ "post " (post.kind) } {
             summary {
                 span {
                     b { (post.title) }
-                    small { (moment(post.starts_at, MINUTE)) (affected(post)) }
+                    small { (render_timestamp(post.starts_at, TIME_FORMAT)) (render_affected_components(post)) }
                 }
                 @if is_cancelled { span class="tag" { "Cancelled" } }
-                @else if let Some(end) = end { span class="tag" { @if is_work { "Maintenance, " } (in_words(end - post.starts_at)) } }
+                @else if let Some(end) = end { span class="tag" { @if is_maintenance { "Maintenance, " } (format_duration(end - post.starts_at)) } }
             }
             // Put the anchor inside `<details>`, so that browsers expand the post when following a
             // link to it.
             p class="quiet" id={ "post-" (post.id) } {
-                (moment(post.starts_at, MINUTE))
-                @if let Some(end) = end { " to " (moment(end, MINUTE)) }
+                (render_timestamp(post.starts_at, TIME_FORMAT))
+                @if let Some(end) = end { " to " (render_timestamp(end, TIME_FORMAT)) }
             }
-            @for update in &post.updates { (news(update)) }
+            @for update in &post.updates { (render_update(update)) }
         }
     }
 }
 
-fn affected(post: &Post) -> Markup {
+fn render_affected_components(post: &Post) -> Markup {
     html! { @if !post.components.is_empty() { " · " (post.components.join(", ")) } }
 }
 
-fn news(update: &Update) -> Markup {
+fn render_update(update: &Update) -> Markup {
     html! {
         div class="update" {
-            p { b { (update.label()) "." } " " (moment(update.at, MINUTE)) }
+            p { b { (update.label()) "." } " " (render_timestamp(update.at, TIME_FORMAT)) }
             (PreEscaped(markdown::to_html(&update.text)))
         }
     }
 }
 
-fn in_words(ms: TimeDelta) -> String {
+fn format_duration(ms: TimeDelta) -> String {
     let minutes = ms.as_millis().max(0) / 60_000;
     match (minutes / 1_440, minutes / 60 % 24, minutes % 60) {
         (0, 0, minutes) => format!("{minutes} min"),

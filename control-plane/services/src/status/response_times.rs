@@ -1,7 +1,7 @@
 //! Renders response time sparklines for each component and region.
 
 use super::facts;
-use crate::limits::{STATUS_TIMES_AGE, STATUS_TIMES_READING};
+use crate::limits::{RESPONSE_TIMES_CACHE_TTL, RESPONSE_TIMES_LOAD_TIMEOUT};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{OrganisationId, StatusPageId};
 use hyperverge_control_core::status_page::{RegionResponseTimes, ResponseTimes, StatusPage};
@@ -19,62 +19,62 @@ const HEIGHT: i64 = 100;
 /// A page's response times. These are cached separately because they are expensive to load and
 /// change slowly.
 #[derive(Debug, Clone)]
-pub(super) struct KeptTimes {
-    pub(super) parts: ResponseTimes,
+pub(super) struct CachedResponseTimes {
+    pub(super) by_component: ResponseTimes,
     /// The ID and revision of the page that the times were loaded for.
-    page: (StatusPageId, i64),
-    read_at: Instant,
+    page_version: (StatusPageId, i64),
+    loaded_at: Instant,
 }
 
-impl KeptTimes {
+impl CachedResponseTimes {
     /// Loads the response times. Returns an empty set on error, so that the rest of the page still
     /// renders.
-    pub(super) async fn read(
+    pub(super) async fn load(
         store: &Store,
         organisation: OrganisationId,
         stored: &StoredPage,
     ) -> Self {
-        let mut parts = ResponseTimes::new();
+        let mut by_component = ResponseTimes::new();
         if !stored.page.response_times.is_empty() {
-            let reading = async {
+            let query = async {
                 facts::response_times(&mut store.read().await?, organisation, &stored.page).await
             };
-            match tokio::time::timeout(STATUS_TIMES_READING, reading).await {
-                Ok(Ok(found)) => parts = found,
+            match tokio::time::timeout(RESPONSE_TIMES_LOAD_TIMEOUT, query).await {
+                Ok(Ok(times)) => by_component = times,
                 _ => warn!(page = stored.page.name, "a status page lacks its response times"),
             }
         }
-        Self { parts, page: (stored.id, stored.revision), read_at: clock::monotonic() }
+        Self { by_component, page_version: (stored.id, stored.revision), loaded_at: clock::monotonic() }
     }
 
-    pub(super) fn fit(&self, stored: &StoredPage) -> bool {
-        self.page == (stored.id, stored.revision)
-            && clock::monotonic() - self.read_at < STATUS_TIMES_AGE
+    pub(super) fn is_fresh_for(&self, stored: &StoredPage) -> bool {
+        self.page_version == (stored.id, stored.revision)
+            && clock::monotonic() - self.loaded_at < RESPONSE_TIMES_CACHE_TTL
     }
 }
 
-pub(super) fn section(page: &StatusPage, times: &ResponseTimes) -> Markup {
-    let parts = page.components().filter_map(|part| times.get_key_value(&part.name));
+pub(super) fn render_section(page: &StatusPage, times: &ResponseTimes) -> Markup {
+    let components = page.components().filter_map(|component| times.get_key_value(&component.name));
     html! {
         @if !times.is_empty() {
             section {
                 h2 { "Response times" small { "Median of the last 24 hours" } }
-                ul class="card" { @for (name, regions) in parts { li class="times" { b { (name) } (charts(regions)) } } }
+                ul class="card" { @for (name, regions) in components { li class="times" { b { (name) } (render_charts(regions)) } } }
             }
         }
     }
 }
 
 /// Renders one chart per region, all on the same zero-based scale.
-fn charts(regions: &[RegionResponseTimes]) -> Markup {
-    let all = regions.iter().flat_map(|region| region.half_hour_medians.iter().flatten());
-    let top = all.copied().max().unwrap_or(Micros::ZERO).max(Micros::from_micros(1));
+fn render_charts(regions: &[RegionResponseTimes]) -> Markup {
+    let samples = regions.iter().flat_map(|region| region.half_hour_medians.iter().flatten());
+    let max_us = samples.copied().max().unwrap_or(Micros::ZERO).max(Micros::from_micros(1));
     html! {
         dl {
             @for region in regions {
                 div {
                     dt { (region.label) }
-                    dd { (region.median().map(format_latency).unwrap_or_default()) (chart(&region.half_hour_medians, top)) }
+                    dd { (region.median().map(format_latency).unwrap_or_default()) (render_chart(&region.half_hour_medians, max_us)) }
                 }
             }
         }
@@ -82,13 +82,13 @@ fn charts(regions: &[RegionResponseTimes]) -> Markup {
 }
 
 /// Renders a sparkline, leaving a gap for each half hour without a successful check.
-fn chart(points: &[Option<Micros>], top: Micros) -> Markup {
+fn render_chart(points: &[Option<Micros>], max: Micros) -> Markup {
     let (mut line, mut area) = (String::new(), String::new());
-    let placed: Vec<_> = points.iter().enumerate().collect();
-    for run in placed.split(|(_, us)| us.is_none()) {
+    let indexed_points: Vec<_> = points.iter().enumerate().collect();
+    for run in indexed_points.split(|(_, micros)| micros.is_none()) {
         let (Some((first, _)), Some((last, _))) = (run.first(), run.last()) else { continue };
-        let y = |us: &Option<Micros>| HEIGHT - us.unwrap_or(Micros::ZERO) * (HEIGHT - 6) / top;
-        let path = Vec::from_iter(run.iter().map(|(x, us)| format!("{x} {}", y(us)))).join(" ");
+        let y = |micros: &Option<Micros>| HEIGHT - micros.unwrap_or(Micros::ZERO) * (HEIGHT - 6) / max;
+        let path = Vec::from_iter(run.iter().map(|(x, micros)| format!("{x} {}", y(micros)))).join(" ");
         line += &format!("M{path}h0");
         area += &format!("M{path} {last} {HEIGHT} {first} {HEIGHT}z");
     }

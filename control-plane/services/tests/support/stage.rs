@@ -9,7 +9,7 @@ use hyperverge_control_core::notification::{
     SlackWebhookConfig, WebhookConfig,
 };
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_services::notify::{Notifier, Pace, Senders, SigningSecret};
+use hyperverge_control_services::notify::{Notifier, DeliveryTimings, Senders, SigningSecret};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::channel_secrets::encrypt_config;
 use hyperverge_control_store::channels::{self, Channel};
@@ -24,27 +24,27 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 /// Notifier timings that keep tests fast while tolerating a heavily loaded machine.
-pub(crate) const QUICK: Pace = Pace {
+pub(crate) const TEST_TIMINGS: DeliveryTimings = DeliveryTimings {
     lease: Duration::from_secs(60),
-    attempt: Duration::from_secs(20),
-    mail: Duration::from_secs(20),
-    poll: Duration::from_millis(20),
-    grace: Duration::from_millis(100),
+    http_timeout: Duration::from_secs(20),
+    email_timeout: Duration::from_secs(20),
+    poll_interval: Duration::from_millis(20),
+    shutdown_grace: Duration::from_millis(100),
 };
 
-pub(crate) struct Stage {
+pub(crate) struct Fixture {
     pub(crate) shared: Arc<Shared>,
     pub(crate) organisation: OrganisationId,
     _dir: Option<TempDir>,
 }
 
 /// A handle to a notifier, which runs until the handle is stopped or dropped.
-pub(crate) struct Running {
+pub(crate) struct NotifierHandle {
     task: JoinHandle<()>,
     cancel: CancellationToken,
 }
 
-impl Running {
+impl NotifierHandle {
     /// Shuts the notifier down gracefully.
     pub(crate) async fn stop(mut self) {
         self.cancel.cancel();
@@ -52,26 +52,26 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for NotifierHandle {
     /// Aborts the notifier, simulating a crash.
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-impl Stage {
+impl Fixture {
     pub(crate) async fn new() -> Self {
-        Self::with_mail("smtp://127.0.0.1:9").await
+        Self::with_smtp("smtp://127.0.0.1:9").await
     }
 
-    pub(crate) async fn with_mail(smtp_url: &str) -> Self {
+    pub(crate) async fn with_smtp(smtp_url: &str) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let store = sqlite_store(dir.path()).await;
-        Self { _dir: Some(dir), ..Self::over(store, smtp_url) }
+        Self { _dir: Some(dir), ..Self::with_store(store, smtp_url) }
     }
 
     /// Creates a fixture that uses an existing store.
-    pub(crate) fn over(store: Store, smtp_url: &str) -> Self {
+    pub(crate) fn with_store(store: Store, smtp_url: &str) -> Self {
         let mut settings = Settings::default();
         settings.egress.allow = vec!["127.0.0.0/8".into()];
         settings.mail.smtp_url = Secret::new(smtp_url);
@@ -82,58 +82,58 @@ impl Stage {
     }
 
     /// Trusts the CAs in `pem`, in addition to the built-in roots.
-    pub(crate) fn trust(&self, pem: &str) {
-        self.shared.change_roots(Roots::default().with_pem(pem.as_bytes()).unwrap());
+    pub(crate) fn trust_ca(&self, pem: &str) {
+        self.shared.set_roots(Roots::default().with_pem(pem.as_bytes()).unwrap());
     }
 
-    pub(crate) fn configure(&self, change: impl FnOnce(&mut Settings)) {
+    pub(crate) fn configure(&self, update: impl FnOnce(&mut Settings)) {
         let mut settings = Settings::clone(&self.shared.settings());
-        change(&mut settings);
-        self.shared.change_settings(settings);
+        update(&mut settings);
+        self.shared.set_settings(settings);
     }
 
-    pub(crate) fn run(&self, pace: Pace) -> Running {
+    pub(crate) fn spawn_notifier(&self, timings: DeliveryTimings) -> NotifierHandle {
         let senders = Senders::new(&self.shared.settings(), self.shared.roots()).unwrap();
         let cancel = CancellationToken::new();
-        let notifier = Notifier::new(self.shared.clone(), senders, pace)
-            .following(self.shared.follow_settings());
-        Running { task: tokio::spawn(notifier.run(cancel.clone())), cancel }
+        let notifier = Notifier::new(self.shared.clone(), senders, timings)
+            .with_settings_updates(self.shared.watch_settings());
+        NotifierHandle { task: tokio::spawn(notifier.run(cancel.clone())), cancel }
     }
 
     /// Creates a webhook channel, and returns its ID and plaintext signing secret.
-    pub(crate) async fn webhook(&self, url: &str) -> (ChannelId, String) {
+    pub(crate) async fn add_webhook(&self, url: &str) -> (ChannelId, String) {
         let id = clock::new_id();
         let secret = SigningSecret::generate(&mut clock::rng());
-        let sealed = secret.seal(&self.shared.keys, self.organisation, id);
+        let encrypted = secret.encrypt(&self.shared.keys, self.organisation, id);
         let config = ChannelConfig::Webhook(WebhookConfig { url: url.to_owned() });
-        self.insert_channel(id, config, Some(sealed)).await;
+        self.insert_channel(id, config, Some(encrypted)).await;
         (id, secret.reveal())
     }
 
-    pub(crate) async fn email(&self, to: &[&str]) -> ChannelId {
+    pub(crate) async fn add_email_channel(&self, to: &[&str]) -> ChannelId {
         let id = clock::new_id();
         let to = to.iter().map(|address| (*address).to_owned()).collect();
         self.insert_channel(id, ChannelConfig::Email(EmailConfig { to }), None).await;
         id
     }
 
-    pub(crate) async fn slack_webhook(&self, url: &str) -> ChannelId {
+    pub(crate) async fn add_slack_webhook(&self, url: &str) -> ChannelId {
         let id = clock::new_id();
         let config = SlackWebhookConfig { url: url.to_owned() };
         self.insert_channel(id, ChannelConfig::SlackWebhook(config), None).await;
         id
     }
 
-    pub(crate) async fn configured(&self, config: ChannelConfig) -> ChannelId {
+    pub(crate) async fn add_channel(&self, config: ChannelConfig) -> ChannelId {
         let id = clock::new_id();
         let secret = SigningSecret::generate(&mut clock::rng());
-        let sealed = secret.seal(&self.shared.keys, self.organisation, id);
+        let encrypted = secret.encrypt(&self.shared.keys, self.organisation, id);
         let is_signed = config.kind().info().is_signed;
-        self.insert_channel(id, config, is_signed.then_some(sealed)).await;
+        self.insert_channel(id, config, is_signed.then_some(encrypted)).await;
         id
     }
 
-    async fn insert_channel(&self, id: ChannelId, config: ChannelConfig, sealed: Option<Vec<u8>>) {
+    async fn insert_channel(&self, id: ChannelId, config: ChannelConfig, encrypted_secret: Option<Vec<u8>>) {
         let (config, sealed_config) =
             encrypt_config(&self.shared.keys, self.organisation, id, &config).unwrap();
         let channel = Channel {
@@ -142,7 +142,7 @@ impl Stage {
             name: format!("channel-{}", id.as_uuid().simple()),
             config,
             sealed_config,
-            sealed_secret: sealed,
+            sealed_secret: encrypted_secret,
             templates: Default::default(),
             signing: Default::default(),
             is_default: true,
@@ -164,24 +164,24 @@ impl Stage {
     }
 
     /// Queues a notice for every recipient of a channel, and returns the delivery IDs.
-    pub(crate) async fn tell(&self, channel: ChannelId, notice: &Notice) -> Vec<DeliveryId> {
-        self.put(channel, notice, false).await
+    pub(crate) async fn enqueue(&self, channel: ChannelId, notice: &Notice) -> Vec<DeliveryId> {
+        self.insert_deliveries(channel, notice, false).await
     }
 
     /// Queues a notice with rate limiting, as the correlator does for human recipients, so that
     /// bursts are summarised.
-    pub(crate) async fn tell_people(&self, channel: ChannelId, notice: &Notice) {
-        self.put(channel, notice, true).await;
+    pub(crate) async fn enqueue_rate_limited(&self, channel: ChannelId, notice: &Notice) {
+        self.insert_deliveries(channel, notice, true).await;
     }
 
-    async fn put(&self, channel: ChannelId, notice: &Notice, paced: bool) -> Vec<DeliveryId> {
+    async fn insert_deliveries(&self, channel: ChannelId, notice: &Notice, is_rate_limited: bool) -> Vec<DeliveryId> {
         let recipients = self.channel(channel).await.config.recipients();
         let mut ids = Vec::new();
         let mut tx = self.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         for recipient in &recipients {
             let id = clock::new_id();
-            let new = NewDelivery {
+            let delivery = NewDelivery {
                 organisation_id: self.organisation,
                 id,
                 channel_id: channel,
@@ -189,9 +189,9 @@ impl Stage {
                 notice,
                 now,
             };
-            assert!(deliveries::insert(&mut tx, &new).await.unwrap());
-            if paced {
-                deliveries::throttle(&mut tx, &new, 1).await.unwrap();
+            assert!(deliveries::insert(&mut tx, &delivery).await.unwrap());
+            if is_rate_limited {
+                deliveries::throttle(&mut tx, &delivery, 1).await.unwrap();
             }
             ids.push(id);
         }
@@ -201,8 +201,8 @@ impl Stage {
     }
 
     /// Queues a notice for a channel with a single recipient, and returns the delivery ID.
-    pub(crate) async fn tell_one(&self, channel: ChannelId, notice: &Notice) -> DeliveryId {
-        self.tell(channel, notice).await[0]
+    pub(crate) async fn enqueue_one(&self, channel: ChannelId, notice: &Notice) -> DeliveryId {
+        self.enqueue(channel, notice).await[0]
     }
 
     pub(crate) async fn delivery(&self, id: DeliveryId) -> Delivery {
@@ -211,16 +211,16 @@ impl Stage {
     }
 
     /// Waits until the delivery satisfies `predicate`, and returns it.
-    pub(crate) async fn until(
+    pub(crate) async fn wait_until(
         &self,
         id: DeliveryId,
-        reached: impl Fn(&Delivery) -> bool,
+        predicate: impl Fn(&Delivery) -> bool,
     ) -> Delivery {
-        wait_for(async || Some(self.delivery(id).await).filter(&reached)).await
+        wait_for(async || Some(self.delivery(id).await).filter(&predicate)).await
     }
 
     /// Makes all pending deliveries due immediately.
-    pub(crate) async fn let_time_pass(&self) {
+    pub(crate) async fn skip_retry_delays(&self) {
         let mut tx = self.shared.store.begin().await.unwrap();
         const SQL: &str = "UPDATE deliveries SET next_at = 0 WHERE state = 'pending'";
         tx.execute(SQL, params![]).await.unwrap();
@@ -229,7 +229,7 @@ impl Stage {
     }
 
     /// Skips the one-minute window during which notifications are collected into a summary.
-    pub(crate) async fn let_summaries_be_due(&self) {
+    pub(crate) async fn skip_summary_window(&self) {
         let mut tx = self.shared.store.begin().await.unwrap();
         const SQL: &str = "UPDATE deliveries SET created_at = created_at - 61000,
             next_at = next_at - 61000 WHERE next_at > created_at";
@@ -239,13 +239,13 @@ impl Stage {
     }
 
     /// Returns when the delivery's lease expires, or `None` if it isn't leased.
-    pub(crate) async fn lease(&self, id: DeliveryId) -> Option<Timestamp> {
+    pub(crate) async fn lease_expiry(&self, id: DeliveryId) -> Option<Timestamp> {
         let mut tx = self.shared.store.read().await.unwrap();
         let sql = "SELECT lease_until FROM deliveries WHERE id = $1";
         tx.fetch_optional(sql, params![id]).await.unwrap().unwrap().get("lease_until").unwrap()
     }
 
-    pub(crate) async fn let_leases_end(&self) {
+    pub(crate) async fn expire_leases(&self) {
         let mut tx = self.shared.store.begin().await.unwrap();
         const SQL: &str = "UPDATE deliveries SET lease_until = 0 WHERE lease_until IS NOT NULL";
         tx.execute(SQL, params![]).await.unwrap();
@@ -256,8 +256,8 @@ impl Stage {
 /// Polls `condition` until it returns `Some`. Relies on the test runner's timeout.
 pub(crate) async fn wait_for<T, F: AsyncFnMut() -> Option<T>>(mut condition: F) -> T {
     loop {
-        if let Some(reached) = condition().await {
-            return reached;
+        if let Some(value) = condition().await {
+            return value;
         }
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
@@ -310,21 +310,21 @@ pub(crate) fn notice(incident: IncidentId, event_number: i64, kind: NoticeKind) 
     }
 }
 
-pub(crate) fn opened(incident: IncidentId) -> Notice {
+pub(crate) fn opened_notice(incident: IncidentId) -> Notice {
     notice(incident, 1, NoticeKind::Opened)
 }
 
-pub(crate) fn resolved(incident: IncidentId) -> Notice {
+pub(crate) fn resolved_notice(incident: IncidentId) -> Notice {
     notice(incident, 2, NoticeKind::Resolved)
 }
 
-pub(crate) fn widened(incident: IncidentId) -> Notice {
+pub(crate) fn escalated_notice(incident: IncidentId) -> Notice {
     notice(incident, 2, NoticeKind::Widened)
 }
 
-pub(crate) async fn deliver(stage: &Stage, channel: ChannelId, notice: &Notice) {
-    let id = stage.tell_one(channel, notice).await;
-    let tried =
-        stage.until(id, |it| it.state == DeliveryState::Delivered || it.last_error.is_some()).await;
-    assert_eq!(tried.last_error, None);
+pub(crate) async fn deliver(fixture: &Fixture, channel: ChannelId, notice: &Notice) {
+    let id = fixture.enqueue_one(channel, notice).await;
+    let delivery =
+        fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered || delivery.last_error.is_some()).await;
+    assert_eq!(delivery.last_error, None);
 }

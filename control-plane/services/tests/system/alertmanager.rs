@@ -1,13 +1,13 @@
 //! Tests the `alertmanager` channel against a real Alertmanager.
 
-use crate::support::stage::{QUICK, Stage, notice, wait_for};
+use crate::support::stage::{TEST_TIMINGS, Fixture, notice, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, DeliveryState, NoticeKind,
 };
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_services::notify::remind;
+use hyperverge_control_services::notify::refresh_expiring_alerts;
 use hyperverge_control_store::{deliveries, organisations, params};
 use hyperverge_ports::ReservedPort;
 use serde_json::{Value, json};
@@ -42,93 +42,93 @@ impl Alertmanager {
             .kill_on_drop(true)
             .spawn()
             .expect("`scripts/set-up alertmanager` installs it");
-        let started = Self { port, _dir: dir, process };
-        wait_for(async || started.alerts().await).await;
-        started
+        let server = Self { port, _dir: dir, process };
+        wait_for(async || server.alerts().await).await;
+        server
     }
 
     /// Returns the active alerts, or `None` if Alertmanager is not responding.
     async fn alerts(&self) -> Option<Vec<Value>> {
         let mut stream = TcpStream::connect(self.port.address()).await.ok()?;
         stream.write_all(b"GET /api/v2/alerts HTTP/1.0\r\n\r\n").await.ok()?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await.ok()?;
-        serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await.ok()?;
+        serde_json::from_str(response.split_once("\r\n\r\n")?.1).ok()
     }
 
     /// Waits until exactly one alert is active and it satisfies `predicate`.
-    async fn until_one(&self, wanted: impl Fn(&Value) -> bool) -> Value {
+    async fn wait_for_single_alert(&self, predicate: impl Fn(&Value) -> bool) -> Value {
         wait_for(async || {
             let alerts = self.alerts().await?;
-            (alerts.len() == 1 && wanted(&alerts[0])).then(|| alerts[0].clone())
+            (alerts.len() == 1 && predicate(&alerts[0])).then(|| alerts[0].clone())
         })
         .await
     }
 }
 
 /// Inserts an open incident, because alerts are only re-sent for stored incidents.
-async fn store_incident(stage: &Stage, id: IncidentId) {
+async fn store_incident(fixture: &Fixture, id: IncidentId) {
     const SQL: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name,
             state, verdict, scope, severity, summary, regions, started_at, opened_at, last_event, paged)
         VALUES ($1, $2, 'monitor', '1', 'checkout-api', 'open', 'down', 'global', 'critical', 'x', '[]', 1, 1, 1, TRUE)";
-    let mut tx = stage.shared.store.begin().await.unwrap();
-    organisations::insert(&mut tx, stage.organisation, "acme", Timestamp::from_millis(1))
+    let mut tx = fixture.shared.store.begin().await.unwrap();
+    organisations::insert(&mut tx, fixture.organisation, "acme", Timestamp::from_millis(1))
         .await
         .unwrap();
-    tx.execute(SQL, params![stage.organisation, id]).await.unwrap();
+    tx.execute(SQL, params![fixture.organisation, id]).await.unwrap();
     tx.commit().await.unwrap();
 }
 
 #[tokio::test]
-async fn an_incident_is_one_alert_from_its_beginning_to_its_end() {
-    let stage = Stage::new().await;
-    let running = stage.run(QUICK);
+async fn incident_has_one_active_alert_until_resolved() {
+    let fixture = Fixture::new().await;
+    let notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let alertmanager = Alertmanager::new().await;
     let url = format!("http://{}", alertmanager.port.address());
     let config = ChannelConfig::parse(ChannelKind::Alertmanager, json!({ "url": url })).unwrap();
-    let channel = stage.configured(config).await;
+    let channel = fixture.add_channel(config).await;
     let incident = clock::new_id();
-    store_incident(&stage, incident).await;
-    let tell = async |number, kind, severity: &str| {
+    store_incident(&fixture, incident).await;
+    let send_notice = async |number, kind, severity: &str| {
         let mut notice = notice(incident, number, kind);
         notice.severity = severity.into();
         notice.labels = [("team".to_owned(), "payments".to_owned())].into();
-        let id = stage.tell_one(channel, &notice).await;
-        stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+        let id = fixture.enqueue_one(channel, &notice).await;
+        fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     };
 
-    tell(1, NoticeKind::Opened, "warning").await;
-    let alert = alertmanager.until_one(|_| true).await;
+    send_notice(1, NoticeKind::Opened, "warning").await;
+    let alert = alertmanager.wait_for_single_alert(|_| true).await;
     assert_eq!(alert["labels"]["monitor"], "checkout-api");
     assert_eq!(alert["labels"]["team"], "payments");
     assert_eq!(alert["generatorURL"], "https://hv.example.com/incidents/7");
 
     // A higher severity creates a new alert for Alertmanager to route, and resolves the previous
     // alert.
-    tell(2, NoticeKind::Widened, "critical").await;
-    alertmanager.until_one(|alert| alert["labels"]["severity"] == "critical").await;
+    send_notice(2, NoticeKind::Widened, "critical").await;
+    alertmanager.wait_for_single_alert(|alert| alert["labels"]["severity"] == "critical").await;
 
     // Alertmanager loses its alerts on restart, so they must be re-sent.
-    running.stop().await;
-    let mut before = alertmanager;
-    before.process.kill().await.unwrap();
-    let alertmanager = Alertmanager::start(before.port).await;
+    notifier.stop().await;
+    let mut old_instance = alertmanager;
+    old_instance.process.kill().await.unwrap();
+    let alertmanager = Alertmanager::start(old_instance.port).await;
     assert_eq!(alertmanager.alerts().await, Some(Vec::new()));
-    remind(&stage.shared).await.unwrap();
-    alertmanager.until_one(|alert| alert["labels"]["severity"] == "critical").await;
+    refresh_expiring_alerts(&fixture.shared).await.unwrap();
+    alertmanager.wait_for_single_alert(|alert| alert["labels"]["severity"] == "critical").await;
 
-    let mut tx = stage.shared.store.begin().await.unwrap();
+    let mut tx = fixture.shared.store.begin().await.unwrap();
     tx.execute("UPDATE incidents SET state = 'resolved', resolved_at = 2", params![])
         .await
         .unwrap();
-    let repeated =
-        deliveries::list_provider_references(&mut tx, stage.organisation, channel, Timestamp::UNIX_EPOCH)
+    let to_resend =
+        deliveries::list_provider_references(&mut tx, fixture.organisation, channel, Timestamp::UNIX_EPOCH)
             .await
             .unwrap();
-    assert!(repeated.is_empty(), "a repetition could overtake the end");
+    assert!(to_resend.is_empty(), "a repetition could overtake the end");
     tx.commit().await.unwrap();
 
-    let _running = stage.run(QUICK);
-    tell(3, NoticeKind::Resolved, "critical").await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    send_notice(3, NoticeKind::Resolved, "critical").await;
     wait_for(async || alertmanager.alerts().await.filter(Vec::is_empty)).await;
 }

@@ -1,10 +1,10 @@
 //! Webhook signatures, verified with the published Standard Webhooks library.
 
-use crate::support::stage::{QUICK, Stage, opened, resolved};
+use crate::support::stage::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::DeliveryState;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_services::notify::{renew_keys, send_test};
+use hyperverge_control_services::notify::{rotate_signing_keys, send_test};
 use hyperverge_control_store::channels;
 use hyperverge_test_servers::python;
 use hyperverge_test_servers::receiver::{Answer, Receiver};
@@ -13,17 +13,17 @@ use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
 
 #[tokio::test]
-async fn a_notice_arrives_once_signed_as_the_published_library_wants() {
-    let stage = Stage::new().await;
+async fn signature_verifies_with_standard_webhooks_library() {
+    let fixture = Fixture::new().await;
     let receiver = Receiver::start([]).await;
-    let (channel, secret) = stage.webhook(&receiver.url()).await;
-    let running = stage.run(QUICK);
+    let (channel, secret) = fixture.add_webhook(&receiver.url()).await;
+    let notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
-    let first = stage.tell_one(channel, &opened(incident)).await;
-    stage.until(first, |d| d.state == DeliveryState::Delivered).await;
-    let second = stage.tell_one(channel, &resolved(incident)).await;
-    stage.until(second, |d| d.state == DeliveryState::Delivered).await;
-    running.stop().await;
+    let first = fixture.enqueue_one(channel, &opened_notice(incident)).await;
+    fixture.wait_until(first, |delivery| delivery.state == DeliveryState::Delivered).await;
+    let second = fixture.enqueue_one(channel, &resolved_notice(incident)).await;
+    fixture.wait_until(second, |delivery| delivery.state == DeliveryState::Delivered).await;
+    notifier.stop().await;
 
     let received = receiver.received();
     assert_eq!(received.len(), 2);
@@ -51,7 +51,7 @@ async fn a_notice_arrives_once_signed_as_the_published_library_wants() {
 }
 
 #[tokio::test]
-async fn https_is_verified_against_the_roots() {
+async fn https_receiver_requires_trusted_ca() {
     let certified = rcgen::generate_simple_self_signed(vec!["localhost".to_owned()]).unwrap();
     let key = PrivatePkcs8KeyDer::from(certified.signing_key.serialize_der());
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -63,67 +63,67 @@ async fn https_is_verified_against_the_roots() {
         .unwrap();
     let tls = TlsAcceptor::from(Arc::new(config));
     let receiver = Receiver::listen([], Some(tls)).await;
-    let stage = Stage::new().await;
+    let fixture = Fixture::new().await;
     let (channel, secret) =
-        stage.webhook(&format!("https://localhost:{}/hook", receiver.port)).await;
+        fixture.add_webhook(&format!("https://localhost:{}/hook", receiver.port)).await;
 
-    let stranger = stage.run(QUICK);
-    let id = stage.tell_one(channel, &opened(clock::new_id())).await;
-    let refused = stage.until(id, |d| d.last_error.is_some()).await;
-    assert!(refused.last_error.unwrap().starts_with("no TLS with localhost"));
-    stranger.stop().await;
+    let notifier_without_ca = fixture.spawn_notifier(TEST_TIMINGS);
+    let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+    let delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+    assert!(delivery.last_error.unwrap().starts_with("no TLS with localhost"));
+    notifier_without_ca.stop().await;
     assert_eq!(receiver.received().len(), 0);
 
-    stage.trust(&certified.cert.pem());
-    let _running = stage.run(QUICK);
-    stage.let_time_pass().await;
-    stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+    fixture.trust_ca(&certified.cert.pem());
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    fixture.skip_retry_delays().await;
+    fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     let received = receiver.received();
     python::verify(&secret, &received[0].headers, &received[0].body).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_test_message_says_what_happened() {
-    let stage = Stage::new().await;
+async fn test_message_is_signed_and_reports_result() {
+    let fixture = Fixture::new().await;
     let receiver = Receiver::start([Answer::status(500)]).await;
-    let (channel, secret) = stage.webhook(&receiver.url()).await;
-    let channel = stage.channel(channel).await;
-    let tested = send_test(&stage.shared, &channel).await.unwrap();
-    assert_eq!(tested[0].error.as_deref(), Some("answered 500 Internal Server Error"));
-    let tested = send_test(&stage.shared, &channel).await.unwrap();
-    assert!(tested[0].accepted);
+    let (channel, secret) = fixture.add_webhook(&receiver.url()).await;
+    let channel = fixture.channel(channel).await;
+    let results = send_test(&fixture.shared, &channel).await.unwrap();
+    assert_eq!(results[0].error.as_deref(), Some("answered 500 Internal Server Error"));
+    let results = send_test(&fixture.shared, &channel).await.unwrap();
+    assert!(results[0].accepted);
     let received = receiver.received();
     assert_eq!(received[1].json()["type"], "channel.test");
     python::verify(&secret, &received[1].headers, &received[1].body).await.unwrap();
 }
 
 #[tokio::test]
-async fn old_and_new_secrets_are_good_until_the_old_one_ends() {
-    let stage = Stage::new().await;
+async fn rotated_secret_stays_valid_during_grace_period() {
+    let fixture = Fixture::new().await;
     let receiver = Receiver::start([]).await;
-    let (id, first) = stage.webhook(&receiver.url()).await;
-    let _running = stage.run(QUICK);
-    let renew = async |keep_ms: TimeDelta| {
-        let mut channel = stage.channel(id).await;
-        let until = Some(clock::wall() + keep_ms);
+    let (id, first_secret) = fixture.add_webhook(&receiver.url()).await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    let rotate = async |grace: TimeDelta| {
+        let mut channel = fixture.channel(id).await;
+        let expires_at = Some(clock::wall() + grace);
         let secret =
-            renew_keys(&stage.shared.keys, &mut channel, until, &mut clock::rng()).unwrap();
-        let mut tx = stage.shared.store.begin().await.unwrap();
+            rotate_signing_keys(&fixture.shared.keys, &mut channel, expires_at, &mut clock::rng()).unwrap();
+        let mut tx = fixture.shared.store.begin().await.unwrap();
         assert!(channels::update(&mut tx, &channel, channel.revision).await.unwrap());
         tx.commit().await.unwrap();
-        let delivery = stage.tell_one(id, &opened(clock::new_id())).await;
-        stage.until(delivery, |d| d.state == DeliveryState::Delivered).await;
+        let delivery = fixture.enqueue_one(id, &opened_notice(clock::new_id())).await;
+        fixture.wait_until(delivery, |delivery| delivery.state == DeliveryState::Delivered).await;
         (secret.reveal(), receiver.received().pop().unwrap(), channel.signing.public_key.unwrap())
     };
-    let (second, request, public_key) = renew(TimeDelta::from_mins(1)).await;
-    for secret in [&first, &second] {
+    let (second_secret, request, public_key) = rotate(TimeDelta::from_mins(1)).await;
+    for secret in [&first_secret, &second_secret] {
         python::verify(secret, &request.headers, &request.body).await.unwrap();
     }
     python::verify_asymmetric(&public_key, &request.headers, &request.body).await.unwrap();
     let forged = request.body.replace("checkout-api", "checkout-apl");
     assert!(python::verify_asymmetric(&public_key, &request.headers, &forged).await.is_err());
 
-    let (third, request, _) = renew(TimeDelta::from_millis(-1)).await;
-    python::verify(&third, &request.headers, &request.body).await.unwrap();
-    assert!(python::verify(&second, &request.headers, &request.body).await.is_err());
+    let (third_secret, request, _) = rotate(TimeDelta::from_millis(-1)).await;
+    python::verify(&third_secret, &request.headers, &request.body).await.unwrap();
+    assert!(python::verify(&second_secret, &request.headers, &request.body).await.is_err());
 }

@@ -90,7 +90,7 @@ async fn local_incident_escalates_to_global_then_resolves() {
     on_both(async |store| {
         let (fleet, mut tx, monitor) = setup(&store).await;
         let organisation = fleet.organisation_id;
-        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(51_000)).await.verdicts, 1, "now up");
+        assert_eq!(evaluate(&mut tx, &fleet, monitor, at(51_000)).await.changed_verdicts, 1, "now up");
         assert_eq!(
             evaluate(&mut tx, &fleet, monitor, at(51_000)).await,
             EvaluationSummary::default()
@@ -175,7 +175,7 @@ async fn deleting_monitor_resolves_incident_and_notifies() {
         let mut spec = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap().spec;
         spec.name = "shop".into();
         let disable =
-            evaluation::end(&mut tx, organisation, monitor, &spec, ClosureReason::Disabled, at(51_000));
+            evaluation::reset_monitor(&mut tx, organisation, monitor, &spec, ClosureReason::Disabled, at(51_000));
         assert_eq!(disable.await.unwrap().intents, 0);
 
         for region in 0..3 {
@@ -185,7 +185,7 @@ async fn deleting_monitor_resolves_incident_and_notifies() {
         tx.execute("UPDATE incidents SET paged = TRUE", params![]).await.unwrap();
 
         let delete =
-            evaluation::end(&mut tx, organisation, monitor, &spec, ClosureReason::Deleted, at(53_000));
+            evaluation::reset_monitor(&mut tx, organisation, monitor, &spec, ClosureReason::Deleted, at(53_000));
         assert_eq!(delete.await.unwrap().intents, 1);
         let resolved = expect_single_incident(&mut tx, &fleet).await;
         assert_eq!(resolved.summary, "shop was deleted while its incident was open");
@@ -244,7 +244,7 @@ async fn missing_results_leave_incident_open() {
         }
         evaluate(&mut tx, &fleet, monitor, at(52_000)).await;
         let summary = evaluate(&mut tx, &fleet, monitor, at(500_000)).await;
-        assert_eq!((summary.verdicts, summary.intents), (1, 0));
+        assert_eq!((summary.changed_verdicts, summary.intents), (1, 0));
         let open = expect_single_incident(&mut tx, &fleet).await;
         assert_eq!((open.state, open.verdict), (IncidentState::Open, Verdict::Down));
     })
@@ -274,7 +274,7 @@ async fn batch_evaluation_updates_each_incident_independently() {
         }
         fail_region(&mut tx, &fleet, monitor_ids[2], 1, at(41_000)).await;
         let summary = evaluate_all(&mut tx, &fleet, &monitor_ids, at(52_000)).await;
-        assert_eq!((summary.opened.len(), summary.intents, summary.verdicts), (3, 3, 4));
+        assert_eq!((summary.opened.len(), summary.intents, summary.changed_verdicts), (3, 3, 4));
 
         recover_all_regions(&mut tx, &fleet, monitor_ids[0]).await;
         fail_region(&mut tx, &fleet, monitor_ids[1], 1, at(45_000)).await;

@@ -65,7 +65,7 @@ async fn insert_channel(store: &Store, place: &Place, url: String) -> (Organisat
         name: "hook".into(),
         config: ChannelConfig::Webhook(WebhookConfig { url }),
         sealed_config: None,
-        sealed_secret: Some(secret.seal(&keys, organisation, id)),
+        sealed_secret: Some(secret.encrypt(&keys, organisation, id)),
         templates: Default::default(),
         signing: Default::default(),
         is_default: true,

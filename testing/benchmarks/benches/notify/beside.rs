@@ -10,7 +10,7 @@ use hyper_util::rt::TokioIo;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::Notice;
-use hyperverge_control_services::notify::Pace;
+use hyperverge_control_services::notify::DeliveryTimings;
 use hyperverge_control_store::deliveries::{self, NewDelivery};
 use hyperverge_ports::ReservedPort;
 use serde_json::{Value, json};
@@ -57,7 +57,7 @@ pub(crate) async fn commit(stage: &Stage, channels: &[ChannelId], events: Vec<us
 
 async fn ours(load: &Load) -> Measured {
     let stage = Stage::new().await;
-    let _running = stage.run(Pace::default());
+    let _running = stage.run(DeliveryTimings::default());
     let (url, arrivals) = good(load.events).await;
     let (channel, _) = stage.webhook(&url).await;
     let starts = load.run(async |events| commit(&stage, &[channel], events).await).await;

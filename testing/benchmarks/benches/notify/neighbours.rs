@@ -4,7 +4,7 @@ use crate::beside::commit;
 use crate::receiver::{bad, good};
 use crate::stage::Stage;
 use crate::{Load, Measured};
-use hyperverge_control_services::notify::Pace;
+use hyperverge_control_services::notify::DeliveryTimings;
 use std::time::Duration;
 
 const RATE: usize = 50;
@@ -14,7 +14,7 @@ const GOAL: Duration = Duration::from_secs(1);
 pub(crate) async fn run() -> Option<String> {
     let load = Load::new(RATE);
     let stage = Stage::new().await;
-    let _running = stage.run(Pace::default());
+    let _running = stage.run(DeliveryTimings::default());
     let (mut channels, mut receivers) = (Vec::new(), Vec::new());
     for _ in 0..2 {
         let (url, arrivals) = good(load.events).await;

@@ -17,8 +17,8 @@ use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::StatusPageId;
 use hyperverge_control_core::status_page::StatusPage;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_services::auth::page_guard::{Refusal, is_pass, pass};
-use hyperverge_control_services::limits::STATUS_PASS;
+use hyperverge_control_services::auth::page_guard::{PageAccessError, is_valid_pass, issue_pass};
+use hyperverge_control_services::limits::STATUS_PASS_LIFETIME;
 use maud::html;
 use serde::Deserialize;
 use std::convert::Infallible;
@@ -48,15 +48,15 @@ impl Visitor {
         api: &Api,
         id: StatusPageId,
         page: &StatusPage,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PageAccessError> {
         let Some(stored) = &page.password else { return Ok(()) };
         let held = credentials::cookie(&self.headers, &cookie_name(id));
-        if held.is_some_and(|text| is_pass(&api.shared.keys, stored, &text, clock::wall())) {
+        if held.is_some_and(|text| is_valid_pass(&api.shared.keys, stored, &text, clock::wall())) {
             return Ok(());
         }
 
-        let (_, entered) = credentials::basic(&self.headers).ok_or(Refusal::Missing)?;
-        api.page_guard.check((id, self.network), stored, &entered).await
+        let (_, entered) = credentials::basic(&self.headers).ok_or(PageAccessError::MissingPassword)?;
+        api.page_guard.verify_password((id, self.network), stored, &entered).await
     }
 }
 
@@ -66,16 +66,16 @@ fn cookie_name(page: StatusPageId) -> String {
 
 /// Renders the password form for a rejected browser request. `page_path` is the page's relative
 /// URL.
-pub(super) fn form(refusal: Refusal, page_path: &str) -> Response {
-    let seconds = if let Refusal::Wait(wait) = refusal { wait.as_secs() + 1 } else { 1 };
+pub(super) fn form(refusal: PageAccessError, page_path: &str) -> Response {
+    let seconds = if let PageAccessError::RateLimited(wait) = refusal { wait.as_secs() + 1 } else { 1 };
     let (status, problem) = match refusal {
-        Refusal::Missing => (StatusCode::UNAUTHORIZED, None),
-        Refusal::Wrong => (StatusCode::UNAUTHORIZED, Some("This password is wrong.".to_owned())),
-        Refusal::Wait(_) => (
+        PageAccessError::MissingPassword => (StatusCode::UNAUTHORIZED, None),
+        PageAccessError::WrongPassword => (StatusCode::UNAUTHORIZED, Some("This password is wrong.".to_owned())),
+        PageAccessError::RateLimited(_) => (
             StatusCode::TOO_MANY_REQUESTS,
             Some(format!("Too many attempts. Try again in {seconds} s.")),
         ),
-        Refusal::Busy => {
+        PageAccessError::Busy => {
             (StatusCode::SERVICE_UNAVAILABLE, Some("The server is busy. Try again.".to_owned()))
         }
     };
@@ -99,12 +99,12 @@ pub(super) fn form(refusal: Refusal, page_path: &str) -> Response {
 }
 
 /// Builds the error response for a rejected non-browser request.
-pub(super) fn challenge(refusal: Refusal) -> Response {
+pub(super) fn challenge(refusal: PageAccessError) -> Response {
     let detail = match refusal {
-        Refusal::Missing => "this status page needs its password",
-        Refusal::Wrong => "the password of this status page is wrong",
-        Refusal::Wait(wait) => return Problem::too_many_requests(wait).into_response(),
-        Refusal::Busy => {
+        PageAccessError::MissingPassword => "this status page needs its password",
+        PageAccessError::WrongPassword => "the password of this status page is wrong",
+        PageAccessError::RateLimited(wait) => return Problem::too_many_requests(wait).into_response(),
+        PageAccessError::Busy => {
             return Problem::unavailable("the server is busy; try again").into_response();
         }
     };
@@ -136,20 +136,20 @@ pub(super) async fn enter(
 
     let onwards = Redirect::to(&made.page.name);
     let Some(stored) = &made.page.password else { return Ok(onwards.into_response()) };
-    let checked = api.page_guard.check((made.id, visitor.network), stored, &entered.password).await;
+    let checked = api.page_guard.verify_password((made.id, visitor.network), stored, &entered.password).await;
     if let Err(refusal) = checked {
         return Ok(form(refusal, &name));
     }
 
-    let life = TimeDelta::from_std(STATUS_PASS);
-    let text = pass(&shared.keys, stored, clock::wall() + life);
+    let life = TimeDelta::from_std(STATUS_PASS_LIFETIME);
+    let text = issue_pass(&shared.keys, stored, clock::wall() + life);
     let secure = if api.is_https() { "; Secure" } else { "" };
     // Omit `Path` so that it defaults to this URL's directory, which is different on a custom
     // domain.
     let cookie = format!(
         "{}={text}; HttpOnly; SameSite=Lax; Max-Age={}{secure}",
         cookie_name(made.id),
-        STATUS_PASS.as_secs()
+        STATUS_PASS_LIFETIME.as_secs()
     );
     Ok(([(SET_COOKIE, cookie)], onwards).into_response())
 }

@@ -15,7 +15,7 @@ use http::header::{
     ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH, VARY,
 };
 use http::{HeaderValue, StatusCode};
-use hyperverge_control_services::status::Form;
+use hyperverge_control_services::status::PageFormat;
 use maud::html;
 
 const STYLE: &str = include_str!("status.css");
@@ -63,16 +63,16 @@ async fn show(
 
     let (name, ending) = file.find('.').map_or((&*file, ""), |dot| file.split_at(dot));
     let nothing = || Problem::not_found("status page");
-    let form = Form::ALL.into_iter().find(|(_, known, _)| *known == ending);
+    let form = PageFormat::ALL.into_iter().find(|(_, known, _)| *known == ending);
     let (form, _, kind) = form.ok_or_else(nothing)?;
 
     let (shared, settings) = (&api.shared, api.shared.settings());
     let found = shared.status_pages.get(&shared.store, &settings.server, name).await?;
     let Some(page) = found.filter(|found| found.page.allows_visitor(visitor.address)) else {
-        return if form == Form::Html { Ok(nowhere()) } else { Err(nothing()) };
+        return if form == PageFormat::Html { Ok(nowhere()) } else { Err(nothing()) };
     };
     if let Err(refusal) = visitor.admit(&api, page.id, &page.page).await {
-        return Ok(if form == Form::Html {
+        return Ok(if form == PageFormat::Html {
             gate::form(refusal, name)
         } else {
             gate::challenge(refusal)
@@ -91,13 +91,13 @@ async fn show(
         (None, true) => "public, max-age=15",
         (None, false) => "private, max-age=15",
     };
-    let common = [(ETAG, page.tag.as_str()), (CACHE_CONTROL, caching), (VARY, "accept-encoding")];
-    let common = (common, (form == Form::Html).then(|| Extension(page.policy.clone())));
-    if accepts(IF_NONE_MATCH, &page.tag) {
+    let common = [(ETAG, page.etag.as_str()), (CACHE_CONTROL, caching), (VARY, "accept-encoding")];
+    let common = (common, (form == PageFormat::Html).then(|| Extension(page.policy.clone())));
+    if accepts(IF_NONE_MATCH, &page.etag) {
         return Ok((StatusCode::NOT_MODIFIED, common, ()).into_response());
     }
 
-    let (plain, packed) = page.form(form);
+    let (plain, packed) = page.body(form);
     let kind = [(CONTENT_TYPE, kind)];
     Ok(match accepts(ACCEPT_ENCODING, "gzip") {
         true => (common, kind, [(CONTENT_ENCODING, "gzip")], packed).into_response(),

@@ -16,8 +16,8 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::status_page::SubscriberKind;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_services::auth::throttle::Origin;
-use hyperverge_control_services::notify::{Leaving, PendingSubscription, ask};
+use hyperverge_control_services::auth::throttle::AttemptOrigin;
+use hyperverge_control_services::notify::{UnsubscribeTicket, PendingSubscription, send_confirmation_request};
 use hyperverge_control_store::status_pages::{self, StoredPage};
 use hyperverge_control_store::status_subscribers::{self, Subscriber};
 use hyperverge_logging::warn;
@@ -121,15 +121,15 @@ async fn subscribe(
     };
 
     // Throttle by address, so that the form cannot be used to flood someone else's inbox.
-    let origin = Origin { account: address.clone(), network: visitor.network, is_known: false };
-    if let Err(wait) = api.mails.attempt(&origin, clock::monotonic()) {
+    let origin = AttemptOrigin { account: address.clone(), network: visitor.network, is_known: false };
+    if let Err(wait) = api.mails.try_attempt(&origin, clock::monotonic()) {
         let why = format!("Too many requests. Try again in {} s.", wait.as_secs() + 1);
         return Ok(refused(StatusCode::TOO_MANY_REQUESTS, &why));
     }
 
     let until = clock::wall() + link_life_ms();
-    let asked = PendingSubscription { page: stored.id, address, until };
-    if let Err(why) = ask(&api.shared, &stored.page, kind, &asked).await {
+    let asked = PendingSubscription { page: stored.id, address, expires_at: until };
+    if let Err(why) = send_confirmation_request(&api.shared, &stored.page, kind, &asked).await {
         warn!(page = name, why = why.to_string(), "a visitor's address was not reached");
         let why = "We could not reach this address. Try again later.";
         return Ok(refused(StatusCode::BAD_GATEWAY, why));
@@ -153,13 +153,13 @@ async fn asked(
     visitor: &Visitor,
     (name, token): &(String, String),
 ) -> Result<Option<(OrganisationId, StoredPage, PendingSubscription)>, Problem> {
-    let Some(asked) = PendingSubscription::open(&api.shared.keys, token) else { return Ok(None) };
+    let Some(asked) = PendingSubscription::decrypt(&api.shared.keys, token) else { return Ok(None) };
     let found = find(api, visitor, name).await?;
     let found = found.filter(|(_, stored)| {
         let set_at = stored.page.password.as_ref().map(|password| password.set_at);
         stored.id == asked.page
-            && clock::wall() < asked.until
-            && set_at <= Some(asked.until - link_life_ms())
+            && clock::wall() < asked.expires_at
+            && set_at <= Some(asked.expires_at - link_life_ms())
     });
     Ok(found.map(|(organisation, page)| (organisation, page, asked)))
 }
@@ -206,7 +206,7 @@ async fn confirm(
 }
 
 async fn leaving(State(api): State<Api>, Path((_, token)): Path<(String, String)>) -> Response {
-    if Leaving::open(&api.shared.keys, &token).is_none() {
+    if UnsubscribeTicket::decrypt(&api.shared.keys, &token).is_none() {
         return expired();
     }
     let title = "Stop these messages?";
@@ -218,7 +218,7 @@ async fn leave(
     State(api): State<Api>,
     Path((_, token)): Path<(String, String)>,
 ) -> Result<Response, Problem> {
-    let Some(leaving) = Leaving::open(&api.shared.keys, &token) else { return Ok(expired()) };
+    let Some(leaving) = UnsubscribeTicket::decrypt(&api.shared.keys, &token) else { return Ok(expired()) };
     let mut tx = api.shared.store.begin().await?;
     // Unsubscribing is idempotent.
     status_subscribers::remove(&mut tx, leaving.organisation, leaving.subscriber).await?;

@@ -50,7 +50,7 @@ pub(super) async fn create(
         return Err(Problem::conflict(detail));
     }
 
-    let (text, hash) = opaque::API.mint(&mut hyperverge_control_base::clock::rng());
+    let (text, hash) = opaque::API.generate(&mut hyperverge_control_base::clock::rng());
     let token = ApiToken {
         id: hyperverge_control_base::clock::new_id(),
         name: name.clone(),

@@ -114,7 +114,7 @@ async fn apply(
     let applies = !wanted.dry_run && !answer.is_refused();
     if applies {
         tx.commit().await?;
-        api.shared.status_pages.outdate();
+        api.shared.status_pages.invalidate();
         api.shared.wake.objectives.notify_one();
         for wake in
             [&api.shared.wake.planner, &api.shared.wake.correlator, &api.shared.wake.delivery]

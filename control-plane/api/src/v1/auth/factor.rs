@@ -2,7 +2,7 @@
 
 use crate::{Api, Problem};
 use hyperverge_control_core::people::second_factor::hash_recovery_code;
-use hyperverge_control_services::auth::throttle::Origin;
+use hyperverge_control_services::auth::throttle::AttemptOrigin;
 use hyperverge_control_store::second_factors;
 use hyperverge_control_store::users::User;
 use std::net::{IpAddr, Ipv4Addr};
@@ -40,7 +40,7 @@ pub(in crate::v1) async fn require(
     if !is_good {
         return Ok(Code::Wrong);
     }
-    api.throttle.succeeded(&attempt);
+    api.throttle.record_success(&attempt);
     Ok(Code::Good)
 }
 
@@ -48,11 +48,11 @@ pub(in crate::v1) async fn require(
 ///
 /// The resulting backoff is shared by all networks and endpoints, and is not reset by a correct
 /// password.
-pub(in crate::v1) fn count_code(api: &Api, user: &User) -> Result<Origin, Problem> {
+pub(in crate::v1) fn count_code(api: &Api, user: &User) -> Result<AttemptOrigin, Problem> {
     let network = IpAddr::from(Ipv4Addr::UNSPECIFIED).into();
-    let origin = Origin { account: format!("code of {}", user.id), network, is_known: true };
+    let origin = AttemptOrigin { account: format!("code of {}", user.id), network, is_known: true };
     api.throttle
-        .attempt(&origin, hyperverge_control_base::clock::monotonic())
+        .try_attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;
     Ok(origin)
 }

@@ -7,9 +7,9 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::people::email;
-use hyperverge_control_services::auth::throttle::Origin;
+use hyperverge_control_services::auth::throttle::AttemptOrigin;
 use hyperverge_control_services::auth::{methods, opaque};
-use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
+use hyperverge_control_services::notify::{AccountEmail, spawn_account_email};
 use hyperverge_control_store::links::{self, Link, PASSWORD_RESET};
 use hyperverge_control_store::users;
 use serde::Deserialize;
@@ -35,9 +35,9 @@ pub(super) async fn forgot(
     let account = email::normalise(&email).map_err(|problem| Problem::invalid(vec![problem]))?;
 
     // Apply the same limits as for failed sign-ins, but with a separate counter.
-    let origin = Origin { account, network, is_known: false };
+    let origin = AttemptOrigin { account, network, is_known: false };
     let now = hyperverge_control_base::clock::monotonic();
-    api.mails.attempt(&origin, now).map_err(Problem::too_many_requests)?;
+    api.mails.try_attempt(&origin, now).map_err(Problem::too_many_requests)?;
 
     let mut tx = api.shared.store.begin().await?;
     let Some((user, _)) = users::find_by_email(&mut tx, &origin.account).await? else {
@@ -54,14 +54,14 @@ pub(super) async fn forgot(
             settings.name
         );
         let subject = "How to sign in to HyperVerge";
-        send_account_mail_later(
+        spawn_account_email(
             &api.shared,
-            AccountMail { to: user.email, subject, lead, path: "/ui/".into() },
+            AccountEmail { to: user.email, subject, body: lead, path: "/ui/".into() },
         );
         return Ok(StatusCode::ACCEPTED);
     }
 
-    let (token, hash) = opaque::LINK.mint(&mut hyperverge_control_base::clock::rng());
+    let (token, hash) = opaque::LINK.generate(&mut hyperverge_control_base::clock::rng());
     let now = tx.now().await?;
     let link = Link {
         organisation_id: user.organisation,
@@ -74,14 +74,14 @@ pub(super) async fn forgot(
     links::replace(&mut tx, PASSWORD_RESET, &link, hash).await?;
     tx.commit().await?;
 
-    let mail = AccountMail {
+    let mail = AccountEmail {
         to: user.email,
         subject: "Choose a new password for HyperVerge",
-        lead: "Somebody, probably you, asked for a new password. The link works for an hour. If it was not \
+        body: "Somebody, probably you, asked for a new password. The link works for an hour. If it was not \
                you, ignore this mail: nothing has changed."
             .to_owned(),
         path: format!("/ui/reset#{token}"),
     };
-    send_account_mail_later(&api.shared, mail);
+    spawn_account_email(&api.shared, mail);
     Ok(StatusCode::ACCEPTED)
 }

@@ -46,7 +46,7 @@ pub(super) async fn read(
     body: JsonBody,
 ) -> Result<Json<InvitationDetails>, Problem> {
     let InvitationToken { token } = body.read()?;
-    let hash = opaque::LINK.hash_of(&token).ok_or_else(gone)?;
+    let hash = opaque::LINK.hash_token(&token).ok_or_else(gone)?;
 
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;

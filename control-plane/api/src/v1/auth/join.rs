@@ -40,8 +40,8 @@ pub(super) async fn join(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let joining: Joining = body.read()?;
-    password::check(&joining.password).map_err(|problem| Problem::invalid(vec![problem]))?;
-    let hash = opaque::LINK.hash_of(&joining.token).ok_or_else(gone)?;
+    password::validate(&joining.password).map_err(|problem| Problem::invalid(vec![problem]))?;
+    let hash = opaque::LINK.hash_token(&joining.token).ok_or_else(gone)?;
 
     // Validate the link before hashing the password, which is slow. This transaction is rolled
     // back, so the link is not consumed yet.

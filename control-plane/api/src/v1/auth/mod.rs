@@ -79,7 +79,7 @@ async fn issue(
     family: SessionId,
     client: Option<String>,
 ) -> Result<types::TokenPair, Problem> {
-    let (text, hash) = opaque::REFRESH.mint(&mut hyperverge_control_base::clock::rng());
+    let (text, hash) = opaque::REFRESH.generate(&mut hyperverge_control_base::clock::rng());
     let now = tx.now().await?;
     let lifetime_ms = TimeDelta::from_std(limits::REFRESH_LIFETIME);
     let session = LoginSession {

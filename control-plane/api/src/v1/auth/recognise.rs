@@ -6,7 +6,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::people::email;
 use hyperverge_control_services::auth::methods;
-use hyperverge_control_services::auth::throttle::{Origin, Throttle};
+use hyperverge_control_services::auth::throttle::{AttemptOrigin, Throttle};
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, known_addresses};
@@ -31,16 +31,16 @@ pub(in crate::v1) async fn recognise(
     };
     drop(tx);
 
-    let origin = Origin { account, network, is_known };
+    let origin = AttemptOrigin { account, network, is_known };
     throttle
-        .attempt(&origin, hyperverge_control_base::clock::monotonic())
+        .try_attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;
-    let matches = api.passwords.matches(credentials.password, stored, is_known).await;
-    let matches = matches.inspect_err(|_| throttle.undecided(&origin))?;
+    let matches = api.passwords.verify(credentials.password, stored, is_known).await;
+    let matches = matches.inspect_err(|_| throttle.cancel_attempt(&origin))?;
 
     let wrong = Problem::unauthenticated("e-mail or password is wrong");
     let failed = |problem| {
-        throttle.failed(&origin, hyperverge_control_base::clock::monotonic());
+        throttle.record_failure(&origin, hyperverge_control_base::clock::monotonic());
         Err(problem)
     };
     let Some(user) = user else { return failed(wrong) };
@@ -49,13 +49,13 @@ pub(in crate::v1) async fn recognise(
         Some(why) => (why, Problem::forbidden(why)),
         None => {
             let code = factor::require(api, &user, credentials.code.as_deref()).await;
-            match code.inspect_err(|_| throttle.undecided(&origin))? {
+            match code.inspect_err(|_| throttle.cancel_attempt(&origin))? {
                 Code::Good => {
-                    throttle.succeeded(&origin);
+                    throttle.record_success(&origin);
                     return remember(api, user, network).await;
                 }
                 Code::Missing => {
-                    throttle.undecided(&origin);
+                    throttle.cancel_attempt(&origin);
                     return Err(factor::missing());
                 }
                 Code::Wrong => ("wrong code", factor::wrong()),

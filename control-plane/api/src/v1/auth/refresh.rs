@@ -32,7 +32,7 @@ pub(super) async fn refresh(
     let token = request.refresh_token.or_else(|| cookie::read(&headers));
     let ended =
         || Problem::unauthenticated("the refresh token is not valid any more; sign in again");
-    let hash = token.and_then(|token| opaque::REFRESH.hash_of(&token)).ok_or_else(ended)?;
+    let hash = token.and_then(|token| opaque::REFRESH.hash_token(&token)).ok_or_else(ended)?;
 
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;

@@ -10,7 +10,7 @@ use http::{HeaderMap, StatusCode};
 use hyperverge_api_types as types;
 use hyperverge_control_core::people::{Role, email};
 use hyperverge_control_services::auth::password;
-use hyperverge_control_services::auth::throttle::Origin;
+use hyperverge_control_services::auth::throttle::AttemptOrigin;
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{StoreError, organisations};
 use hyperverge_logging::info;
@@ -42,14 +42,14 @@ pub(super) async fn register(
     require_open(&api).await?;
     setup::require_code(&api, credentials.setup_code.as_deref())?;
 
-    let origin = Origin { account: email, network, is_known: false };
+    let origin = AttemptOrigin { account: email, network, is_known: false };
     api.throttle
-        .attempt(&origin, hyperverge_control_base::clock::monotonic())
+        .try_attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;
 
     let password_hash = api.passwords.hash(credentials.password).await?;
     let owner = become_owner(&api, &origin.account, &password_hash).await?;
-    api.throttle.succeeded(&origin);
+    api.throttle.record_success(&origin);
     setup::keep_address(&api, &headers);
     info!(user = %owner.id, "the first owner registered");
 
@@ -65,7 +65,7 @@ pub(super) async fn register(
 
 fn judge(credentials: &types::Credentials) -> Result<String, Problem> {
     let email = email::normalise(&credentials.email);
-    let password = password::check(&credentials.password);
+    let password = password::validate(&credentials.password);
     match (email, password) {
         (Ok(email), Ok(())) => Ok(email),
         (email, password) => {

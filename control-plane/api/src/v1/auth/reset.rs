@@ -6,7 +6,7 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_services::auth::{methods, opaque, password};
-use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
+use hyperverge_control_services::notify::{AccountEmail, spawn_account_email};
 use hyperverge_control_store::audit::{self, Author, Diff};
 use hyperverge_control_store::links::{self, PASSWORD_RESET};
 use hyperverge_control_store::{access, users};
@@ -32,9 +32,9 @@ pub(super) async fn reset(
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
     let Reset { token, password } = body.read()?;
-    password::check(&password).map_err(|problem| Problem::invalid(vec![problem]))?;
+    password::validate(&password).map_err(|problem| Problem::invalid(vec![problem]))?;
     let gone = || Problem::gone("this link was used or has expired; ask for another");
-    let hash = opaque::LINK.hash_of(&token).ok_or_else(gone)?;
+    let hash = opaque::LINK.hash_token(&token).ok_or_else(gone)?;
 
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
@@ -55,6 +55,6 @@ pub(super) async fn reset(
     let author = Author::from_user(&user, network);
     audit::record_user_action(&mut tx, &author, "reset the password of", &user, Diff::default()).await?;
     tx.commit().await?;
-    send_account_mail_later(&api.shared, AccountMail::about_new_password(&user));
+    spawn_account_email(&api.shared, AccountEmail::password_changed(&user));
     Ok(StatusCode::NO_CONTENT)
 }

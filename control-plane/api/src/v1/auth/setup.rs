@@ -32,5 +32,5 @@ pub(super) fn keep_address(api: &Api, headers: &HeaderMap) {
     }
     let mut settings = Settings::clone(&settings);
     settings.server.public_url = url;
-    api.shared.change_settings(settings);
+    api.shared.set_settings(settings);
 }

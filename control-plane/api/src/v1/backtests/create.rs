@@ -66,12 +66,12 @@ pub(super) async fn create(
     };
     let answer = backtest(tx, organisation, monitor_id, question.clone()).await;
     let report = answer.map_err(|error| match error {
-        BacktestError::TooMany => {
-            let most = limits::BACKTEST_RESULTS;
+        BacktestError::TooManyResults => {
+            let most = limits::MAX_BACKTEST_RESULTS;
             Problem::field("from", format!("must leave at most {most} results until to"))
         }
         BacktestError::Store(error) => error.into(),
-        BacktestError::Ended(error) => Problem::internal(error),
+        BacktestError::Interrupted(error) => Problem::internal(error),
     })?;
     Ok(Json(view(monitor_id, &question, report)))
 }

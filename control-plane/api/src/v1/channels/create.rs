@@ -15,7 +15,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, UnknownChannelKind, restore_channel_secrets,
 };
-use hyperverge_control_services::notify::renew_keys;
+use hyperverge_control_services::notify::rotate_signing_keys;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::channels::{self, Channel, MANUALLY_DISABLED_REASON, SigningKeys};
 use hyperverge_protocol::json::{Draft, merge_problems};
@@ -103,7 +103,7 @@ pub(super) async fn insert(
 
     let keys = &api.shared.keys;
     let secret = is_signed
-        .then(|| renew_keys(keys, &mut channel, None, &mut hyperverge_control_base::clock::rng()));
+        .then(|| rotate_signing_keys(keys, &mut channel, None, &mut hyperverge_control_base::clock::rng()));
     let secret = secret.transpose().map_err(Problem::internal)?;
 
     channels::insert(tx, &channel).await.map_err(name_taken)?;

@@ -9,7 +9,7 @@ use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_services::evaluation::report_no_more;
+use hyperverge_control_services::evaluation::resolve_deleted_channel;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::named_secrets::uses;
 use hyperverge_control_store::{Tx, audit, deliveries};
@@ -40,7 +40,7 @@ pub(super) async fn end(tx: &mut Tx, caller: &Caller, channel: &Channel) -> Resu
     let (organisation, id) = (caller.organisation, channel.id);
     references::require_none(tx, channel).await?;
     let now = tx.now().await?;
-    report_no_more(tx, channel, now).await?;
+    resolve_deleted_channel(tx, channel, now).await?;
     deliveries::discard_for_channel(tx, organisation, id, now).await?;
     uses::replace(tx, organisation, id, &[]).await?;
     channels::delete(tx, organisation, id).await?;

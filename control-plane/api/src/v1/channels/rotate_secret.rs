@@ -10,7 +10,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_services::notify::renew_keys;
+use hyperverge_control_services::notify::rotate_signing_keys;
 use hyperverge_control_store::{audit, channels};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::problem::FieldProblem;
@@ -53,7 +53,7 @@ pub(super) async fn rotate_secret(
 
     let now = tx.now().await?;
     let until = keep_ms.filter(|ms| *ms > TimeDelta::ZERO).map(|ms| now.saturating_add(ms));
-    let secret = renew_keys(
+    let secret = rotate_signing_keys(
         &api.shared.keys,
         &mut channel,
         until,

@@ -2,7 +2,7 @@
 
 use crate::caller::Viewer;
 use crate::input::Params;
-use crate::limits::{DIFFERING_MONITORS, LISTED_DIFFERING_MONITORS, UNCACHED_DIFFERING_MONITORS};
+use crate::limits::{MAX_DIFFERING_MONITORS, MAX_MONITORS_PER_DIFFERENCE, UNCACHED_DIFFERING_MONITORS};
 use crate::page::{Page, PageQuery, Paged};
 use crate::v1::monitors::filter::labels;
 use crate::v1::named;
@@ -76,7 +76,7 @@ fn view(difference: Difference<'_>) -> types::RegionDifference {
     let summary = difference.summary();
     let Difference { representative: typical, findings } = difference;
     let monitors =
-        findings.iter().take(LISTED_DIFFERING_MONITORS).map(|it| types::DifferingMonitor {
+        findings.iter().take(MAX_MONITORS_PER_DIFFERENCE).map(|it| types::DifferingMonitor {
             id: it.monitor.id.as_uuid(),
             name: it.monitor.name.clone(),
             since: ApiTimestamp::from(it.since),
@@ -120,7 +120,7 @@ impl DifferenceCache {
         let now = tx.now().await?;
         if reading.monitors.len() <= UNCACHED_DIFFERING_MONITORS || !reading.valid.contains(&now) {
             let began = hyperverge_control_base::clock::wall();
-            let ids = compared::find_divergent_monitors(&mut tx, organisation, DIFFERING_MONITORS).await?;
+            let ids = compared::find_divergent_monitors(&mut tx, organisation, MAX_DIFFERING_MONITORS).await?;
             reading.monitors = compared::load_monitors(&mut tx, organisation, &ids, now).await?.into();
             reading.valid = now..now + 10 * (hyperverge_control_base::clock::wall() - began);
         }

@@ -93,7 +93,7 @@ impl View for Correction {
     }
 
     fn committed(api: &Api) {
-        api.shared.status_pages.outdate();
+        api.shared.status_pages.invalidate();
         api.shared.wake.objectives.notify_one();
     }
 

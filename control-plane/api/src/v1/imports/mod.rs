@@ -145,6 +145,6 @@ async fn convert(
 ) -> Result<Json<Box<RawValue>>, Problem> {
     let _memory = Memory::of(&request, &api);
     let request: ImportRequest = JsonBody::receive(request, &api, IMPORT_BYTES).await?.read()?;
-    let converted = api.converters.run(&api.shared.program, caller.organisation, request).await?;
+    let converted = api.converters.run(&api.shared.executable, caller.organisation, request).await?;
     converted.map(Json).map_err(|Refusal { field, rule }| Problem::field(field, rule))
 }

@@ -36,7 +36,7 @@ pub(super) async fn resolve(
 
     let by = incidents::describe_actor(&mut tx, organisation, caller.user).await?;
     let wait = api.shared.settings().correlator.group_wait();
-    let summary = evaluation::end_wait(&mut tx, organisation, &incident, &by, wait).await?;
+    let summary = evaluation::resolve_flapping(&mut tx, organisation, &incident, &by, wait).await?;
     let summary = summary.map_err(|refusal| Problem::conflict(refusal.to_string()))?;
     audit::record_action(&mut tx, &caller, "resolved", ("incident", id, &incident.subject_name)).await?;
 
@@ -44,7 +44,7 @@ pub(super) async fn resolve(
     let view = view(&mut tx, organisation, incident).await?;
     tx.commit().await?;
 
-    summary.count(&api.shared.metrics);
+    summary.record_metrics(&api.shared.metrics);
     api.shared.wake.correlator.notify_one();
     Ok(Json(view))
 }

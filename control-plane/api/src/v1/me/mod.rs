@@ -14,7 +14,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::ApiTokenId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::auth::methods;
-use hyperverge_control_services::auth::throttle::Origin;
+use hyperverge_control_services::auth::throttle::AttemptOrigin;
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{accounts, api_tokens, identities, organisations};
 use utoipa_axum::router::OpenApiRouter;
@@ -76,19 +76,19 @@ async fn require_password(
     password: String,
     field: &str,
 ) -> Result<(), Problem> {
-    let origin = Origin { account: user.email.clone(), network: caller.network, is_known: true };
+    let origin = AttemptOrigin { account: user.email.clone(), network: caller.network, is_known: true };
     let now = hyperverge_control_base::clock::monotonic();
-    api.throttle.attempt(&origin, now).map_err(Problem::too_many_requests)?;
+    api.throttle.try_attempt(&origin, now).map_err(Problem::too_many_requests)?;
 
     let mut tx = api.shared.store.read().await?;
     let stored = users::find_by_email(&mut tx, &user.email).await?.map(|(_, stored)| stored);
     drop(tx);
-    if !api.passwords.matches(password, stored, true).await? {
-        api.throttle.failed(&origin, hyperverge_control_base::clock::monotonic());
+    if !api.passwords.verify(password, stored, true).await? {
+        api.throttle.record_failure(&origin, hyperverge_control_base::clock::monotonic());
         return Err(Problem::field(field, "is not your present password"));
     }
 
-    api.throttle.succeeded(&origin);
+    api.throttle.record_success(&origin);
     Ok(())
 }
 

@@ -6,7 +6,7 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_services::auth::password;
-use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
+use hyperverge_control_services::notify::{AccountEmail, spawn_account_email};
 use hyperverge_control_store::{access, audit};
 use serde::Deserialize;
 
@@ -29,7 +29,7 @@ pub(super) async fn change(
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
     let PasswordChange { old, new } = body.read()?;
-    password::check(&new).map_err(|problem| Problem::field("new", problem.rule))?;
+    password::validate(&new).map_err(|problem| Problem::field("new", problem.rule))?;
     let user = super::own(&api, &caller).await?;
     super::require_password(&api, &caller, &user, old, "old").await?;
 
@@ -39,6 +39,6 @@ pub(super) async fn change(
     let about = ("person", user.id, user.email.as_str());
     audit::record_action(&mut tx, &caller, "changed the password of", about).await?;
     tx.commit().await?;
-    send_account_mail_later(&api.shared, AccountMail::about_new_password(&user));
+    spawn_account_email(&api.shared, AccountEmail::password_changed(&user));
     Ok(StatusCode::NO_CONTENT)
 }

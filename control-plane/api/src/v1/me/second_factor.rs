@@ -9,7 +9,7 @@ use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::people::second_factor::{TotpSecret, generate_recovery_codes, hash_recovery_code};
-use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
+use hyperverge_control_services::notify::{AccountEmail, spawn_account_email};
 use hyperverge_control_store::{audit, second_factors};
 use qrcodegen::{QrCode, QrCodeEcc};
 use serde::{Deserialize, Serialize};
@@ -101,7 +101,7 @@ pub(super) async fn confirm(
         || Problem::field("code", "is not the present code; check the clock of your authenticator");
     let attempt = count_code(&api, &user)?;
     let step = factor.verify(&code, hyperverge_control_base::clock::wall()).ok_or_else(wrong)?;
-    api.throttle.succeeded(&attempt);
+    api.throttle.record_success(&attempt);
     second_factors::mark_step_used(&mut tx, whose, step).await?;
 
     let codes = generate_recovery_codes(&mut hyperverge_control_base::clock::rng());
@@ -118,8 +118,8 @@ pub(super) async fn confirm(
 
     let what = "To sign in with your password, you also need a code of your authenticator.";
     let mail =
-        AccountMail::about_change(&user, "Your HyperVerge account has a second factor", what);
-    send_account_mail_later(&api.shared, mail);
+        AccountEmail::security_notice(&user, "Your HyperVerge account has a second factor", what);
+    spawn_account_email(&api.shared, mail);
     Ok(Json(RecoveryCodes { recovery_codes: codes }))
 }
 
@@ -144,8 +144,8 @@ pub(super) async fn remove(
 
     let what = "Your password alone signs in to your account.";
     let mail =
-        AccountMail::about_change(&user, "Your second factor for HyperVerge was removed", what);
-    send_account_mail_later(&api.shared, mail);
+        AccountEmail::security_notice(&user, "Your second factor for HyperVerge was removed", what);
+    spawn_account_email(&api.shared, mail);
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -40,7 +40,7 @@ pub(super) async fn delete(
     end(&mut tx, &caller, &monitor).await?;
     tx.commit().await?;
     wake(&api);
-    api.shared.status_pages.outdate();
+    api.shared.status_pages.invalidate();
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -64,7 +64,7 @@ pub(super) fn needed_by<'a>(dependents: impl Iterator<Item = &'a str>) -> Proble
 pub(super) async fn end_all(tx: &mut Tx, caller: &Caller, all: &[Monitor]) -> Result<(), Problem> {
     let now = tx.now().await?;
     let specs: Vec<_> = all.iter().map(|monitor| (monitor.id, &monitor.spec)).collect();
-    evaluation::end_all(tx, caller.organisation, &specs, ClosureReason::Deleted, now).await?;
+    evaluation::reset_monitors(tx, caller.organisation, &specs, ClosureReason::Deleted, now).await?;
     monitors::delete_all(tx, caller.organisation, all, now).await?;
     let acts = all.iter().map(|monitor| {
         let (id, name) = (monitor.id.to_string(), &*monitor.spec.name);

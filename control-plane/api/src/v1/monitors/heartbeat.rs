@@ -114,7 +114,7 @@ pub(super) async fn edit(
 
     let wait = api.shared.settings().correlator.group_wait();
     let now = tx.now().await?;
-    let Some(LockedJob { spec, mut reported, .. }) = lock_job(tx, job, wait, now).await? else {
+    let Some(LockedJob { spec, ping_state: mut reported, .. }) = lock_job(tx, job, wait, now).await? else {
         return Ok(());
     };
     reported.apply_edit(&spec, after, tx.now().await?);

@@ -120,7 +120,7 @@ pub(super) async fn revise(
     heartbeat::edit(tx, api, (organisation, id), &spec).await?;
     let now = tx.now().await?;
     if let Some(ending) = ClosureReason::from_spec_change(&monitor.spec, &spec) {
-        evaluation::end(tx, organisation, id, &monitor.spec, ending, now).await?;
+        evaluation::reset_monitor(tx, organisation, id, &monitor.spec, ending, now).await?;
     }
 
     let before = monitor.spec.clone();

@@ -4,7 +4,7 @@ use super::trial::{MINUTE, millis};
 use crate::caller::Editor;
 use crate::from_stored::FromStored;
 use crate::input::Id;
-use crate::limits::{TRACE_ORDER_MS, TRACES_A_MINUTE, TRIAL_POLL};
+use crate::limits::{TRACE_ORDER_TIMEOUT, TRACES_A_MINUTE, TRIAL_POLL};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
@@ -73,7 +73,7 @@ async fn ask(
     };
     for source in &sources {
         let trace = Trace::new(clock::new_id(), source, now);
-        traces::insert(&mut tx, organisation, &trace, Some(request_id), now + TRACE_ORDER_MS)
+        traces::insert(&mut tx, organisation, &trace, Some(request_id), now + TRACE_ORDER_TIMEOUT)
             .await?;
     }
     tx.commit().await?;

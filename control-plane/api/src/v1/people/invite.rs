@@ -3,7 +3,7 @@
 use super::Grantor;
 use crate::caller::Admin;
 use crate::input::JsonBody;
-use crate::limits::{INVITATION_LIFE_MS, PEOPLE};
+use crate::limits::{INVITATION_LIFE_MS, MAX_USERS};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::{Path, State};
@@ -11,7 +11,7 @@ use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::people::email;
 use hyperverge_control_services::auth::{methods, opaque};
-use hyperverge_control_services::notify::{AccountMail, send_account_mail};
+use hyperverge_control_services::notify::{AccountEmail, send_account_email};
 use hyperverge_control_store::audit::{self, AuditEvent, Diff, Field};
 use hyperverge_control_store::links::{self, INVITATION, Link};
 use hyperverge_control_store::{accounts, organisations, users};
@@ -36,11 +36,11 @@ pub(super) async fn invite(
         return Err(Problem::taken("email", "already has an account"));
     }
     let open = links::list_invitations(&mut tx, organisation, now).await?.len();
-    if accounts::count(&mut tx, organisation).await? + open >= PEOPLE {
-        return Err(Problem::conflict(format!("an organisation may have at most {PEOPLE} people")));
+    if accounts::count(&mut tx, organisation).await? + open >= MAX_USERS {
+        return Err(Problem::conflict(format!("an organisation may have at most {MAX_USERS} people")));
     }
 
-    let (token, hash) = opaque::LINK.mint(&mut hyperverge_control_base::clock::rng());
+    let (token, hash) = opaque::LINK.generate(&mut hyperverge_control_base::clock::rng());
     let link = Link {
         organisation_id: organisation,
         email: email.clone(),
@@ -69,8 +69,8 @@ pub(super) async fn invite(
          several places. Open the link within a week and {step}."
     );
     let subject = "You are invited to HyperVerge";
-    let mail = AccountMail { to: email.clone(), subject, lead, path: path.clone() };
-    let mail_error = send_account_mail(&settings, api.shared.roots(), mail)
+    let mail = AccountEmail { to: email.clone(), subject, body: lead, path: path.clone() };
+    let mail_error = send_account_email(&settings, api.shared.roots(), mail)
         .await
         .err()
         .map(|error| error.to_string());

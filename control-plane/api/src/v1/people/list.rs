@@ -2,7 +2,7 @@
 
 use crate::caller::Admin;
 use crate::from_stored::FromStored;
-use crate::limits::CONFIRMED_FOR_MS;
+use crate::limits::SSO_CONFIRMATION_TTL;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
@@ -35,7 +35,7 @@ pub(super) async fn list(
         let may_be_theirs = !account.has_password || account.may_be_legacy_sso_account();
         let standing = match confirmed_at {
             _ if account.is_suspended => types::PersonStanding::Suspended,
-            Some(at) if now - at < CONFIRMED_FOR_MS => types::PersonStanding::Confirmed,
+            Some(at) if now - at < SSO_CONFIRMATION_TTL => types::PersonStanding::Confirmed,
             _ if identity.is_some() || has_provider && may_be_theirs => {
                 types::PersonStanding::Unconfirmed
             }

@@ -11,7 +11,7 @@ use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_core::ids::UserId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_services::auth::{methods, oidc};
-use hyperverge_control_services::notify::send_account_mail_later;
+use hyperverge_control_services::notify::spawn_account_email;
 use hyperverge_control_store::{Tx, access, audit, identities};
 
 /// Links a user to their identity at the SSO provider, and notifies them by email.
@@ -32,7 +32,7 @@ pub(super) async fn link(
     let linked = oidc::link_subject(&mut tx, settings, &(&caller).into(), &user, &subject).await?;
     let mail = linked.map_err(|problem| Problem::invalid(vec![problem]))?;
     tx.commit().await?;
-    mail.into_iter().for_each(|mail| send_account_mail_later(&api.shared, mail));
+    mail.into_iter().for_each(|mail| spawn_account_email(&api.shared, mail));
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -7,7 +7,7 @@ use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::ids::UserId;
-use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
+use hyperverge_control_services::notify::{AccountEmail, spawn_account_email};
 use hyperverge_control_store::{access, accounts, audit, second_factors};
 
 /// Resets two-factor authentication for a user who has lost their authenticator. The user is signed
@@ -36,7 +36,7 @@ pub(super) async fn reset(
     let what = "An admin removed the second factor of your account. Sign in with your password, and \
                 set up a new one under Settings.";
     let mail =
-        AccountMail::about_change(&user, "Your second factor for HyperVerge was reset", what);
-    send_account_mail_later(&api.shared, mail);
+        AccountEmail::security_notice(&user, "Your second factor for HyperVerge was reset", what);
+    spawn_account_email(&api.shared, mail);
     Ok(StatusCode::NO_CONTENT)
 }

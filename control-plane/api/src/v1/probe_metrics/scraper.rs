@@ -55,7 +55,7 @@ async fn sign_in(api: &Api, network: Network, credentials: Credentials) -> Resul
     }
 
     let user = recognise(api, &api.scrapes, network, credentials).await?;
-    digest.into_iter().for_each(|digest| recent.add(digest, now));
+    digest.into_iter().for_each(|digest| recent.insert(digest, now));
     Ok(user)
 }
 

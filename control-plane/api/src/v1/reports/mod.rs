@@ -49,7 +49,7 @@ fn render(report: &Report, format: Format) -> Response {
     match format {
         Format::Json => Json(report).into_response(),
         Format::Html => {
-            (Extension(PagePolicy::with_style(&reports::STYLE)), Html(reports::html(report)))
+            (Extension(PagePolicy::with_style(&reports::STYLE)), Html(reports::render_html(report)))
                 .into_response()
         }
         Format::Csv(table) => {
@@ -57,7 +57,7 @@ fn render(report: &Report, format: Format) -> Response {
                 (CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()),
                 (CONTENT_DISPOSITION, format!("attachment; filename={}.csv", report.file_stem())),
             ];
-            (headers, reports::csv(report, table)).into_response()
+            (headers, reports::render_csv(report, table)).into_response()
         }
     }
 }

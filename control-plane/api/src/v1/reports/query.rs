@@ -88,7 +88,7 @@ impl ReportQuery {
             group_by: non_empty(&self.group_by),
             title: non_empty(&self.title),
             is_public: self.public.unwrap_or(false),
-            recent_monitors: REPORT_RECENT_MONITORS,
+            max_monitors_for_recent_checks: REPORT_RECENT_MONITORS,
         };
 
         if request.labels.len() < count {

@@ -24,7 +24,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{OrganisationId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::source::SecretSource;
-use hyperverge_control_services::secrets::{Managers, SourceValues};
+use hyperverge_control_services::secrets::{SecretManagers, SourceValues};
 use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret, uses};
 use hyperverge_control_store::{StoreError, Tx};
 use serde_json::json;
@@ -89,8 +89,8 @@ pub(super) async fn fetch(api: &Api, caller: Caller, sources: Vec<String>) -> So
     if sources.is_empty() || caller.role < Role::Admin {
         return SourceValues::new();
     }
-    let managers = Managers::new(&api.shared.settings(), api.shared.roots());
-    managers.values(caller.organisation, sources).await
+    let managers = SecretManagers::new(&api.shared.settings(), api.shared.roots());
+    managers.fetch_all(caller.organisation, sources).await
 }
 
 /// Returns an error if any monitor or channel uses the secret.

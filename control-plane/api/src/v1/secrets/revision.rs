@@ -11,7 +11,7 @@ use hyperverge_control_core::secrets::MARKER;
 use hyperverge_control_core::secrets::named::{NAME_RULE, is_valid_name, normalise_hosts, normalise_value};
 use hyperverge_control_core::secrets::source::SecretSource;
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_services::secrets::{RenewError, SourceValues, renew_owners};
+use hyperverge_control_services::secrets::{PropagateError, SourceValues, propagate_to_owners};
 use hyperverge_control_store::audit::{self, AuditEvent, Changes};
 use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret};
 use hyperverge_control_store::{Record, Tx};
@@ -102,8 +102,8 @@ pub(in crate::v1) async fn pass_on(
     if !has_hosts && !has_value {
         return Ok(());
     }
-    renew_owners(tx, &api.shared.keys, secret, has_value).await.map_err(|error| match error {
-        RenewError::Store(error) => error.into(),
+    propagate_to_owners(tx, &api.shared.keys, secret, has_value).await.map_err(|error| match error {
+        PropagateError::Store(error) => error.into(),
         unfit => Problem::field(if has_hosts { "hosts" } else { "value" }, unfit.to_string()),
     })
 }

@@ -61,7 +61,7 @@ async fn create(
     let new = new_page(&api, &body).await?;
     let response =
         resource::create::<types::StatusPage>(&api, caller, request, &body.0, new).await?;
-    api.shared.status_pages.outdate();
+    api.shared.status_pages.invalidate();
     Ok(response)
 }
 
@@ -123,7 +123,7 @@ async fn patch(
     let change = page_change(&api, &body, id, password.as_ref()).await?;
     let response =
         resource::change::<types::StatusPage>(&api, caller, id, &preconditions, change).await?;
-    api.shared.status_pages.outdate();
+    api.shared.status_pages.invalidate();
     Ok(response)
 }
 
@@ -142,7 +142,7 @@ async fn delete(
     let row = resource::lock::<types::StatusPage>(&mut tx, caller, id, &preconditions).await?;
     end(&mut tx, caller, row).await?;
     tx.commit().await?;
-    api.shared.status_pages.outdate();
+    api.shared.status_pages.invalidate();
     Ok(StatusCode::NO_CONTENT)
 }
 

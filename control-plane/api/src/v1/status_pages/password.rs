@@ -20,13 +20,13 @@ pub(super) async fn hashed(
     let is_set = change == Ok(PasswordChange::Set);
     problems.extend(change.err());
     let Some(text) = text.filter(|_| is_set) else { return Ok(None) };
-    if let Err(problem) = password::check(&text) {
+    if let Err(problem) = password::validate(&text) {
         problems.push(problem);
         return Ok(None);
     }
 
     if let Some(stored) = stored
-        && api.passwords.matches(text.clone(), Some(stored.hash.clone()), false).await?
+        && api.passwords.verify(text.clone(), Some(stored.hash.clone()), false).await?
     {
         return Ok(Some(stored.clone()));
     }

@@ -72,7 +72,7 @@ async fn issue_everything(company: &Company, id: UserId, email: &str) -> Credent
         enrollment_tokens.push(made.expect(201).json()["id"].as_str().unwrap().parse().unwrap());
     }
 
-    let (reset, hash) = opaque::LINK.mint(&mut clock::rng());
+    let (reset, hash) = opaque::LINK.generate(&mut clock::rng());
     let (organisation_id, email, role) = (company.organisation, email.to_owned(), Role::Admin);
     let link = Link {
         organisation_id,

@@ -55,7 +55,7 @@ impl Session<'_> {
                     self.note(|report| {
                         report.sent_confirmations.push(ConfirmationId::from_uuid(order.id))
                     });
-                    self.gateway.shared.metrics.burst_orders_sent_total.inc();
+                    self.gateway.shared.metrics.confirmation_orders_sent_total.inc();
                 }
             }
         }

@@ -84,8 +84,8 @@ async fn the_first_failure_asks_every_region_once() {
         fleet.report(1, vec![row(monitor, fleet.slot + 2, Outcome::Fail)]).await;
         assert_eq!(fleet.count(CONFIRMATIONS).await, 1, "one burst of a monitor at a time");
         let metrics = &fleet.shared.metrics;
-        assert_eq!(metrics.bursts_asked_total.get(), 1);
-        let kept = metrics.bursts_kept_back_total.with_label_values(&["asked_already"]).get();
+        assert_eq!(metrics.confirmations_requested_total.get(), 1);
+        let kept = metrics.confirmations_skipped_total.with_label_values(&["asked_already"]).get();
         assert_eq!(kept, 2, "the streak went on, and the other region's began");
     })
     .await;
@@ -243,7 +243,7 @@ async fn a_broken_vantage_and_a_broken_host_ask_for_a_few() {
         fleet.report(0, all(&monitors[..60], slot + 1, Outcome::Fail)).await;
         fleet.report(0, all(&monitors[60..], slot + 1, Outcome::Fail)).await;
         assert_eq!(fleet.count(CONFIRMATIONS).await, i64::from(MAX_PER_HOST + MAX_PER_AGENT));
-        let kept = &fleet.shared.metrics.bursts_kept_back_total;
+        let kept = &fleet.shared.metrics.confirmations_skipped_total;
         assert_eq!(kept.with_label_values(&["host_cap"]).get(), 20 - u64::from(MAX_PER_HOST));
         assert_eq!(kept.with_label_values(&["origin_cap"]).get(), 120 - u64::from(MAX_PER_AGENT));
         assert_eq!(fleet.count("SELECT COUNT(*) AS n FROM incidents WHERE paged").await, 0);
@@ -258,7 +258,7 @@ async fn nobody_is_asked_who_could_not_or_may_not() {
         let monitor = fleet.monitor("shop").await;
         fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Fail)]).await;
         assert_eq!(fleet.count(CONFIRMATIONS).await, 0, "older agents know no bursts");
-        let kept = &fleet.shared.metrics.bursts_kept_back_total;
+        let kept = &fleet.shared.metrics.confirmations_skipped_total;
         assert_eq!(kept.with_label_values(&["nobody_to_ask"]).get(), 1);
 
         fleet.execute(r#"UPDATE agents SET capabilities = '["burst:1"]'"#).await;
@@ -286,7 +286,7 @@ async fn confirmation_ends_with_its_time_or_its_monitor() {
         let now = tx.now().await.unwrap();
         let spec = monitors::get(&mut tx, fleet.organisation, shop).await.unwrap().unwrap().spec;
         let ending = ClosureReason::Disabled;
-        evaluation::end(&mut tx, fleet.organisation, shop, &spec, ending, now).await.unwrap();
+        evaluation::reset_monitor(&mut tx, fleet.organisation, shop, &spec, ending, now).await.unwrap();
         tx.commit().await.unwrap();
         assert_eq!(asked(&fleet, shop).await[0].outcome.as_deref(), Some("ended"));
 

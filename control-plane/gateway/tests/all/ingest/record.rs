@@ -163,7 +163,7 @@ async fn end_of_a_paused_outage_waits_for_late_results() {
         let now = tx.now().await.unwrap();
         let spec = MonitorSpec::from_json(br#"{"name": "shop", "target": "https://example.com/"}"#);
         let spec = spec.unwrap();
-        evaluation::end(&mut tx, fleet.organisation, monitor, &spec, ClosureReason::Disabled, now)
+        evaluation::reset_monitor(&mut tx, fleet.organisation, monitor, &spec, ClosureReason::Disabled, now)
             .await
             .unwrap();
         tx.commit().await.unwrap();
@@ -182,7 +182,7 @@ async fn late_results_correct_the_incident_of_a_deleted_monitor() {
             (fleet.organisation, fleet.shared.store.begin().await.unwrap());
         let now = tx.now().await.unwrap();
         let stored = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
-        evaluation::end(&mut tx, organisation, monitor, &stored.spec, ClosureReason::Deleted, now)
+        evaluation::reset_monitor(&mut tx, organisation, monitor, &stored.spec, ClosureReason::Deleted, now)
             .await
             .unwrap();
         monitors::delete(&mut tx, organisation, &stored, now).await.unwrap();

@@ -63,8 +63,8 @@ async fn each_session_gets_its_own_orders_once() {
 
     let sent = "SELECT COUNT(*) AS n FROM burst_orders WHERE sent_at IS NOT NULL";
     eventually("that is noted", async || site.number(sent).await == Some(3)).await;
-    assert_eq!(site.shared.metrics.burst_orders_sent_total.get(), 2);
-    assert_eq!(replica.shared.metrics.burst_orders_sent_total.get(), 1);
+    assert_eq!(site.shared.metrics.confirmation_orders_sent_total.get(), 2);
+    assert_eq!(replica.shared.metrics.confirmation_orders_sent_total.get(), 1);
 }
 
 #[tokio::test]

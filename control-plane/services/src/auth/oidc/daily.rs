@@ -5,9 +5,9 @@
 //! an hour later.
 
 use super::provider::Provider;
-use super::standing::{apply, keep_refresh_token, pause};
-use crate::limits::{PROVIDER_CHECKS, PROVIDER_RETRY_MS};
-use crate::notify::send_account_mail_later;
+use super::standing::{apply_decision, set_refresh_token, suspend_user};
+use crate::limits::{SSO_REVALIDATION_BATCH_SIZE, SSO_RETRY_DELAY};
+use crate::notify::spawn_account_email;
 use crate::shared::Shared;
 use hyperverge_control_core::people::{AccessDecision, Membership};
 use hyperverge_control_store::identities::{self, Identity, refresh_token_encryption_context};
@@ -19,78 +19,78 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 /// Revalidates the users whose daily check is due.
-pub async fn round(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<(), StoreError> {
     let issuer = shared.settings().oidc.issuer.clone();
-    let mut discovered = None;
-    for _ in (0..PROVIDER_CHECKS).take_while(|_| !issuer.is_empty() && !stop.is_cancelled()) {
+    let mut cached_provider = None;
+    for _ in (0..SSO_REVALIDATION_BATCH_SIZE).take_while(|_| !issuer.is_empty() && !stop.is_cancelled()) {
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
-        let due = identities::claim_due(&mut tx, &issuer, now, now + PROVIDER_RETRY_MS).await?;
+        let due = identities::claim_due(&mut tx, &issuer, now, now + SSO_RETRY_DELAY).await?;
         tx.commit().await?;
         let Some(identity) = due else { break };
 
-        if discovered.is_none() {
-            discovered = Provider::discover(shared).await.ok();
+        if cached_provider.is_none() {
+            cached_provider = Provider::discover(shared).await.ok();
         }
         // Only send a refresh token to the provider that issued it, even if the settings have been
         // reloaded.
-        match discovered.as_ref().filter(|provider| provider.settings.issuer == issuer) {
-            Some(provider) => check(provider, identity).await?,
+        match cached_provider.as_ref().filter(|provider| provider.settings.issuer == issuer) {
+            Some(provider) => revalidate_user(provider, identity).await?,
             None => break,
         }
     }
     Ok(())
 }
 
-async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreError> {
+async fn revalidate_user(provider: &Provider, mut identity: Identity) -> Result<(), StoreError> {
     let (shared, person) = (&provider.shared, identity.user_id);
-    let failed = |error: String| {
+    let log_failure = |error: String| {
         warn!(%person, error, "the sign-in provider did not confirm a person; their access stays");
         Ok(())
     };
 
-    let Some(token) = refresh_token(provider, &identity) else {
+    let Some(token) = decrypt_refresh_token(provider, &identity) else {
         warn!(%person, "a refresh token is not usable; the person is not checked until they sign in");
-        let Some((mut tx, _, mut identity)) = lock(shared, &identity).await? else { return Ok(()) };
+        let Some((mut tx, _, mut identity)) = lock_if_unchanged(shared, &identity).await? else { return Ok(()) };
         identity.clear_refresh_token();
         identities::upsert(&mut tx, &identity).await?;
         return tx.commit().await;
     };
 
-    let answer = match provider.refresh(token).await {
-        Ok(Some(answer)) => answer,
+    let response = match provider.refresh(token).await {
+        Ok(Some(response)) => response,
         Ok(None) => {
-            let Some((mut tx, user, identity)) = lock(shared, &identity).await? else {
+            let Some((mut tx, user, identity)) = lock_if_unchanged(shared, &identity).await? else {
                 return Ok(());
             };
-            let mail = pause(&mut tx, &user, identity).await?;
+            let email = suspend_user(&mut tx, &user, identity).await?;
             tx.commit().await?;
-            mail.into_iter().for_each(|mail| send_account_mail_later(shared, mail));
+            email.into_iter().for_each(|email| spawn_account_email(shared, email));
             return Ok(());
         }
-        Err(error) => return failed(error.to_string()),
+        Err(error) => return log_failure(error.to_string()),
     };
 
     // The old refresh token may now be invalid, so store its replacement before anything else can
     // fail.
-    if let Some(next) = answer.refresh_token() {
-        let Some((mut tx, _, stored)) = lock(shared, &identity).await? else { return Ok(()) };
+    if let Some(new_token) = response.refresh_token() {
+        let Some((mut tx, _, stored)) = lock_if_unchanged(shared, &identity).await? else { return Ok(()) };
         identity = stored;
-        keep_refresh_token(shared, &provider.settings, &mut identity, next.secret());
+        set_refresh_token(shared, &provider.settings, &mut identity, new_token.secret());
         identities::upsert(&mut tx, &identity).await?;
         tx.commit().await?;
     }
 
-    let claims = match provider.refreshed_claims(&answer, &identity.subject).await {
+    let claims = match provider.refreshed_claims(&response, &identity.subject).await {
         Ok(claims) => claims,
-        Err(error) => return failed(error.to_string()),
+        Err(error) => return log_failure(error.to_string()),
     };
 
-    let Some((mut tx, user, identity)) = lock(shared, &identity).await? else { return Ok(()) };
-    let present = Membership { role: user.role, source: identity.role_source };
-    match provider.settings.policy().evaluate(&claims, Some(present)) {
-        AccessDecision::Deny(why) => return failed(why.to_string()),
-        decision => apply(&mut tx, &user, identity, decision).await?,
+    let Some((mut tx, user, identity)) = lock_if_unchanged(shared, &identity).await? else { return Ok(()) };
+    let current = Membership { role: user.role, source: identity.role_source };
+    match provider.settings.policy().evaluate(&claims, Some(current)) {
+        AccessDecision::Deny(reason) => return log_failure(reason.to_string()),
+        decision => apply_decision(&mut tx, &user, identity, decision).await?,
     }
     tx.commit().await
 }
@@ -99,26 +99,26 @@ async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreE
 ///
 /// Returns `None` if the token was issued to a different client ID, because the provider would then
 /// reject every user's token.
-fn refresh_token(provider: &Provider, identity: &Identity) -> Option<String> {
-    let is_ours = identity.client_id.as_ref() == Some(&provider.settings.client_id);
-    let sealed = identity.sealed_refresh.as_ref().filter(|_| is_ours)?;
-    let place = refresh_token_encryption_context(identity.organisation_id, identity.user_id);
-    String::from_utf8(provider.shared.keys.decrypt(place.as_bytes(), sealed).ok()?).ok()
+fn decrypt_refresh_token(provider: &Provider, identity: &Identity) -> Option<String> {
+    let is_same_client = identity.client_id.as_ref() == Some(&provider.settings.client_id);
+    let ciphertext = identity.sealed_refresh.as_ref().filter(|_| is_same_client)?;
+    let context = refresh_token_encryption_context(identity.organisation_id, identity.user_id);
+    String::from_utf8(provider.shared.keys.decrypt(context.as_bytes(), ciphertext).ok()?).ok()
 }
 
 /// Locks the organisation and reloads the user and their identity. Returns `None` if a sign-in or
 /// an admin has changed them in the meantime.
-async fn lock(
+async fn lock_if_unchanged(
     shared: &Shared,
-    checked: &Identity,
+    original: &Identity,
 ) -> Result<Option<(Tx, User, Identity)>, StoreError> {
     let mut tx = shared.store.begin().await?;
-    organisations::lock(&mut tx, checked.organisation_id).await?;
-    let user = users::get(&mut tx, checked.organisation_id, checked.user_id).await?;
-    let stored = identities::find_by_subject(&mut tx, &checked.issuer, &checked.subject).await?;
+    organisations::lock(&mut tx, original.organisation_id).await?;
+    let user = users::get(&mut tx, original.organisation_id, original.user_id).await?;
+    let stored = identities::find_by_subject(&mut tx, &original.issuer, &original.subject).await?;
     let stored = stored.filter(|stored| {
-        stored.sealed_refresh == checked.sealed_refresh
-            && stored.confirmed_at == checked.confirmed_at
+        stored.sealed_refresh == original.sealed_refresh
+            && stored.confirmed_at == original.confirmed_at
     });
     Ok(user.zip(stored).map(|(user, identity)| (tx, user, identity)))
 }

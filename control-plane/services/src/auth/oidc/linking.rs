@@ -1,7 +1,7 @@
 //! Links an existing account to an SSO identity.
 
-use crate::limits::SUBJECT_BYTES;
-use crate::notify::AccountMail;
+use crate::limits::MAX_SUBJECT_BYTES;
+use crate::notify::AccountEmail;
 use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::identities::{self, Identity};
@@ -11,17 +11,17 @@ use hyperverge_control_store::{StoreError, Tx, access, accounts};
 use hyperverge_protocol::problem::FieldProblem;
 
 /// Returns `true` if `text` is a valid `sub` claim.
-pub(super) fn is_subject(text: &str) -> bool {
-    (1..=SUBJECT_BYTES).contains(&text.len()) && !text.contains(char::is_control)
+pub(super) fn is_valid_subject(text: &str) -> bool {
+    (1..=MAX_SUBJECT_BYTES).contains(&text.len()) && !text.contains(char::is_control)
 }
 
 /// Links the user to `identity`, and returns the email that notifies them of the change.
-pub(super) async fn link(
+pub(super) async fn link_identity(
     tx: &mut Tx,
     author: &Author,
     user: &User,
     identity: &Identity,
-) -> Result<AccountMail, StoreError> {
+) -> Result<AccountEmail, StoreError> {
     identities::upsert(tx, identity).await?;
     accounts::disable_unverified_linking(tx, user).await?;
     links::delete(tx, user.organisation, PASSWORD_RESET, &user.email).await?;
@@ -30,12 +30,12 @@ pub(super) async fn link(
     let changes = Diff::added(&[Field::Issuer(issuer), Field::Subject(subject)]);
     audit::record_user_action(tx, author, "linked the sign-in provider to", user, changes).await?;
 
-    let what =
+    let description =
         format!("Your account is linked to an account at {issuer}, which can sign in as you.");
-    Ok(AccountMail::about_change(
+    Ok(AccountEmail::security_notice(
         user,
         "Your HyperVerge account is linked to a sign-in provider",
-        &what,
+        &description,
     ))
 }
 
@@ -47,23 +47,23 @@ pub async fn link_subject(
     author: &Author,
     user: &User,
     subject: &str,
-) -> Result<Result<Option<AccountMail>, FieldProblem>, StoreError> {
+) -> Result<Result<Option<AccountEmail>, FieldProblem>, StoreError> {
     let (issuer, subject) = (&settings.issuer, subject.trim());
-    let refused = |rule: &str| Ok(Err(FieldProblem::new("subject", rule)));
-    if !is_subject(subject) {
-        return refused("must be 1 to 255 characters of one line");
+    let invalid_subject = |message: &str| Ok(Err(FieldProblem::new("subject", message)));
+    if !is_valid_subject(subject) {
+        return invalid_subject("must be 1 to 255 characters of one line");
     }
     match identities::find_by_subject(tx, issuer, subject).await? {
         Some(linked) if linked.user_id == user.id => return Ok(Ok(None)),
-        Some(_) => return refused("is linked to another person; remove or unlink them first"),
+        Some(_) => return invalid_subject("is linked to another person; remove or unlink them first"),
         None => {}
     }
 
-    let whose = (user.organisation, user.id);
-    let mut identity = Identity::new(whose, issuer, subject);
-    if let Some(earlier) = identities::find_by_user(tx, issuer, whose).await? {
-        identity.role_source = earlier.role_source;
+    let user_key = (user.organisation, user.id);
+    let mut identity = Identity::new(user_key, issuer, subject);
+    if let Some(previous) = identities::find_by_user(tx, issuer, user_key).await? {
+        identity.role_source = previous.role_source;
         access::end_sessions(tx, user, None).await?;
     }
-    Ok(Ok(Some(link(tx, author, user, &identity).await?)))
+    Ok(Ok(Some(link_identity(tx, author, user, &identity).await?)))
 }

@@ -20,6 +20,6 @@ mod statement;
 
 pub use error::OidcError;
 pub use linking::link_subject;
-pub use provider::{Journey, Provider};
-pub use sign_in::{Arrival, sign_in};
-pub use standing::organisation;
+pub use provider::{AuthFlowState, Provider};
+pub use sign_in::{SsoSignIn, sign_in};
+pub use standing::sso_organisation;

@@ -1,8 +1,8 @@
 //! OpenID Connect discovery, authorisation requests and code exchange.
 
 use super::OidcError;
-use super::statement::Statement;
-use crate::limits::JOURNEY;
+use super::statement::IdentityAssertion;
+use crate::limits::SSO_FLOW_TIMEOUT;
 use crate::notify::{FetchError, fetch};
 use crate::shared::Shared;
 use hyperverge_control_base::clock;
@@ -24,7 +24,7 @@ use std::sync::Arc;
 /// The state of a sign-in in progress, stored encrypted in the browser while the user is at the
 /// provider.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Journey {
+pub struct AuthFlowState {
     state: String,
     nonce: String,
     verifier: String,
@@ -43,7 +43,7 @@ type Client = CoreClient<
     EndpointMaybeSet,
 >;
 
-type Answer = Pin<Box<dyn Future<Output = Result<HttpResponse, FetchError>> + Send>>;
+type ResponseFuture = Pin<Box<dyn Future<Output = Result<HttpResponse, FetchError>> + Send>>;
 
 /// An identity provider whose endpoints and keys have been discovered.
 #[derive(Debug)]
@@ -55,7 +55,7 @@ pub struct Provider {
 
 pub(super) fn http_client(
     shared: Arc<Shared>,
-) -> impl Fn(HttpRequest) -> Answer + Send + Sync + 'static {
+) -> impl Fn(HttpRequest) -> ResponseFuture + Send + Sync + 'static {
     move |request| {
         let shared = shared.clone();
         Box::pin(async move { fetch(&shared, request).await })
@@ -65,33 +65,33 @@ pub(super) fn http_client(
 impl Provider {
     /// Fetches the configured provider's endpoints and keys, logging any error.
     pub async fn discover(shared: &Arc<Shared>) -> Result<Self, OidcError> {
-        let all = shared.settings();
-        let settings = all.oidc.clone();
-        let failed = |error: &dyn std::error::Error| {
+        let all_settings = shared.settings();
+        let settings = all_settings.oidc.clone();
+        let log_error = |error: &dyn std::error::Error| {
             let error = error_chain(error);
             warn!(issuer = settings.issuer, error, "discovery of the sign-in provider failed");
             OidcError::Discovery(error)
         };
 
-        let issuer = IssuerUrl::new(settings.issuer.clone()).map_err(|error| failed(&error))?;
+        let issuer = IssuerUrl::new(settings.issuer.clone()).map_err(|error| log_error(&error))?;
         let metadata =
             CoreProviderMetadata::discover_async(issuer, &http_client(shared.clone())).await;
-        let metadata = metadata.map_err(|error| failed(&error))?;
+        let metadata = metadata.map_err(|error| log_error(&error))?;
 
         let secret = settings.client_secret.expose();
         let secret = (!secret.is_empty()).then(|| ClientSecret::new(secret.to_owned()));
-        let base = all.server.public_url.trim_end_matches('/');
-        let back = RedirectUrl::new(format!("{base}/api/v1/auth/oidc/callback"));
-        let back = back.map_err(|error| failed(&error))?;
-        let id = ClientId::new(settings.client_id.clone());
+        let base_url = all_settings.server.public_url.trim_end_matches('/');
+        let redirect_url = RedirectUrl::new(format!("{base_url}/api/v1/auth/oidc/callback"));
+        let redirect_url = redirect_url.map_err(|error| log_error(&error))?;
+        let client_id = ClientId::new(settings.client_id.clone());
         let client =
-            CoreClient::from_provider_metadata(metadata, id, secret).set_redirect_uri(back);
+            CoreClient::from_provider_metadata(metadata, client_id, secret).set_redirect_uri(redirect_url);
         Ok(Self { settings, client, shared: shared.clone() })
     }
 
     /// Starts a sign-in. Returns the authorisation URL and the state that the browser must keep
     /// until the callback.
-    pub fn begin(&self) -> (String, Journey) {
+    pub fn start_flow(&self) -> (String, AuthFlowState) {
         let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
         let flow = CoreAuthenticationFlow::AuthorizationCode;
         // Skip the `openid` scope, which the library always adds.
@@ -101,52 +101,52 @@ impl Provider {
             .authorize_url(flow, CsrfToken::new_random, Nonce::new_random)
             .add_scopes(scopes.cloned().map(Scope::new))
             .set_pkce_challenge(challenge);
-        for (name, value) in self.settings.parameters.iter().filter_map(|one| one.split_once('=')) {
+        for (name, value) in self.settings.parameters.iter().filter_map(|param| param.split_once('=')) {
             request = request.add_extra_param(name.trim(), value.trim());
         }
 
         let (url, state, nonce) = request.url();
-        let journey = Journey {
+        let flow_state = AuthFlowState {
             state: state.secret().clone(),
             nonce: nonce.secret().clone(),
             verifier: verifier.secret().clone(),
             began_at: clock::wall(),
             linking: None,
         };
-        (url.to_string(), journey)
+        (url.to_string(), flow_state)
     }
 
     /// Exchanges an authorisation code for the user's verified identity.
-    pub async fn finish(&self, journey: &Journey, code: String) -> Result<Statement, OidcError> {
+    pub async fn finish_flow(&self, flow_state: &AuthFlowState, code: String) -> Result<IdentityAssertion, OidcError> {
         let request = self
             .client
             .exchange_code(AuthorizationCode::new(code))?
-            .set_pkce_verifier(PkceCodeVerifier::new(journey.verifier.clone()));
-        let answer = request.request_async(&http_client(self.shared.clone())).await;
-        let answer = answer.map_err(|error| OidcError::TokenRequest(error_chain(&error)))?;
+            .set_pkce_verifier(PkceCodeVerifier::new(flow_state.verifier.clone()));
+        let response = request.request_async(&http_client(self.shared.clone())).await;
+        let response = response.map_err(|error| OidcError::TokenRequest(error_chain(&error)))?;
 
-        let token = answer.id_token().ok_or(OidcError::MissingIdToken)?;
-        let (subject, claims) = self.verify(token, &Nonce::new(journey.nonce.clone()))?;
-        let claims = self.complete(&answer, &subject, Some(claims)).await;
+        let token = response.id_token().ok_or(OidcError::MissingIdToken)?;
+        let (subject, claims) = self.verify_id_token(token, &Nonce::new(flow_state.nonce.clone()))?;
+        let claims = self.collect_claims(&response, &subject, Some(claims)).await;
 
-        let refresh_token = answer.refresh_token().map(|token| token.secret().clone());
-        let refresh_token = refresh_token.filter(|token| super::statement::lasts(token));
-        if refresh_token.is_none() && self.settings.scopes.iter().any(|one| one == "offline_access")
+        let refresh_token = response.refresh_token().map(|token| token.secret().clone());
+        let refresh_token = refresh_token.filter(|token| super::statement::is_long_lived(token));
+        if refresh_token.is_none() && self.settings.scopes.iter().any(|scope| scope == "offline_access")
         {
             warn!(
                 "the sign-in provider gave no lasting refresh token, so it cannot be asked daily; \
                  it may need `[oidc] parameters = [\"prompt=consent\"]`"
             );
         }
-        Ok(Statement { subject, claims, refresh_token })
+        Ok(IdentityAssertion { subject, claims, refresh_token })
     }
 }
 
-impl Journey {
+impl AuthFlowState {
     /// Returns `true` if a callback's `state` parameter matches this flow and the flow hasn't
     /// expired.
-    pub fn is_answered_by(&self, state: &str) -> bool {
+    pub fn accepts_callback(&self, state: &str) -> bool {
         let age = clock::wall().saturating_since(self.began_at);
-        state == self.state && age.as_millis().unsigned_abs() < JOURNEY.as_secs() * 1_000
+        state == self.state && age.as_millis().unsigned_abs() < SSO_FLOW_TIMEOUT.as_secs() * 1_000
     }
 }

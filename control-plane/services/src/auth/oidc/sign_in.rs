@@ -1,10 +1,10 @@
 //! Finds, links or creates the account for a user who has authenticated with the provider.
 
-use super::linking::link;
-use super::standing::{apply, keep_refresh_token};
-use super::statement::Statement;
-use crate::limits::PEOPLE;
-use crate::notify::AccountMail;
+use super::linking::link_identity;
+use super::standing::{apply_decision, set_refresh_token};
+use super::statement::IdentityAssertion;
+use crate::limits::MAX_USERS;
+use crate::notify::AccountEmail;
 use crate::shared::Shared;
 use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_core::client_address::Network;
@@ -21,50 +21,50 @@ use hyperverge_control_store::{StoreError, Tx};
 
 /// A user who has authenticated with the provider, and the context of their request.
 #[expect(missing_debug_implementations, reason = "it holds a refresh token")]
-pub struct Arrival<'a> {
+pub struct SsoSignIn<'a> {
     pub shared: &'a Shared,
     pub settings: &'a OidcSettings,
     /// The organisation that SSO is configured for.
     pub organisation: OrganisationId,
-    pub statement: &'a Statement,
+    pub assertion: &'a IdentityAssertion,
     pub network: Network,
     /// The signed-in user, if they requested to link their account.
-    pub linking: Option<User>,
+    pub linking_user: Option<User>,
 }
 
-type Outcome = Result<Result<User, DenialReason>, StoreError>;
+type SignInResult = Result<Result<User, DenialReason>, StoreError>;
 
 /// Decides whether to admit the user, and updates their account accordingly.
 ///
 /// The caller must lock the organisation first, and must commit even after a rejection, which may
 /// revoke the user's access. Send `emails` after the commit.
-pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<AccountMail>) -> Outcome {
-    let Statement { subject, claims, .. } = arrival.statement;
-    let (issuer, policy) = (&arrival.settings.issuer, arrival.settings.policy());
+pub async fn sign_in(tx: &mut Tx, request: &SsoSignIn<'_>, emails: &mut Vec<AccountEmail>) -> SignInResult {
+    let IdentityAssertion { subject, claims, .. } = request.assertion;
+    let (issuer, policy) = (&request.settings.issuer, request.settings.policy());
 
     if let Some(identity) = identities::find_by_subject(tx, issuer, subject).await? {
-        if arrival.linking.as_ref().is_some_and(|user| user.id != identity.user_id) {
+        if request.linking_user.as_ref().is_some_and(|user| user.id != identity.user_id) {
             return Ok(Err(DenialReason::LinkedToAnother));
         }
-        let account = accounts::get(tx, (arrival.organisation, identity.user_id)).await?;
+        let account = accounts::get(tx, (request.organisation, identity.user_id)).await?;
         let Some(account) = account else { return Ok(Err(DenialReason::OtherOrganisation)) };
-        let present = Membership { role: account.user.role, source: identity.role_source };
-        follow_address(tx, arrival, &account).await?;
-        return settle(tx, arrival, &account.user, identity, policy.evaluate(claims, Some(present)))
+        let current = Membership { role: account.user.role, source: identity.role_source };
+        sync_email(tx, request, &account).await?;
+        return complete_sign_in(tx, request, &account.user, identity, policy.evaluate(claims, Some(current)))
             .await;
     }
 
-    if let Some(user) = &arrival.linking {
-        let present = Membership { role: user.role, source: RoleSource::Admin };
-        return match policy.evaluate(claims, Some(present)) {
-            AccessDecision::Revoke(why) => Ok(Err(why)),
-            decision => link_and_settle(tx, arrival, user, decision, mails).await,
+    if let Some(user) = &request.linking_user {
+        let current = Membership { role: user.role, source: RoleSource::Admin };
+        return match policy.evaluate(claims, Some(current)) {
+            AccessDecision::Revoke(reason) => Ok(Err(reason)),
+            decision => link_and_complete(tx, request, user, decision, emails).await,
         };
     }
 
-    let Some(address) = arrival.address() else { return Ok(Err(DenialReason::MissingEmail)) };
+    let Some(address) = request.email() else { return Ok(Err(DenialReason::MissingEmail)) };
     let Some(account) = accounts::find_by_email(tx, &address).await? else {
-        return create(tx, arrival, address).await;
+        return create_account(tx, request, address).await;
     };
     let user = &account.user;
     let is_linked = identities::find_by_user(tx, issuer, (user.organisation, user.id)).await?.is_some();
@@ -79,19 +79,19 @@ pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<Account
         link_until: account.link_until,
     };
     let decision = policy.link_by_email(claims, local, tx.now().await?);
-    link_and_settle(tx, arrival, user, decision, mails).await
+    link_and_complete(tx, request, user, decision, emails).await
 }
 
-async fn create(tx: &mut Tx, arrival: &Arrival<'_>, email: String) -> Outcome {
-    let (organisation, now) = (arrival.organisation, tx.now().await?);
+async fn create_account(tx: &mut Tx, request: &SsoSignIn<'_>, email: String) -> SignInResult {
+    let (organisation, now) = (request.organisation, tx.now().await?);
     let invitations = links::list_invitations(tx, organisation, now).await?;
-    let invitation = invitations.iter().find(|link| link.email == email && arrival.is_verified());
-    let invited = invitation.map(|link| Membership { role: link.role, source: RoleSource::Admin });
-    let membership = match arrival.settings.policy().evaluate(&arrival.statement.claims, invited) {
+    let invitation = invitations.iter().find(|link| link.email == email && request.is_email_verified());
+    let invited_as = invitation.map(|link| Membership { role: link.role, source: RoleSource::Admin });
+    let membership = match request.settings.policy().evaluate(&request.assertion.claims, invited_as) {
         AccessDecision::Allow(membership) => membership,
-        AccessDecision::Revoke(why) | AccessDecision::Deny(why) => return Ok(Err(why)),
+        AccessDecision::Revoke(reason) | AccessDecision::Deny(reason) => return Ok(Err(reason)),
     };
-    if accounts::count(tx, organisation).await? >= PEOPLE {
+    if accounts::count(tx, organisation).await? >= MAX_USERS {
         return Ok(Err(DenialReason::TooManyUsers));
     }
 
@@ -99,50 +99,50 @@ async fn create(tx: &mut Tx, arrival: &Arrival<'_>, email: String) -> Outcome {
     let user = User { organisation, id, email, role, generation: 1, created_at: now };
     users::insert(tx, &user, users::NO_PASSWORD).await?;
     links::delete(tx, organisation, INVITATION, &user.email).await?;
-    let author = Author::from_user(&user, arrival.network);
+    let author = Author::from_user(&user, request.network);
     audit::record_user_action(tx, &author, "joined", &user, Diff::added(&Field::Role(role))).await?;
-    settle(tx, arrival, &user, arrival.new_identity(&user), AccessDecision::Allow(membership)).await
+    complete_sign_in(tx, request, &user, request.new_identity(&user), AccessDecision::Allow(membership)).await
 }
 
-async fn link_and_settle(
+async fn link_and_complete(
     tx: &mut Tx,
-    arrival: &Arrival<'_>,
+    request: &SsoSignIn<'_>,
     user: &User,
     decision: AccessDecision,
-    mails: &mut Vec<AccountMail>,
-) -> Outcome {
-    if user.organisation != arrival.organisation {
+    emails: &mut Vec<AccountEmail>,
+) -> SignInResult {
+    if user.organisation != request.organisation {
         return Ok(Err(DenialReason::OtherOrganisation));
     }
 
-    let mut identity = arrival.new_identity(user);
+    let mut identity = request.new_identity(user);
     match decision {
-        AccessDecision::Deny(why) => return Ok(Err(why)),
+        AccessDecision::Deny(reason) => return Ok(Err(reason)),
         // Attribute the role to a group, so that the next sign-in doesn't preserve it as an
         // admin-assigned role.
         AccessDecision::Revoke(_) => identity.role_source = RoleSource::Group,
         AccessDecision::Allow(_) => {}
     }
-    mails.push(link(tx, &Author::from_user(user, arrival.network), user, &identity).await?);
-    settle(tx, arrival, user, identity, decision).await
+    emails.push(link_identity(tx, &Author::from_user(user, request.network), user, &identity).await?);
+    complete_sign_in(tx, request, user, identity, decision).await
 }
 
-async fn settle(
+async fn complete_sign_in(
     tx: &mut Tx,
-    arrival: &Arrival<'_>,
+    request: &SsoSignIn<'_>,
     user: &User,
     mut identity: Identity,
     decision: AccessDecision,
-) -> Outcome {
+) -> SignInResult {
     // Keep the stored refresh token if there is no new one, because Google only issues one after a
     // consent prompt.
-    if let Some(token) = &arrival.statement.refresh_token {
-        keep_refresh_token(arrival.shared, arrival.settings, &mut identity, token);
+    if let Some(token) = &request.assertion.refresh_token {
+        set_refresh_token(request.shared, request.settings, &mut identity, token);
     }
 
-    apply(tx, user, identity, decision).await?;
-    if let AccessDecision::Revoke(why) | AccessDecision::Deny(why) = decision {
-        return Ok(Err(why));
+    apply_decision(tx, user, identity, decision).await?;
+    if let AccessDecision::Revoke(reason) | AccessDecision::Deny(reason) = decision {
+        return Ok(Err(reason));
     }
     let user = users::get(tx, user.organisation, user.id).await?;
     Ok(user.ok_or(DenialReason::NotLinked))
@@ -150,34 +150,34 @@ async fn settle(
 
 /// Updates a passwordless account to the provider's email address, if that address is verified and
 /// not already in use.
-async fn follow_address(
+async fn sync_email(
     tx: &mut Tx,
-    arrival: &Arrival<'_>,
+    request: &SsoSignIn<'_>,
     account: &Account,
 ) -> Result<(), StoreError> {
-    let address = arrival.address().filter(|_| arrival.is_verified() && !account.has_password);
+    let address = request.email().filter(|_| request.is_email_verified() && !account.has_password);
     let Some(address) = address else { return Ok(()) };
     if users::find_by_email(tx, &address).await?.is_some() {
         return Ok(());
     }
 
     accounts::change_email(tx, &account.user, &address).await?;
-    let author = Author::sso_provider(arrival.organisation);
+    let author = Author::sso_provider(request.organisation);
     let changes = Diff::added(&Field::Email(&address));
     audit::record_user_action(tx, &author, "changed", &account.user, changes).await
 }
 
-impl Arrival<'_> {
+impl SsoSignIn<'_> {
     /// Returns the user's normalised email address, if it is valid.
-    pub fn address(&self) -> Option<String> {
-        email::normalise(&self.statement.claims.email.as_ref()?.address).ok()
+    pub fn email(&self) -> Option<String> {
+        email::normalise(&self.assertion.claims.email.as_ref()?.address).ok()
     }
 
-    fn is_verified(&self) -> bool {
-        self.statement.claims.email.as_ref().is_some_and(|one| one.verification == EmailVerification::Verified)
+    fn is_email_verified(&self) -> bool {
+        self.assertion.claims.email.as_ref().is_some_and(|address| address.verification == EmailVerification::Verified)
     }
 
     fn new_identity(&self, user: &User) -> Identity {
-        Identity::new((user.organisation, user.id), &self.settings.issuer, &self.statement.subject)
+        Identity::new((user.organisation, user.id), &self.settings.issuer, &self.assertion.subject)
     }
 }

@@ -1,7 +1,7 @@
 //! Applies SSO access decisions to user accounts and records them in the audit log.
 
 use crate::limits::SSO_REVALIDATION_INTERVAL;
-use crate::notify::AccountMail;
+use crate::notify::AccountEmail;
 use crate::shared::Shared;
 use hyperverge_control_base::settings::OidcSettings;
 use hyperverge_control_core::ids::OrganisationId;
@@ -12,31 +12,31 @@ use hyperverge_control_store::users::User;
 use hyperverge_control_store::{StoreError, Tx, access, organisations};
 
 /// Returns the organisation that SSO is configured for.
-pub async fn organisation(
+pub async fn sso_organisation(
     tx: &mut Tx,
     settings: &OidcSettings,
 ) -> Result<Option<OrganisationId>, StoreError> {
     match settings.organisation.trim() {
         "" => organisations::primary_id(tx).await,
-        named => organisations::find(tx, named).await,
+        name => organisations::find(tx, name).await,
     }
 }
 
 /// Encrypts a new refresh token and sets it on `identity`.
-pub(super) fn keep_refresh_token(
+pub(super) fn set_refresh_token(
     shared: &Shared,
     settings: &OidcSettings,
     identity: &mut Identity,
     token: &str,
 ) {
-    let place = refresh_token_encryption_context(identity.organisation_id, identity.user_id);
-    identity.sealed_refresh = Some(shared.keys.encrypt(place.as_bytes(), token.as_bytes()));
+    let context = refresh_token_encryption_context(identity.organisation_id, identity.user_id);
+    identity.sealed_refresh = Some(shared.keys.encrypt(context.as_bytes(), token.as_bytes()));
     identity.client_id = Some(settings.client_id.clone());
 }
 
 /// Updates the user's access according to `decision`, and stores `identity`. The caller must have
 /// locked the organisation.
-pub(super) async fn apply(
+pub(super) async fn apply_decision(
     tx: &mut Tx,
     user: &User,
     mut identity: Identity,
@@ -59,10 +59,10 @@ pub(super) async fn apply(
                 audit::record_role_change(tx, &author, user, role).await?;
             }
         }
-        AccessDecision::Revoke(why) => {
+        AccessDecision::Revoke(reason) => {
             identity.clear_refresh_token();
             if access::revoke(tx, user).await? {
-                let changes = Diff::added(&Field::Reason(&why.to_string()));
+                let changes = Diff::added(&Field::Reason(&reason.to_string()));
                 audit::record_user_action(tx, &author, "ended the access of", user, changes).await?;
             }
         }
@@ -74,11 +74,11 @@ pub(super) async fn apply(
 /// Suspends a user whose refresh token was rejected, and returns the email to send them.
 ///
 /// Providers reject expired tokens with the same error, so signing in again restores access.
-pub(super) async fn pause(
+pub(super) async fn suspend_user(
     tx: &mut Tx,
     user: &User,
     mut identity: Identity,
-) -> Result<Option<AccountMail>, StoreError> {
+) -> Result<Option<AccountEmail>, StoreError> {
     identity.confirmed_at = None;
     // Owners are never suspended. Keep rechecking them, so that they lose access if they are later
     // demoted.
@@ -95,10 +95,10 @@ pub(super) async fn pause(
     let changes = Diff::added(&Field::Reason("the sign-in provider refused the refresh token"));
     audit::record_user_action(tx, &Author::sso_provider(user.organisation), "suspended", user, changes)
         .await?;
-    Ok(Some(AccountMail {
+    Ok(Some(AccountEmail {
         to: user.email.clone(),
         subject: "Sign in to HyperVerge again",
-        lead: format!(
+        body: format!(
             "The sign-in provider {} does not confirm your account, or your sign-in there has \
              expired. Your sessions have ended, and your API tokens are paused. Sign in to restore them.",
             identity.issuer

@@ -1,9 +1,9 @@
 //! Collects a user's claims from the ID token, the UserInfo endpoint and token refresh responses.
 
 use super::OidcError;
-use super::linking::is_subject;
+use super::linking::is_valid_subject;
 use super::provider::{Provider, http_client};
-use crate::limits::CONFIRMED_FOR_MS;
+use crate::limits::SSO_CONFIRMATION_TTL;
 use crate::notify::fetch;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -19,15 +19,15 @@ use serde_json::Value;
 
 /// OAuth error codes that mean the provider has rejected the user. Other codes, such as
 /// `invalid_client`, indicate a problem on our side.
-const REFUSALS: [&str; 4] =
+const USER_REJECTION_CODES: [&str; 4] =
     ["invalid_grant", "access_denied", "interaction_required", "admin_policy_enforced"];
 /// Prefixes of the error descriptions with which Zitadel rejects a user. It uses the generic
 /// `invalid_request` code.
-const ZITADEL_REFUSALS: [&str; 2] = ["Errors.OIDCSession.", "Errors.User."];
+const ZITADEL_REJECTION_PREFIXES: [&str; 2] = ["Errors.OIDCSession.", "Errors.User."];
 
 /// The identity and claims that the provider asserted at sign-in.
 #[expect(missing_debug_implementations, reason = "it holds a refresh token")]
-pub struct Statement {
+pub struct IdentityAssertion {
     pub subject: String,
     pub(crate) claims: Claims,
     pub(crate) refresh_token: Option<String>,
@@ -35,7 +35,7 @@ pub struct Statement {
 
 impl Provider {
     /// Verifies an ID token, and returns its subject and its claims as JSON.
-    pub(super) fn verify(
+    pub(super) fn verify_id_token(
         &self,
         token: &CoreIdToken,
         nonce: impl NonceVerifier,
@@ -44,40 +44,40 @@ impl Provider {
         let claims = token
             .claims(&verifier, nonce)
             .map_err(|error| OidcError::InvalidIdToken(error_chain(&error)))?;
-        let is_ours =
+        let is_authorised_party =
             claims.authorized_party().is_some_and(|party| party == self.client.client_id());
-        if claims.audiences().len() > 1 && !is_ours {
+        if claims.audiences().len() > 1 && !is_authorised_party {
             return Err(OidcError::WrongAuthorizedParty);
         }
 
         let subject = claims.subject().as_str();
-        if !is_subject(subject) {
+        if !is_valid_subject(subject) {
             return Err(OidcError::InvalidSubject);
         }
-        Ok((subject.to_owned(), payload(&token.to_string())))
+        Ok((subject.to_owned(), unverified_claims(&token.to_string())))
     }
 
     /// Reads the claims from an ID token, fetching any missing claims from the UserInfo endpoint.
-    pub(super) async fn complete(
+    pub(super) async fn collect_claims(
         &self,
-        answer: &CoreTokenResponse,
+        response: &CoreTokenResponse,
         subject: &str,
         id_token: Option<Value>,
     ) -> Claims {
-        let claim = &self.settings.groups_claim;
+        let groups_claim = &self.settings.groups_claim;
         // Without an ID token, a missing claim is inconclusive, because some providers only list
         // groups in the ID token.
         let mut is_complete = id_token.is_some();
         let mut sources = Vec::from_iter(id_token);
 
-        let Claims { email: address, groups, .. } = Claims::parse(&sources, claim, false);
+        let Claims { email: address, groups, .. } = Claims::parse(&sources, groups_claim, false);
         let has_address =
-            address.is_some_and(|one| matches!(one.verification, EmailVerification::Verified | EmailVerification::Unverified));
+            address.is_some_and(|email| matches!(email.verification, EmailVerification::Verified | EmailVerification::Unverified));
         let has_groups = self.settings.groups.is_empty() || groups != GroupsClaim::Unavailable;
         if !(has_address && has_groups)
             && let Some(url) = self.client.user_info_url()
         {
-            match self.user_info(url.as_str(), answer.access_token().secret(), subject).await {
+            match self.fetch_user_info(url.as_str(), response.access_token().secret(), subject).await {
                 Ok(info) => sources.push(info),
                 Err(error) => {
                     warn!(error = error.to_string(), "UserInfo of the sign-in provider failed");
@@ -85,12 +85,12 @@ impl Provider {
                 }
             }
         }
-        Claims::parse(&sources, claim, is_complete)
+        Claims::parse(&sources, groups_claim, is_complete)
     }
 
     /// Fetches UserInfo as raw JSON. The library's client isn't used, because it rejects the whole
     /// response if a standard claim has an unexpected type.
-    async fn user_info(
+    async fn fetch_user_info(
         &self,
         url: &str,
         access_token: &str,
@@ -100,13 +100,13 @@ impl Provider {
             .header(http::header::AUTHORIZATION, format!("Bearer {access_token}"))
             .header(http::header::ACCEPT, "application/json");
         let request = request.body(Vec::new())?;
-        let answer = fetch(&self.shared, request).await?;
-        if !answer.status().is_success() {
-            return Err(OidcError::UserInfoStatus(answer.status()));
+        let response = fetch(&self.shared, request).await?;
+        if !response.status().is_success() {
+            return Err(OidcError::UserInfoStatus(response.status()));
         }
 
         let info: Value =
-            serde_json::from_slice(answer.body()).map_err(|_| OidcError::UserInfoNotJson)?;
+            serde_json::from_slice(response.body()).map_err(|_| OidcError::UserInfoNotJson)?;
         match info["sub"] == subject {
             true => Ok(info),
             false => Err(OidcError::UserInfoSubjectMismatch),
@@ -121,11 +121,11 @@ impl Provider {
         let token = RefreshToken::new(token);
         let request = self.client.exchange_refresh_token(&token)?;
         match request.request_async(&http_client(self.shared.clone())).await {
-            Ok(answer) => Ok(Some(answer)),
+            Ok(response) => Ok(Some(response)),
             Err(RequestTokenError::ServerResponse(error))
-                if REFUSALS.contains(&error.error().as_ref())
-                    || error.error_description().is_some_and(|text| {
-                        ZITADEL_REFUSALS.iter().any(|start| text.starts_with(start))
+                if USER_REJECTION_CODES.contains(&error.error().as_ref())
+                    || error.error_description().is_some_and(|description| {
+                        ZITADEL_REJECTION_PREFIXES.iter().any(|prefix| description.starts_with(prefix))
                     }) =>
             {
                 Ok(None)
@@ -137,15 +137,15 @@ impl Provider {
     /// Verifies a token refresh response and returns the user's claims.
     pub(super) async fn refreshed_claims(
         &self,
-        answer: &CoreTokenResponse,
+        response: &CoreTokenResponse,
         subject: &str,
     ) -> Result<Claims, OidcError> {
         let any_nonce = |_: Option<&Nonce>| Ok(());
-        let verified = answer.id_token().map(|token| self.verify(token, any_nonce)).transpose()?;
-        if verified.as_ref().is_some_and(|(theirs, _)| theirs != subject) {
+        let verified = response.id_token().map(|token| self.verify_id_token(token, any_nonce)).transpose()?;
+        if verified.as_ref().is_some_and(|(token_subject, _)| token_subject != subject) {
             return Err(OidcError::IdTokenSubjectMismatch);
         }
-        Ok(self.complete(answer, subject, verified.map(|(_, claims)| claims)).await)
+        Ok(self.collect_claims(response, subject, verified.map(|(_, claims)| claims)).await)
     }
 }
 
@@ -153,16 +153,16 @@ impl Provider {
 ///
 /// Without `offline_access`, Keycloak issues 30-minute tokens, whose expiry would be mistaken for
 /// the user having been removed.
-pub(super) fn lasts(refresh_token: &str) -> bool {
-    let ends_at = payload(refresh_token)["exp"].as_i64().filter(|seconds| *seconds > 0);
-    ends_at.is_none_or(|seconds| {
-        seconds.saturating_mul(1_000) > (clock::wall() + CONFIRMED_FOR_MS).as_millis()
+pub(super) fn is_long_lived(refresh_token: &str) -> bool {
+    let expires_at = unverified_claims(refresh_token)["exp"].as_i64().filter(|seconds| *seconds > 0);
+    expires_at.is_none_or(|seconds| {
+        seconds.saturating_mul(1_000) > (clock::wall() + SSO_CONFIRMATION_TTL).as_millis()
     })
 }
 
 /// Decodes a JWT's claims without verifying its signature. Returns `Value::Null` if `token` isn't a
 /// JWT.
-fn payload(token: &str) -> Value {
+fn unverified_claims(token: &str) -> Value {
     let part = token.split('.').nth(1).unwrap_or_default();
     let bytes = URL_SAFE_NO_PAD.decode(part).unwrap_or_default();
     serde_json::from_slice(&bytes).unwrap_or_default()

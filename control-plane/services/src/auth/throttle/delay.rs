@@ -2,47 +2,47 @@
 
 use std::time::{Duration, Instant};
 
-const FIRST: Duration = Duration::from_secs(1);
-const LONGEST: Duration = Duration::from_secs(15 * 60);
+const INITIAL_DELAY: Duration = Duration::from_secs(1);
+const MAX_DELAY: Duration = Duration::from_secs(15 * 60);
 /// The backoff resets after this long without a failure.
-const FORGET_AFTER: Duration = Duration::from_secs(60 * 60);
+const RESET_AFTER: Duration = Duration::from_secs(60 * 60);
 
 /// Tracks consecutive failures and the resulting delay.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Delay {
+pub(super) struct Backoff {
     failures: u32,
-    last: Instant,
+    last_failure: Instant,
 }
 
-impl Delay {
-    pub(super) fn none(now: Instant) -> Self {
-        Self { failures: 0, last: now }
+impl Backoff {
+    pub(super) fn new(now: Instant) -> Self {
+        Self { failures: 0, last_failure: now }
     }
 
-    pub(super) fn touched(&self) -> Instant {
-        self.last
+    pub(super) fn last_failure(&self) -> Instant {
+        self.last_failure
     }
 
     /// Returns the time until the next attempt is allowed.
-    pub(super) fn left(&self, now: Instant) -> Duration {
+    pub(super) fn remaining(&self, now: Instant) -> Duration {
         let doublings = self.failures.saturating_sub(1).min(16);
-        let wait = (FIRST * 2u32.saturating_pow(doublings)).min(LONGEST);
-        (self.last + wait).saturating_duration_since(now)
+        let wait = (INITIAL_DELAY * 2u32.saturating_pow(doublings)).min(MAX_DELAY);
+        (self.last_failure + wait).saturating_duration_since(now)
     }
 
     pub(super) fn add_failure(&mut self, now: Instant) {
-        if now.duration_since(self.last) > FORGET_AFTER {
+        if now.duration_since(self.last_failure) > RESET_AFTER {
             self.failures = 0;
         }
-        *self = Self { failures: self.failures + 1, last: now };
+        *self = Self { failures: self.failures + 1, last_failure: now };
     }
 
     pub(super) fn restart(&mut self, now: Instant) {
-        self.last = now;
+        self.last_failure = now;
     }
 
     /// Undoes one failure. Returns `true` if no failures remain.
-    pub(super) fn take_failure_back(&mut self) -> bool {
+    pub(super) fn undo_failure(&mut self) -> bool {
         self.failures = self.failures.saturating_sub(1);
         self.failures == 0
     }

@@ -18,7 +18,7 @@
 mod delay;
 
 use crate::limits;
-use delay::Delay;
+use delay::Backoff;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::rate_limit::{TokenBuckets, Rate};
@@ -31,7 +31,7 @@ const ACCOUNT_RATE: Rate = Rate::per_minute(30);
 
 /// The account and client network of a sign-in attempt.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Origin {
+pub struct AttemptOrigin {
     /// The account's email address.
     pub account: String,
     pub network: Network,
@@ -41,12 +41,12 @@ pub struct Origin {
 
 /// The rate limiter for sign-in attempts.
 #[derive(Debug, Default)]
-pub struct Throttle(Mutex<Counts>);
+pub struct Throttle(Mutex<ThrottleState>);
 
-type Delays = HashMap<(String, Network), Delay>;
+type Delays = HashMap<(String, Network), Backoff>;
 
 #[derive(Debug)]
-struct Counts {
+struct ThrottleState {
     /// Backoff state for known addresses. Kept separate from `delays`, so that a flood of attempts
     /// from new addresses can't evict these entries.
     known_delays: Delays,
@@ -54,98 +54,98 @@ struct Counts {
     networks: TokenBuckets<Network>,
     accounts: TokenBuckets<String>,
     /// The instant from which the token buckets measure time.
-    began: Instant,
+    epoch: Instant,
 }
 
-impl Default for Counts {
+impl Default for ThrottleState {
     fn default() -> Self {
         Self {
             known_delays: Delays::new(),
             delays: Delays::new(),
-            networks: TokenBuckets::new(limits::THROTTLE_ENTRIES),
-            accounts: TokenBuckets::new(limits::THROTTLE_ENTRIES),
-            began: clock::monotonic(),
+            networks: TokenBuckets::new(limits::MAX_THROTTLE_ENTRIES),
+            accounts: TokenBuckets::new(limits::MAX_THROTTLE_ENTRIES),
+            epoch: clock::monotonic(),
         }
     }
 }
 
 impl Throttle {
     /// Counts an attempt, or returns how long to wait if it exceeds a limit.
-    pub fn attempt(&self, origin: &Origin, now: Instant) -> Result<(), Duration> {
-        let mut counts = self.lock();
-        let wait = counts.wait(origin, now);
+    pub fn try_attempt(&self, origin: &AttemptOrigin, now: Instant) -> Result<(), Duration> {
+        let mut state = self.lock();
+        let wait = state.retry_after(origin, now);
         if !wait.is_zero() {
             return Err(wait);
         }
 
         if !origin.is_known {
-            let now = now.saturating_duration_since(counts.began);
-            counts.networks.try_acquire(origin.network, NETWORK_RATE, now)?;
-            counts.accounts.try_acquire(origin.account.clone(), ACCOUNT_RATE, now)?;
+            let now = now.saturating_duration_since(state.epoch);
+            state.networks.try_acquire(origin.network, NETWORK_RATE, now)?;
+            state.accounts.try_acquire(origin.account.clone(), ACCOUNT_RATE, now)?;
         }
 
-        let delays = counts.delays(origin);
-        make_room(delays);
-        delays.entry(origin.key()).or_insert(Delay::none(now)).add_failure(now);
+        let delays = state.delays_for(origin);
+        evict_if_full(delays);
+        delays.entry(origin.key()).or_insert(Backoff::new(now)).add_failure(now);
         Ok(())
     }
 
     /// Refunds a successful attempt and clears the preceding failures.
-    pub fn succeeded(&self, origin: &Origin) {
-        let mut counts = self.lock();
-        counts.delays(origin).remove(&origin.key());
-        counts.give_back(origin);
+    pub fn record_success(&self, origin: &AttemptOrigin) {
+        let mut state = self.lock();
+        state.delays_for(origin).remove(&origin.key());
+        state.refund(origin);
     }
 
     /// Restarts the backoff once an attempt has failed, since verification can take a while on a
     /// busy server.
-    pub fn failed(&self, origin: &Origin, now: Instant) {
-        if let Some(delay) = self.lock().delays(origin).get_mut(&origin.key()) {
+    pub fn record_failure(&self, origin: &AttemptOrigin, now: Instant) {
+        if let Some(delay) = self.lock().delays_for(origin).get_mut(&origin.key()) {
             delay.restart(now);
         }
     }
 
     /// Refunds an attempt whose password couldn't be verified.
-    pub fn undecided(&self, origin: &Origin) {
-        let mut counts = self.lock();
-        let (key, delays) = (origin.key(), counts.delays(origin));
-        if delays.get_mut(&key).is_some_and(Delay::take_failure_back) {
+    pub fn cancel_attempt(&self, origin: &AttemptOrigin) {
+        let mut state = self.lock();
+        let (key, delays) = (origin.key(), state.delays_for(origin));
+        if delays.get_mut(&key).is_some_and(Backoff::undo_failure) {
             delays.remove(&key);
         }
-        counts.give_back(origin);
+        state.refund(origin);
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Counts> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, ThrottleState> {
         // Nothing panics while holding the lock, so the state is valid even if the lock is
         // poisoned.
         self.0.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 }
 
-impl Origin {
+impl AttemptOrigin {
     fn key(&self) -> (String, Network) {
         (self.account.clone(), self.network)
     }
 }
 
-impl Counts {
-    fn delays(&mut self, origin: &Origin) -> &mut Delays {
+impl ThrottleState {
+    fn delays_for(&mut self, origin: &AttemptOrigin) -> &mut Delays {
         if origin.is_known { &mut self.known_delays } else { &mut self.delays }
     }
 
-    fn wait(&mut self, origin: &Origin, now: Instant) -> Duration {
-        let delay = self.delays(origin).get(&origin.key()).map(|delay| delay.left(now));
+    fn retry_after(&mut self, origin: &AttemptOrigin, now: Instant) -> Duration {
+        let delay = self.delays_for(origin).get(&origin.key()).map(|delay| delay.remaining(now));
         let delay = delay.unwrap_or_default();
         if origin.is_known || !delay.is_zero() {
             return delay;
         }
 
-        let now = now.saturating_duration_since(self.began);
-        let network = self.networks.retry_after(&origin.network, NETWORK_RATE, now);
-        network.max(self.accounts.retry_after(&origin.account, ACCOUNT_RATE, now))
+        let now = now.saturating_duration_since(self.epoch);
+        let network_wait = self.networks.retry_after(&origin.network, NETWORK_RATE, now);
+        network_wait.max(self.accounts.retry_after(&origin.account, ACCOUNT_RATE, now))
     }
 
-    fn give_back(&mut self, origin: &Origin) {
+    fn refund(&mut self, origin: &AttemptOrigin) {
         if origin.is_known {
             return;
         }
@@ -155,14 +155,14 @@ impl Counts {
 }
 
 /// Evicts the least recently used entries if the map is full.
-fn make_room(map: &mut Delays) {
-    if map.len() < limits::THROTTLE_ENTRIES {
+fn evict_if_full(map: &mut Delays) {
+    if map.len() < limits::MAX_THROTTLE_ENTRIES {
         return;
     }
     let mut by_age: Vec<_> =
-        map.iter().map(|(key, delay)| (delay.touched(), key.clone())).collect();
-    by_age.sort_by_key(|(age, _)| *age);
-    for (_, key) in by_age.into_iter().take(limits::THROTTLE_ENTRIES / 4) {
+        map.iter().map(|(key, delay)| (delay.last_failure(), key.clone())).collect();
+    by_age.sort_by_key(|(last_failure, _)| *last_failure);
+    for (_, key) in by_age.into_iter().take(limits::MAX_THROTTLE_ENTRIES / 4) {
         map.remove(&key);
     }
 }

@@ -4,7 +4,7 @@
 //! failed, when, where and why, with a link. Header injection isn't possible: header text comes
 //! from the composed message, which contains no line breaks, and addresses are parsed by lettre.
 
-use super::html::html;
+use super::html::render_html;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::OutgoingMessage;
@@ -14,11 +14,11 @@ use lettre::message::{Mailbox, MessageBuilder, MultiPart};
 use std::time::{Duration, SystemTime};
 
 /// The body that an email client posts to the `List-Unsubscribe` URL (RFC 8058).
-const ONE_CLICK: &str = "List-Unsubscribe=One-Click";
+const ONE_CLICK_UNSUBSCRIBE: &str = "List-Unsubscribe=One-Click";
 
 /// An error from building an email.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum LetterError {
+pub(super) enum BuildEmailError {
     #[error("the recipient is not a mail address")]
     Recipient(#[from] lettre::address::AddressError),
     #[error("{0}")]
@@ -45,10 +45,10 @@ impl Header for AutoSubmitted {
 }
 
 /// Returns a builder with the headers that are common to all emails.
-pub(super) fn begin(
+pub(super) fn base_builder(
     (id, recipient, subject): (DeliveryId, &str, &str),
     from: &Mailbox,
-) -> Result<MessageBuilder, LetterError> {
+) -> Result<MessageBuilder, BuildEmailError> {
     let wall_ms = u64::try_from(clock::wall().as_millis()).unwrap_or(0);
     Ok(Message::builder()
         .from(from.clone())
@@ -59,27 +59,27 @@ pub(super) fn begin(
         .header(AutoSubmitted))
 }
 
-pub(super) fn write(outgoing: &OutgoingMessage, from: &Mailbox) -> Result<Message, LetterError> {
-    let mut builder = begin((outgoing.id, &outgoing.recipient, &outgoing.message.headline), from)?;
+pub(super) fn build_email(outgoing: &OutgoingMessage, from: &Mailbox) -> Result<Message, BuildEmailError> {
+    let mut builder = base_builder((outgoing.id, &outgoing.recipient, &outgoing.message.headline), from)?;
     if let Some(opening) = outgoing.opening_id.filter(|opening| *opening != outgoing.id) {
         let opening = message_id(opening, from);
         builder = builder.in_reply_to(opening.clone()).references(opening);
     }
 
     let subscription = outgoing.subscription.as_ref();
-    if let Some(url) = subscription.and_then(|one| one.unsubscribe_url.as_deref()) {
+    if let Some(url) = subscription.and_then(|subscription| subscription.unsubscribe_url.as_deref()) {
         let headers =
-            [("List-Unsubscribe", format!("<{url}>")), ("List-Unsubscribe-Post", ONE_CLICK.into())];
+            [("List-Unsubscribe", format!("<{url}>")), ("List-Unsubscribe-Post", ONE_CLICK_UNSUBSCRIBE.into())];
         for (name, value) in headers {
             let name = HeaderName::new_from_ascii_str(name);
             builder = builder.raw_header(HeaderValue::new(name, value));
         }
     }
 
-    let why_you = why_you(outgoing);
+    let footer = footer_text(outgoing);
     let body = MultiPart::alternative_plain_html(
-        outgoing.message.to_plain_text(&why_you),
-        html(outgoing, &why_you),
+        outgoing.message.to_plain_text(&footer),
+        render_html(outgoing, &footer),
     );
     Ok(builder.multipart(body)?)
 }
@@ -88,7 +88,7 @@ fn message_id(id: DeliveryId, from: &Mailbox) -> String {
     format!("<{id}@{}>", from.email.domain())
 }
 
-fn why_you(outgoing: &OutgoingMessage) -> String {
+fn footer_text(outgoing: &OutgoingMessage) -> String {
     if let Some(subscription) = &outgoing.subscription {
         return subscription.footer.clone();
     }
@@ -108,7 +108,7 @@ mod tests {
     use hyperverge_control_core::notification::{Content, Fact, Message as Words};
     use hyperverge_control_core::time::Timestamp;
 
-    fn outgoing(headline: &str) -> OutgoingMessage {
+    fn sample_outgoing(headline: &str) -> OutgoingMessage {
         OutgoingMessage {
             id: DeliveryId::from_u128(7),
             channel_name: "on-call".into(),
@@ -131,14 +131,14 @@ mod tests {
         }
     }
 
-    fn written(headline: &str) -> String {
+    fn format_email(headline: &str) -> String {
         let from = "HyperVerge <hv@example.org>".parse().unwrap();
-        String::from_utf8(write(&outgoing(headline), &from).unwrap().formatted()).unwrap()
+        String::from_utf8(build_email(&sample_outgoing(headline), &from).unwrap().formatted()).unwrap()
     }
 
     #[test]
-    fn headers_hold_what_threads_and_robots_need() {
-        let mail = written("[DOWN] x: down");
+    fn sets_threading_and_auto_submitted_headers() {
+        let email = format_email("[DOWN] x: down");
         let id = DeliveryId::from_u128(7);
         let opening = DeliveryId::from_u128(3);
         for line in [
@@ -148,20 +148,20 @@ mod tests {
             "Auto-Submitted: auto-generated".to_owned(),
             "Subject: [DOWN] x: down".to_owned(),
         ] {
-            assert!(mail.contains(&format!("{line}\r\n")), "{line} in\n{mail}");
+            assert!(email.contains(&format!("{line}\r\n")), "{line} in\n{email}");
         }
     }
 
     #[test]
-    fn a_headline_cannot_become_another_header() {
-        let mail = written("x\r\nBcc: everybody@example.com\r\n\r\nbody");
-        let head = mail.split("\r\n\r\n").next().unwrap();
-        assert!(!head.lines().any(|line| line.to_ascii_lowercase().starts_with("bcc:")), "{head}");
+    fn headline_cannot_inject_headers() {
+        let email = format_email("x\r\nBcc: everybody@example.com\r\n\r\nbody");
+        let headers = email.split("\r\n\r\n").next().unwrap();
+        assert!(!headers.lines().any(|line| line.to_ascii_lowercase().starts_with("bcc:")), "{headers}");
     }
 
     #[test]
-    fn html_shows_texts_as_texts() {
-        let page = html(&outgoing("x"), "you");
+    fn html_escapes_message_text() {
+        let page = render_html(&sample_outgoing("x"), "you");
         assert!(page.contains("&lt;script&gt;alert(1)&lt;/script&gt; &amp; &quot;more&quot;"));
         assert!(page.contains("href=\"https://hv.example.com/?a=1&amp;b=2\""));
         assert!(!page.contains("<script"));

@@ -4,10 +4,10 @@
 //! Before the message's terminating dot, nothing has been delivered. After the dot, only the
 //! server's reply shows whether the message was accepted.
 
-use crate::limits::{DELIVERY_ERROR_CHARS, RECEIVER_ANSWER_BYTES};
-use crate::notify::attempt::one_line;
+use crate::limits::{MAX_DELIVERY_ERROR_CHARS, MAX_RECEIVER_RESPONSE_BYTES};
+use crate::notify::attempt::to_single_line;
 use crate::notify::connect::{ConnectError, Connector, Stream, is_untrusted};
-use crate::notify::sender::Progress;
+use crate::notify::sender::SendProgress;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyperverge_control_base::settings::smtp_url::{SmtpServer, SmtpTlsMode};
@@ -31,18 +31,18 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// How long to wait for the reply to `QUIT` after the message has been accepted.
-const QUIT_WAIT: Duration = Duration::from_secs(2);
+const QUIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Timeout for the server's greeting. The timeouts for each step follow RFC 5321, section 4.5.3.2.
-const HELLO_WAIT: Duration = Duration::from_secs(300);
+const GREETING_TIMEOUT: Duration = Duration::from_secs(300);
 /// Timeout for `MAIL FROM`, each `RCPT TO`, and authentication.
-const COMMAND_WAIT: Duration = Duration::from_secs(300);
-const DATA_WAIT: Duration = Duration::from_secs(120);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(300);
+const DATA_TIMEOUT: Duration = Duration::from_secs(120);
 /// Timeout for sending the message (3 minutes per block) and receiving the final reply (10 minutes,
 /// to allow for spam filtering).
-const MESSAGE_WAIT: Duration = Duration::from_secs(780);
+const MESSAGE_TIMEOUT: Duration = Duration::from_secs(780);
 
-const CHALLENGE: u16 = 334;
+const AUTH_CHALLENGE_CODE: u16 = 334;
 
 /// Credentials for SMTP authentication.
 pub(super) enum Login {
@@ -58,18 +58,18 @@ enum SessionError {
     #[error("{step}: {source}")]
     Smtp { step: &'static str, source: lettre::transport::smtp::Error },
     #[error("{step}: no answer within {} s", limit.as_secs())]
-    Late { step: &'static str, limit: Duration },
+    Timeout { step: &'static str, limit: Duration },
 }
 
 /// Runs one step of the SMTP session with a timeout.
-async fn within<T>(
+async fn run_step<T>(
     step: &'static str,
     limit: Duration,
-    answer: impl Future<Output = Result<T, lettre::transport::smtp::Error>>,
+    future: impl Future<Output = Result<T, lettre::transport::smtp::Error>>,
 ) -> Result<T, SessionError> {
-    match tokio::time::timeout(limit, answer).await {
-        Ok(answer) => answer.map_err(|source| SessionError::Smtp { step, source }),
-        Err(_) => Err(SessionError::Late { step, limit }),
+    match tokio::time::timeout(limit, future).await {
+        Ok(result) => result.map_err(|source| SessionError::Smtp { step, source }),
+        Err(_) => Err(SessionError::Timeout { step, limit }),
     }
 }
 
@@ -78,55 +78,55 @@ pub(super) async fn send(
     connector: &Connector,
     (server, login): (&SmtpServer, Option<Login>),
     message: &Message,
-    progress: &Progress,
+    progress: &SendProgress,
 ) -> AttemptResult {
-    let mut connection = match hand_over(connector, server, login, message).await {
+    let mut connection = match start_transaction(connector, server, login, message).await {
         Ok(connection) => connection,
-        Err(error) => return before_the_dot(&error),
+        Err(error) => return classify_setup_error(&error),
     };
 
-    progress.sent();
+    progress.mark_sent();
     let message = message.formatted();
-    let answer = tokio::time::timeout(MESSAGE_WAIT, connection.message(&message)).await;
-    let Ok(answer) = answer else {
-        let why = format!("message: no answer within {} s", MESSAGE_WAIT.as_secs());
-        return AttemptResult::Unknown { error: why };
+    let reply = tokio::time::timeout(MESSAGE_TIMEOUT, connection.message(&message)).await;
+    let Ok(reply) = reply else {
+        let reason = format!("message: no answer within {} s", MESSAGE_TIMEOUT.as_secs());
+        return AttemptResult::Unknown { error: reason };
     };
 
-    match answer {
+    match reply {
         Ok(_) => {
-            if tokio::time::timeout(QUIT_WAIT, connection.command(Quit)).await.is_err() {
+            if tokio::time::timeout(QUIT_TIMEOUT, connection.command(Quit)).await.is_err() {
                 debug!("the mail server did not answer QUIT");
             }
             AttemptResult::Accepted
         }
-        Err(error) => after_the_dot(&error),
+        Err(error) => classify_send_error(&error),
     }
 }
 
 /// Runs the session up to and including `DATA`, so that the server is ready to receive the message.
-async fn hand_over(
+async fn start_transaction(
     connector: &Connector,
     server: &SmtpServer,
     login: Option<Login>,
     message: &Message,
 ) -> Result<AsyncSmtpConnection, SessionError> {
-    let at = |step: &'static str| move |source| SessionError::Smtp { step, source };
-    let tcp = connector.plainly(&server.url, server.port).await?;
-    let hello = own_name(tcp.local_addr().ok());
+    let step_error = |step: &'static str| move |source| SessionError::Smtp { step, source };
+    let tcp = connector.connect_tcp(&server.url, server.port).await?;
+    let client_id = ehlo_identity(tcp.local_addr().ok());
     let stream: Box<dyn Stream> = match server.tls {
-        SmtpTlsMode::Implicit => Box::new(connector.encrypt(server.host(), tcp).await?),
+        SmtpTlsMode::Implicit => Box::new(connector.start_tls(server.host(), tcp).await?),
         SmtpTlsMode::Disabled | SmtpTlsMode::Opportunistic | SmtpTlsMode::StartTls => Box::new(tcp),
     };
-    let stream = Box::new(Capped { inner: stream, left: RECEIVER_ANSWER_BYTES });
-    let connecting = AsyncSmtpConnection::connect_with_transport(stream, &hello);
-    let mut connection = within("hello", HELLO_WAIT, connecting).await?;
+    let stream = Box::new(ReadLimitedStream { inner: stream, remaining: MAX_RECEIVER_RESPONSE_BYTES });
+    let connecting = AsyncSmtpConnection::connect_with_transport(stream, &client_id);
+    let mut connection = run_step("hello", GREETING_TIMEOUT, connecting).await?;
 
-    let upgrade =
+    let use_starttls =
         server.tls == SmtpTlsMode::StartTls || (server.tls == SmtpTlsMode::Opportunistic && connection.can_starttls());
-    if upgrade {
-        let tls = tls_parameters(server.host(), connector.roots()).map_err(at("TLS"))?;
-        let upgraded = within("STARTTLS", COMMAND_WAIT, connection.starttls(tls, &hello)).await;
+    if use_starttls {
+        let tls = tls_parameters(server.host(), connector.roots()).map_err(step_error("TLS"))?;
+        let upgraded = run_step("STARTTLS", COMMAND_TIMEOUT, connection.starttls(tls, &client_id)).await;
         upgraded.map_err(|error| match &error {
             SessionError::Smtp { source, .. } if is_untrusted(source) => {
                 ConnectError::Untrusted(server.host().to_owned()).into()
@@ -136,21 +136,21 @@ async fn hand_over(
     }
 
     if let Some(login) = login {
-        within("login", COMMAND_WAIT, sign_in(&mut connection, login)).await?;
+        run_step("login", COMMAND_TIMEOUT, authenticate(&mut connection, login)).await?;
     }
 
     let envelope = message.envelope();
-    let mail = Mail::new(envelope.from().cloned(), Vec::new());
-    within("sender", COMMAND_WAIT, connection.command(mail)).await?;
+    let mail_from = Mail::new(envelope.from().cloned(), Vec::new());
+    run_step("sender", COMMAND_TIMEOUT, connection.command(mail_from)).await?;
     for recipient in envelope.to() {
         let rcpt = Rcpt::new(recipient.clone(), Vec::new());
-        within("recipient", COMMAND_WAIT, connection.command(rcpt)).await?;
+        run_step("recipient", COMMAND_TIMEOUT, connection.command(rcpt)).await?;
     }
-    within("data", DATA_WAIT, connection.command(Data)).await?;
+    run_step("data", DATA_TIMEOUT, connection.command(Data)).await?;
     Ok(connection)
 }
 
-async fn sign_in(
+async fn authenticate(
     connection: &mut AsyncSmtpConnection,
     login: Login,
 ) -> Result<Response, lettre::transport::smtp::Error> {
@@ -161,22 +161,22 @@ async fn sign_in(
         Login::Token { user, token } => (user, token),
     };
 
-    let proof = STANDARD.encode(format!("user={user}\x01auth=Bearer {token}\x01\x01"));
-    let answer = connection.command(format!("AUTH XOAUTH2 {proof}\r\n")).await?;
+    let initial_response = STANDARD.encode(format!("user={user}\x01auth=Bearer {token}\x01\x01"));
+    let reply = connection.command(format!("AUTH XOAUTH2 {initial_response}\r\n")).await?;
     // Gmail rejects a token by sending a challenge, and only gives the reason after an empty reply,
     // which lettre's own XOAUTH2 support doesn't send.
-    if answer.has_code(CHALLENGE) { connection.command("\r\n").await } else { Ok(answer) }
+    if reply.has_code(AUTH_CHALLENGE_CODE) { connection.command("\r\n").await } else { Ok(reply) }
 }
 
 /// Returns the `EHLO` identity: the fully qualified host name if there is one, or else the local IP
 /// address.
-fn own_name(address: Option<SocketAddr>) -> ClientId {
+fn ehlo_identity(address: Option<SocketAddr>) -> ClientId {
     let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let name = name.trim();
-    let is_full = name.contains('.')
+    let is_fqdn = name.contains('.')
         && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'.');
     match address.map(|address| address.ip()) {
-        _ if is_full => ClientId::Domain(name.to_owned()),
+        _ if is_fqdn => ClientId::Domain(name.to_owned()),
         Some(IpAddr::V4(ip)) => ClientId::Ipv4(ip),
         Some(IpAddr::V6(ip)) => ClientId::Ipv6(ip),
         None => ClientId::Ipv4(Ipv4Addr::LOCALHOST),
@@ -199,65 +199,65 @@ fn tls_parameters(
 
 /// Returns `true` if retrying won't help. This excludes the 5xx replies that Gmail and Microsoft
 /// 365 send for daily quotas, which reset automatically.
-fn is_final(error: &lettre::transport::smtp::Error) -> bool {
+fn is_permanent_failure(error: &lettre::transport::smtp::Error) -> bool {
     let text = error.to_string();
-    error.is_permanent() && !["5.4.5", "SubmissionQuotaExceeded"].iter().any(|it| text.contains(it))
+    error.is_permanent() && !["5.4.5", "SubmissionQuotaExceeded"].iter().any(|marker| text.contains(marker))
 }
 
-fn before_the_dot(error: &SessionError) -> AttemptResult {
-    let why = one_line(&error.to_string(), DELIVERY_ERROR_CHARS);
+fn classify_setup_error(error: &SessionError) -> AttemptResult {
+    let reason = to_single_line(&error.to_string(), MAX_DELIVERY_ERROR_CHARS);
     match error {
-        SessionError::Smtp { source, .. } if is_final(source) => AttemptResult::Rejected { error: why },
-        SessionError::Smtp { .. } | SessionError::Connect(_) | SessionError::Late { .. } => {
-            AttemptResult::Failed { error: why, retry_after: None }
+        SessionError::Smtp { source, .. } if is_permanent_failure(source) => AttemptResult::Rejected { error: reason },
+        SessionError::Smtp { .. } | SessionError::Connect(_) | SessionError::Timeout { .. } => {
+            AttemptResult::Failed { error: reason, retry_after: None }
         }
     }
 }
 
-fn after_the_dot(error: &lettre::transport::smtp::Error) -> AttemptResult {
-    let why = one_line(&format!("message: {error}"), DELIVERY_ERROR_CHARS);
-    if is_final(error) {
-        AttemptResult::Rejected { error: why }
+fn classify_send_error(error: &lettre::transport::smtp::Error) -> AttemptResult {
+    let reason = to_single_line(&format!("message: {error}"), MAX_DELIVERY_ERROR_CHARS);
+    if is_permanent_failure(error) {
+        AttemptResult::Rejected { error: reason }
     } else if error.is_transient() || error.is_permanent() {
-        AttemptResult::Failed { error: why, retry_after: None }
+        AttemptResult::Failed { error: reason, retry_after: None }
     } else {
-        AttemptResult::Unknown { error: why }
+        AttemptResult::Unknown { error: reason }
     }
 }
 
 /// A stream that fails once the server has sent more than a fixed number of bytes.
 #[derive(Debug)]
-struct Capped {
+struct ReadLimitedStream {
     inner: Box<dyn Stream>,
-    left: usize,
+    remaining: usize,
 }
 
-impl AsyncTokioStream for Capped {
+impl AsyncTokioStream for ReadLimitedStream {
     fn peer_addr(&self) -> io::Result<SocketAddr> {
         // Return a placeholder. lettre only passes this on to callers, and nothing here uses it.
         Ok((Ipv4Addr::UNSPECIFIED, 0).into())
     }
 }
 
-impl AsyncRead for Capped {
+impl AsyncRead for ReadLimitedStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if self.left == 0 {
+        if self.remaining == 0 {
             return Poll::Ready(Err(io::Error::other("the server's answer is too long")));
         }
 
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.inner).poll_read(cx, buffer))?;
         let read = buffer.filled().len() - before;
-        self.left = self.left.saturating_sub(read);
+        self.remaining = self.remaining.saturating_sub(read);
         Poll::Ready(Ok(()))
     }
 }
 
-impl AsyncWrite for Capped {
+impl AsyncWrite for ReadLimitedStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

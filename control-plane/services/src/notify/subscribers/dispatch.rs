@@ -3,9 +3,9 @@
 //! Attempts run independently of each other. [`DeliveryLimits`] prevents a page with unresponsive
 //! subscribers from starving other pages, and failing subscribers have a separate queue.
 
-use super::{attempt, for_visitors, write};
+use super::{deliver, visitor_senders, compose_message};
 use crate::limits::{
-    STATUS_LETTER, STATUS_LETTER_POLL, STATUS_MAILS, STATUS_RETRIES, STATUS_WEBHOOKS,
+    SUBSCRIBER_SEND_TIMEOUT, SUBSCRIBER_POLL_INTERVAL, SUBSCRIBER_EMAIL_CONCURRENCY, SUBSCRIBER_RETRY_CONCURRENCY, SUBSCRIBER_WEBHOOK_CONCURRENCY,
 };
 use crate::notify::attempt::error_chain;
 use crate::notify::sender::{NotifyError, Senders};
@@ -32,9 +32,9 @@ enum DispatchError {
 
 /// Delivers updates to subscribers until `stop` is cancelled.
 pub(in crate::notify) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let queues = Queue::ALL.into_iter().zip(&shared.wake.letters).map(|(queue, hint)| {
+    let queues = Queue::ALL.into_iter().zip(&shared.wake.subscriber_queues).map(|(queue, wakeup)| {
         let (attempts, running) = (JoinSet::new(), Vec::new());
-        Dispatcher { shared: &shared, queue, senders: None, attempts, running }.run(hint)
+        Dispatcher { shared: &shared, queue, senders: None, attempts, running }.run(wakeup)
     });
     stop.run_until_cancelled(futures_util::future::join_all(queues)).await;
 }
@@ -50,7 +50,7 @@ struct Dispatcher<'a> {
 }
 
 impl Dispatcher<'_> {
-    async fn run(mut self, hint: &Notify) {
+    async fn run(mut self, wakeup: &Notify) {
         loop {
             while self.attempts.try_join_next().is_some() {}
             self.running.retain(|(attempt, _)| !attempt.is_finished());
@@ -60,8 +60,8 @@ impl Dispatcher<'_> {
             }
             tokio::select! {
                 Some(_) = self.attempts.join_next() => {}
-                () = hint.notified() => {}
-                () = tokio::time::sleep(STATUS_LETTER_POLL) => {}
+                () = wakeup.notified() => {}
+                () = tokio::time::sleep(SUBSCRIBER_POLL_INTERVAL) => {}
             }
         }
     }
@@ -73,21 +73,21 @@ impl Dispatcher<'_> {
         drop(tx);
 
         for page in pages {
-            let free = self.places().available_slots(page, self.running.iter().map(|(_, page)| *page));
-            if free > 0 {
-                self.start(page, free).await?;
+            let capacity = self.concurrency_limits().available_slots(page, self.running.iter().map(|(_, page)| *page));
+            if capacity > 0 {
+                self.dispatch_page(page, capacity).await?;
             }
         }
         Ok(())
     }
 
     /// Claims up to `capacity` messages for a page and spawns their attempts.
-    async fn start(&mut self, page: PageKey, free: usize) -> Result<(), DispatchError> {
+    async fn dispatch_page(&mut self, page: PageKey, capacity: usize) -> Result<(), DispatchError> {
         let (shared, senders) = (self.shared, self.senders()?);
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
-        let lease = (now, now + TimeDelta::from_std(STATUS_LETTER * 2));
-        let (whose, limit) = ((self.queue, page), i64::try_from(free).unwrap_or(i64::MAX));
+        let lease = (now, now + TimeDelta::from_std(SUBSCRIBER_SEND_TIMEOUT * 2));
+        let (queue_key, limit) = ((self.queue, page), i64::try_from(capacity).unwrap_or(i64::MAX));
         let budget = shared
             .settings()
             .mail
@@ -99,32 +99,32 @@ impl Dispatcher<'_> {
         }
 
         let mut messages = Vec::new();
-        for letter in status_subscribers::claim(&mut tx, &shared.keys, whose, lease, limit).await? {
-            match write(shared, &mut tx, &letter).await? {
-                Some(message) => messages.push((letter, message)),
+        for queued in status_subscribers::claim(&mut tx, &shared.keys, queue_key, lease, limit).await? {
+            match compose_message(shared, &mut tx, &queued).await? {
+                Some(message) => messages.push((queued, message)),
                 None => {
-                    status_subscribers::finish_attempt(&mut tx, &letter, None).await?;
+                    status_subscribers::finish_attempt(&mut tx, &queued, None).await?;
                     // Wake the dispatcher explicitly, because there is no attempt whose completion
                     // would trigger the next claim.
-                    shared.wake.tell_subscribers();
+                    shared.wake.notify_subscriber_queues();
                 }
             }
         }
         bulk_mails::consume_budget(&mut tx, budget, messages.len(), now).await?;
         tx.commit().await?;
 
-        for (letter, message) in messages {
-            let attempt = attempt(Arc::clone(shared), Arc::clone(&senders), letter, message);
+        for (queued, message) in messages {
+            let attempt = deliver(Arc::clone(shared), Arc::clone(&senders), queued, message);
             self.running.push((self.attempts.spawn(attempt), page));
         }
         Ok(())
     }
 
-    fn places(&self) -> DeliveryLimits {
+    fn concurrency_limits(&self) -> DeliveryLimits {
         match self.queue {
-            Queue { is_failing: true, .. } => STATUS_RETRIES,
-            Queue { kind: SubscriberKind::Email, .. } => STATUS_MAILS,
-            Queue { kind: SubscriberKind::Webhook, .. } => STATUS_WEBHOOKS,
+            Queue { is_failing: true, .. } => SUBSCRIBER_RETRY_CONCURRENCY,
+            Queue { kind: SubscriberKind::Email, .. } => SUBSCRIBER_EMAIL_CONCURRENCY,
+            Queue { kind: SubscriberKind::Webhook, .. } => SUBSCRIBER_WEBHOOK_CONCURRENCY,
         }
     }
 
@@ -132,8 +132,8 @@ impl Dispatcher<'_> {
     fn senders(&mut self) -> Result<Arc<Senders>, NotifyError> {
         let settings = self.shared.settings();
         let senders = match self.senders.take() {
-            Some((known, senders)) if Arc::ptr_eq(&known, &settings) => senders,
-            _ => Arc::new(for_visitors(self.shared)?),
+            Some((cached_settings, senders)) if Arc::ptr_eq(&cached_settings, &settings) => senders,
+            _ => Arc::new(visitor_senders(self.shared)?),
         };
         self.senders = Some((settings, Arc::clone(&senders)));
         Ok(senders)

@@ -1,9 +1,9 @@
 //! Composes messages for status page subscribers, as email or as webhook JSON.
 
-use super::ticket::{Leaving, PendingSubscription};
-use crate::notify::config::OpenChannel;
+use super::ticket::{UnsubscribeTicket, PendingSubscription};
+use crate::notify::config::DecryptedChannel;
 use crate::notify::http;
-use crate::notify::sender::{Progress, Senders};
+use crate::notify::sender::{SendProgress, Senders};
 use crate::shared::Shared;
 use crate::status::update_for_programs;
 use hyperverge_control_core::ids::DeliveryId;
@@ -19,54 +19,54 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 /// A message for a single subscriber.
-pub(super) struct ToSubscriber {
+pub(super) struct SubscriberMessage {
     /// The message ID, which stays the same across retries.
     id: DeliveryId,
     kind: SubscriberKind,
     address: String,
-    mail: Message,
+    email: Message,
     subscription: Subscription,
-    body: Value,
+    webhook_body: Value,
 }
 
-impl ToSubscriber {
+impl SubscriberMessage {
     /// Creates the message for an update to `post`. `post_json` is the post as it appears in the
     /// status page's JSON.
-    pub(super) fn update(
+    pub(super) fn for_update(
         shared: &Shared,
         page: &StatusPage,
-        (post, shown): (&Post, Value),
-        to: &QueuedUpdate,
+        (post, post_json): (&Post, Value),
+        queued: &QueuedUpdate,
     ) -> Self {
         let page = &shared.settings().server.effective_page(page);
-        let (public_url, subscriber) = (&shared.settings().server.public_url, &to.subscriber);
-        let leaving =
-            Leaving { organisation: subscriber.organisation_id, subscriber: subscriber.id };
+        let (public_url, subscriber) = (&shared.settings().server.public_url, &queued.subscriber);
+        let ticket =
+            UnsubscribeTicket { organisation: subscriber.organisation_id, subscriber: subscriber.id };
         let url = page.url(public_url);
-        let unsubscribe_url = format!("{url}/unsubscribe/{}", leaving.seal(&shared.keys));
+        let unsubscribe_url = format!("{url}/unsubscribe/{}", ticket.encrypt(&shared.keys));
 
-        let mut mail = build_post_email(page, post, to.posted_at, public_url);
-        mail.actions = vec![Link { label: "Unsubscribe", url: unsubscribe_url.clone() }];
-        let key = Sha256::digest(
+        let mut email = build_post_email(page, post, queued.posted_at, public_url);
+        email.actions = vec![Link { label: "Unsubscribe", url: unsubscribe_url.clone() }];
+        let id_hash = Sha256::digest(
             [
                 subscriber.id.as_bytes(),
-                to.post_id.as_bytes(),
-                &to.posted_at.as_millis().to_be_bytes()[..],
+                queued.post_id.as_bytes(),
+                &queued.posted_at.as_millis().to_be_bytes()[..],
             ]
             .concat(),
         );
-        let update = find_update(post, to.posted_at);
+        let update = find_update(post, queued.posted_at);
 
         Self {
-            id: DeliveryId::from_slice(&key[..16]).unwrap_or_default(),
+            id: DeliveryId::from_slice(&id_hash[..16]).unwrap_or_default(),
             kind: subscriber.kind,
             address: subscriber.address.clone(),
-            mail,
-            body: json!({
+            email,
+            webhook_body: json!({
                 "type": "status.update",
                 "page": { "title": page.title, "url": url },
                 "update": update.map(update_for_programs),
-                "post": shown,
+                "post": post_json,
                 "unsubscribe_url": unsubscribe_url,
             }),
             subscription: Subscription {
@@ -82,22 +82,22 @@ impl ToSubscriber {
     }
 
     /// Creates the message that asks the recipient to confirm their subscription.
-    pub(super) fn question(
+    pub(super) fn confirmation_request(
         shared: &Shared,
         page: &StatusPage,
         kind: SubscriberKind,
-        asked: &PendingSubscription,
+        pending: &PendingSubscription,
     ) -> Self {
         let server = &shared.settings().server;
         let url = server.effective_page(page).url(&server.public_url);
-        let confirm_url = format!("{url}/confirm/{}", asked.seal(&shared.keys));
+        let confirm_url = format!("{url}/confirm/{}", pending.encrypt(&shared.keys));
         let title = &page.title;
 
         Self {
             id: hyperverge_control_base::clock::new_id(),
             kind,
-            address: asked.address.clone(),
-            mail: Message {
+            address: pending.address.clone(),
+            email: Message {
                 headline: format!("Do you want updates from {title}?"),
                 lead: format!("Do you want a mail when {title} has an incident or plans work?"),
                 notes: vec![
@@ -109,27 +109,27 @@ impl ToSubscriber {
                 link: String::new(),
                 actions: vec![Link { label: "Confirm", url: confirm_url.clone() }],
             },
-            body: json!({
+            webhook_body: json!({
                 "type": "status.confirm",
                 "page": { "title": title, "url": url },
                 "confirm_url": confirm_url,
             }),
             subscription: Subscription {
-                footer: format!("Somebody entered {} on the status page of {title}.", asked.address),
+                footer: format!("Somebody entered {} on the status page of {title}.", pending.address),
                 unsubscribe_url: None, markdown: None, colour: page.appearance.colour.clone(),
             },
         }
     }
 
     pub(super) async fn send(self, senders: &Senders) -> AttemptResult {
-        let progress = Progress::default();
+        let progress = SendProgress::default();
         if self.kind == SubscriberKind::Webhook {
             let request = HttpRequest {
                 headers: vec![("webhook-id".to_owned(), self.id.to_string())],
-                ..HttpRequest::new(self.address.clone(), &self.body)
+                ..HttpRequest::new(self.address.clone(), &self.webhook_body)
             };
             let config = ChannelConfig::Webhook(WebhookConfig { url: self.address });
-            let channel = OpenChannel { config, signing: None };
+            let channel = DecryptedChannel { config, signing_keys: None };
             return http::send(senders.connector(), &channel, self.id, request, &progress).await;
         }
 
@@ -138,12 +138,12 @@ impl ToSubscriber {
             channel_name: String::new(),
             recipient: self.address,
             content: Content::Test { at: hyperverge_control_base::clock::wall() },
-            message: self.mail,
+            message: self.email,
             channel_id: None,
             opening_id: None,
             reference: None,
             subscription: Some(self.subscription),
         };
-        senders.mail(&outgoing, &progress).await
+        senders.send_email(&outgoing, &progress).await
     }
 }

@@ -9,11 +9,11 @@ mod message;
 mod ticket;
 
 pub(super) use dispatch::run;
-pub use ticket::{Leaving, PendingSubscription};
+pub use ticket::{UnsubscribeTicket, PendingSubscription};
 
-use super::attempt::{error_chain, one_line};
+use super::attempt::{error_chain, to_single_line};
 use super::sender::{NotifyError, Senders};
-use crate::limits::{CHANNEL_TEST, DELIVERY_ERROR_CHARS, STATUS_LETTER};
+use crate::limits::{CHANNEL_TEST_TIMEOUT, MAX_DELIVERY_ERROR_CHARS, SUBSCRIBER_SEND_TIMEOUT};
 use crate::shared::Shared;
 use crate::status::post_for_programs;
 use hyperverge_control_base::clock;
@@ -24,92 +24,92 @@ use hyperverge_control_store::status_pages::{STATUS_PAGES, STATUS_POSTS};
 use hyperverge_control_store::status_subscribers::{self, QueuedUpdate};
 use hyperverge_control_store::{StoreError, Tx, bulk_mails};
 use hyperverge_logging::warn;
-use message::ToSubscriber;
+use message::SubscriberMessage;
 use std::sync::Arc;
 
 /// Sends a subscription confirmation request, returning an error message if it couldn't be
 /// delivered.
-pub async fn ask(
+pub async fn send_confirmation_request(
     shared: &Shared,
     page: &StatusPage,
     kind: SubscriberKind,
-    asked: &PendingSubscription,
+    pending: &PendingSubscription,
 ) -> Result<(), SubscribeError> {
-    let senders = for_visitors(shared)?;
-    if kind == SubscriberKind::Email && !take_mail(shared).await.map_err(SubscribeError::Store)? {
+    let senders = visitor_senders(shared)?;
+    if kind == SubscriberKind::Email && !try_spend_email_budget(shared).await.map_err(SubscribeError::Store)? {
         return Err(SubscribeError::RateLimited);
     }
 
-    let sending = ToSubscriber::question(shared, page, kind, asked).send(&senders);
-    let why = match tokio::time::timeout(CHANNEL_TEST, sending).await {
+    let send = SubscriberMessage::confirmation_request(shared, page, kind, pending).send(&senders);
+    let reason = match tokio::time::timeout(CHANNEL_TEST_TIMEOUT, send).await {
         Ok(AttemptResult::Accepted) => return Ok(()),
         Ok(result) => result.error().unwrap_or_default().to_owned(),
         Err(_) => return Err(SubscribeError::Timeout),
     };
-    Err(SubscribeError::Delivery(one_line(&why, DELIVERY_ERROR_CHARS)))
+    Err(SubscribeError::Delivery(to_single_line(&reason, MAX_DELIVERY_ERROR_CHARS)))
 }
 
 /// Takes one email from the bulk email budget. Returns `false` if the budget is exhausted.
-async fn take_mail(shared: &Shared) -> Result<bool, StoreError> {
+async fn try_spend_email_budget(shared: &Shared) -> Result<bool, StoreError> {
     let (budget, mut tx) = (shared.settings().mail.bulk_budget(), shared.store.begin().await?);
     let now = tx.now().await?;
-    let has_one = bulk_mails::remaining_budget(&mut tx, budget, now).await? > 0;
-    bulk_mails::consume_budget(&mut tx, budget, usize::from(has_one), now).await?;
-    tx.commit().await.map(|()| has_one)
+    let has_budget = bulk_mails::remaining_budget(&mut tx, budget, now).await? > 0;
+    bulk_mails::consume_budget(&mut tx, budget, usize::from(has_budget), now).await?;
+    tx.commit().await.map(|()| has_budget)
 }
 
 /// Creates senders for addresses supplied by visitors. These ignore `[egress] allow`, and can only
 /// reach the private networks listed in `[egress] subscribers`.
-fn for_visitors(shared: &Shared) -> Result<Senders, NotifyError> {
+fn visitor_senders(shared: &Shared) -> Result<Senders, NotifyError> {
     let mut settings = Settings::clone(&shared.settings());
     settings.egress.allow = settings.egress.subscribers.clone();
     Senders::new(&settings, shared.roots()).map(Senders::for_visitors)
 }
 
 /// Makes a single delivery attempt and stores its result.
-async fn attempt(
+async fn deliver(
     shared: Arc<Shared>,
     senders: Arc<Senders>,
-    letter: QueuedUpdate,
-    message: ToSubscriber,
+    queued: QueuedUpdate,
+    message: SubscriberMessage,
 ) {
-    let result = tokio::time::timeout(STATUS_LETTER, message.send(&senders)).await;
-    let late = |_| AttemptResult::Unknown { error: "no answer in time".to_owned() };
-    if let Err(error) = record(&shared, &letter, result.unwrap_or_else(late)).await {
+    let result = tokio::time::timeout(SUBSCRIBER_SEND_TIMEOUT, message.send(&senders)).await;
+    let timed_out = |_| AttemptResult::Unknown { error: "no answer in time".to_owned() };
+    if let Err(error) = record_result(&shared, &queued, result.unwrap_or_else(timed_out)).await {
         warn!(error = error_chain(&error), "a subscriber may be notified twice");
     }
 }
 
 /// Composes the message for a queued update. Returns `None` if the post or page was deleted, or the
 /// page is unpublished.
-async fn write(
+async fn compose_message(
     shared: &Shared,
     tx: &mut Tx,
-    letter: &QueuedUpdate,
-) -> Result<Option<ToSubscriber>, StoreError> {
-    let organisation = letter.subscriber.organisation_id;
-    let post = STATUS_POSTS.get(tx, organisation, letter.post_id).await?;
-    let page = STATUS_PAGES.get(tx, organisation, letter.subscriber.page_id).await?;
-    let both = post.zip(page).filter(|(_, page)| page.page.published);
-    let Some((post, page)) = both else { return Ok(None) };
-    let shown = post_for_programs(&post.post, tx.now().await?);
-    Ok(Some(ToSubscriber::update(shared, &page.page, (&post.post, shown), letter)))
+    queued: &QueuedUpdate,
+) -> Result<Option<SubscriberMessage>, StoreError> {
+    let organisation = queued.subscriber.organisation_id;
+    let post = STATUS_POSTS.get(tx, organisation, queued.post_id).await?;
+    let page = STATUS_PAGES.get(tx, organisation, queued.subscriber.page_id).await?;
+    let published = post.zip(page).filter(|(_, page)| page.page.published);
+    let Some((post, page)) = published else { return Ok(None) };
+    let post_json = post_for_programs(&post.post, tx.now().await?);
+    Ok(Some(SubscriberMessage::for_update(shared, &page.page, (&post.post, post_json), queued)))
 }
 
-async fn record(shared: &Shared, letter: &QueuedUpdate, result: AttemptResult) -> Result<(), StoreError> {
+async fn record_result(shared: &Shared, queued: &QueuedUpdate, result: AttemptResult) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let (subscriber, is_gone) = (&letter.subscriber, matches!(result, AttemptResult::Gone { .. }));
+    let (subscriber, is_gone) = (&queued.subscriber, matches!(result, AttemptResult::Gone { .. }));
     let reason = result.error().unwrap_or_default().to_owned();
     let is_failing = result != AttemptResult::Accepted;
-    let is_moved = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
+    let changed_queue = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
 
-    match plan_after_attempt(letter.attempts, false, result, now, &mut clock::rng()).next {
-        NextStep::Delivered => status_subscribers::finish_attempt(&mut tx, letter, None).await?,
-        NextStep::RetryAt(at) => status_subscribers::finish_attempt(&mut tx, letter, Some(at)).await?,
+    match plan_after_attempt(queued.attempts, false, result, now, &mut clock::rng()).next {
+        NextStep::Delivered => status_subscribers::finish_attempt(&mut tx, queued, None).await?,
+        NextStep::RetryAt(retry_at) => status_subscribers::finish_attempt(&mut tx, queued, Some(retry_at)).await?,
         NextStep::DeadLetter => {
             warn!(subscriber = %subscriber.id, reason, "a subscriber of a status page is not notified");
-            status_subscribers::finish_attempt(&mut tx, letter, None).await?;
+            status_subscribers::finish_attempt(&mut tx, queued, None).await?;
         }
     }
 
@@ -117,8 +117,8 @@ async fn record(shared: &Shared, letter: &QueuedUpdate, result: AttemptResult) -
         status_subscribers::remove(&mut tx, subscriber.organisation_id, subscriber.id).await?;
     }
     tx.commit().await?;
-    if is_moved {
-        shared.wake.tell_subscribers();
+    if changed_queue {
+        shared.wake.notify_subscriber_queues();
     }
     Ok(())
 }

@@ -8,8 +8,8 @@ use hyperverge_control_core::time::Timestamp;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-const CONFIRM: &[u8] = b"status-confirm";
-const LEAVE: &[u8] = b"status-leave";
+const CONFIRM_CONTEXT: &[u8] = b"status-confirm";
+const UNSUBSCRIBE_CONTEXT: &[u8] = b"status-leave";
 
 /// A subscription that has been requested but not confirmed. It exists only in the confirmation
 /// link, not in the database.
@@ -18,45 +18,46 @@ pub struct PendingSubscription {
     pub page: StatusPageId,
     pub address: String,
     /// When the confirmation link expires.
-    pub until: Timestamp,
+    #[serde(rename = "until")]
+pub expires_at: Timestamp,
 }
 
 /// Identifies the subscription that an unsubscribe link cancels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Leaving {
+pub struct UnsubscribeTicket {
     pub organisation: OrganisationId,
     pub subscriber: SubscriberId,
 }
 
 impl PendingSubscription {
-    pub fn seal(&self, keys: &Keys) -> String {
-        seal(keys, CONFIRM, self)
+    pub fn encrypt(&self, keys: &Keys) -> String {
+        encrypt_ticket(keys, CONFIRM_CONTEXT, self)
     }
 
-    pub fn open(keys: &Keys, token: &str) -> Option<Self> {
-        open(keys, CONFIRM, token)
-    }
-}
-
-impl Leaving {
-    pub fn seal(&self, keys: &Keys) -> String {
-        seal(keys, LEAVE, self)
-    }
-
-    pub fn open(keys: &Keys, token: &str) -> Option<Self> {
-        open(keys, LEAVE, token)
+    pub fn decrypt(keys: &Keys, token: &str) -> Option<Self> {
+        decrypt_ticket(keys, CONFIRM_CONTEXT, token)
     }
 }
 
-fn seal<T: Serialize>(keys: &Keys, place: &[u8], ticket: &T) -> String {
+impl UnsubscribeTicket {
+    pub fn encrypt(&self, keys: &Keys) -> String {
+        encrypt_ticket(keys, UNSUBSCRIBE_CONTEXT, self)
+    }
+
+    pub fn decrypt(keys: &Keys, token: &str) -> Option<Self> {
+        decrypt_ticket(keys, UNSUBSCRIBE_CONTEXT, token)
+    }
+}
+
+fn encrypt_ticket<T: Serialize>(keys: &Keys, context: &[u8], ticket: &T) -> String {
     // Serialisation can't fail, because tickets contain no maps.
-    let plain = serde_json::to_vec(ticket).unwrap_or_default();
-    URL_SAFE_NO_PAD.encode(keys.encrypt_deterministic(place, &plain))
+    let plaintext = serde_json::to_vec(ticket).unwrap_or_default();
+    URL_SAFE_NO_PAD.encode(keys.encrypt_deterministic(context, &plaintext))
 }
 
-fn open<T: DeserializeOwned>(keys: &Keys, place: &[u8], token: &str) -> Option<T> {
-    let plain = keys.decrypt(place, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
-    serde_json::from_slice(&plain).ok()
+fn decrypt_ticket<T: DeserializeOwned>(keys: &Keys, context: &[u8], token: &str) -> Option<T> {
+    let plaintext = keys.decrypt(context, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
+    serde_json::from_slice(&plaintext).ok()
 }
 
 #[cfg(test)]
@@ -64,24 +65,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_ticket_opens_only_as_what_it_is() {
+    fn ticket_decrypts_only_with_matching_type_and_key() {
         let keys = Keys::generate(&mut hyperverge_control_base::clock::rng());
-        let asked = PendingSubscription {
+        let pending = PendingSubscription {
             page: StatusPageId::nil(),
             address: "a@b.example".into(),
-            until: Timestamp::from_millis(7),
+            expires_at: Timestamp::from_millis(7),
         };
-        let leaving =
-            Leaving { organisation: OrganisationId::nil(), subscriber: SubscriberId::max() };
-        let (confirm, leave) = (asked.seal(&keys), leaving.seal(&keys));
-        assert_eq!(PendingSubscription::open(&keys, &confirm), Some(asked));
-        assert_eq!(Leaving::open(&keys, &leave), Some(leaving));
+        let unsubscribe =
+            UnsubscribeTicket { organisation: OrganisationId::nil(), subscriber: SubscriberId::max() };
+        let (confirm_token, unsubscribe_token) = (pending.encrypt(&keys), unsubscribe.encrypt(&keys));
+        assert_eq!(PendingSubscription::decrypt(&keys, &confirm_token), Some(pending));
+        assert_eq!(UnsubscribeTicket::decrypt(&keys, &unsubscribe_token), Some(unsubscribe));
         assert_eq!(
-            (PendingSubscription::open(&keys, &leave), Leaving::open(&keys, &confirm)),
+            (PendingSubscription::decrypt(&keys, &unsubscribe_token), UnsubscribeTicket::decrypt(&keys, &confirm_token)),
             (None, None)
         );
         assert_eq!(
-            Leaving::open(&Keys::generate(&mut hyperverge_control_base::clock::rng()), &leave),
+            UnsubscribeTicket::decrypt(&Keys::generate(&mut hyperverge_control_base::clock::rng()), &unsubscribe_token),
             None
         );
     }

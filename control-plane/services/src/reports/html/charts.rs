@@ -3,48 +3,48 @@
 
 use crate::reports::figures::ReportChecks;
 use crate::reports::model::ReportDay;
-use crate::reports::text::percent;
+use crate::reports::text::format_percent;
 use hyperverge_control_core::uptime::TimeSpent;
 use maud::{Markup, html};
 
 /// Width of the daily chart's plot area. `VIEW_BOX` adds margins for the axes.
 const WIDTH: f64 = 660.0;
 const HEIGHT: f64 = 100.0;
-const VIEW: &str = "-52 -8 720 128";
+const VIEW_BOX: &str = "-52 -8 720 128";
 /// Maximum number of date labels on the x-axis.
-const LABELS: usize = 8;
+const MAX_DATE_LABELS: usize = 8;
 /// Candidate lower bounds for the uptime axis.
-const FLOORS: [f64; 6] = [0.999, 0.99, 0.95, 0.9, 0.5, 0.0];
+const AXIS_LOWER_BOUNDS: [f64; 6] = [0.999, 0.99, 0.95, 0.9, 0.5, 0.0];
 
 /// Renders one column per day, with degraded time and downtime drawn from the top.
-pub(super) fn days(days: &[ReportDay]) -> Markup {
+pub(super) fn daily_uptime(days: &[ReportDay]) -> Markup {
     let lowest = days.iter().filter_map(|day| day.time.uptime).fold(1.0, f64::min);
-    let floor = FLOORS.into_iter().find(|floor| *floor < lowest).unwrap_or(0.0);
+    let floor = AXIS_LOWER_BOUNDS.into_iter().find(|floor| *floor < lowest).unwrap_or(0.0);
     let step = WIDTH / days.len().max(7) as f64;
-    let height = |share: f64| (HEIGHT * share / (1.0 - floor)).clamp(1.5, HEIGHT);
-    let column = |class: &str, place: usize, height: f64| {
-        let (x, width) = (step * (place as f64 + 0.1), step * 0.8);
+    let height = |ratio: f64| (HEIGHT * ratio / (1.0 - floor)).clamp(1.5, HEIGHT);
+    let column = |class: &str, index: usize, height: f64| {
+        let (x, width) = (step * (index as f64 + 0.1), step * 0.8);
         html! { path class=(class) d=(format!("M{x:.1} 0h{width:.1}v{height:.1}H{x:.1}z")) {} }
     };
 
     html! {
-        svg class="days" viewBox=(VIEW) role="img" aria-label={ "Uptime on each day. The lowest is " (percent(Some(lowest))) } {
-            @for part in [0.0, 0.5, 1.0] {
-                text x="-6" y=(HEIGHT * part + 3.0) text-anchor="end" { (((1.0 - (1.0 - floor) * part) * 1e4).round() / 100.0) "%" }
+        svg class="days" viewBox=(VIEW_BOX) role="img" aria-label={ "Uptime on each day. The lowest is " (format_percent(Some(lowest))) } {
+            @for tick in [0.0, 0.5, 1.0] {
+                text x="-6" y=(HEIGHT * tick + 3.0) text-anchor="end" { (((1.0 - (1.0 - floor) * tick) * 1e4).round() / 100.0) "%" }
             }
-            @for (place, day) in days.iter().enumerate() {
+            @for (index, day) in days.iter().enumerate() {
                 g {
-                    title { (day.day) ": " (percent(day.time.uptime)) }
-                    (column(if day.time.uptime.is_some() { "up" } else { "none" }, place, HEIGHT))
+                    title { (day.day) ": " (format_percent(day.time.uptime)) }
+                    (column(if day.time.uptime.is_some() { "up" } else { "none" }, index, HEIGHT))
                     @if day.time.degraded > 0.0 {
-                        (column("degraded", place, height(1.0 - day.time.up / (day.time.up + day.time.degraded + day.time.down))))
+                        (column("degraded", index, height(1.0 - day.time.up / (day.time.up + day.time.degraded + day.time.down))))
                     }
-                    @if let Some(uptime) = day.time.uptime.filter(|it| *it < 1.0) {
-                        (column("down", place, height(1.0 - uptime)))
+                    @if let Some(uptime) = day.time.uptime.filter(|uptime| *uptime < 1.0) {
+                        (column("down", index, height(1.0 - uptime)))
                     }
                 }
-                @if place % days.len().div_ceil(LABELS) == 0 {
-                    text x=((step * (place as f64 + 0.5)).round()) y=(HEIGHT + 15.0) text-anchor="middle" { (day.day) }
+                @if index % days.len().div_ceil(MAX_DATE_LABELS) == 0 {
+                    text x=((step * (index as f64 + 0.5)).round()) y=(HEIGHT + 15.0) text-anchor="middle" { (day.day) }
                 }
             }
         }
@@ -53,14 +53,14 @@ pub(super) fn days(days: &[ReportDay]) -> Markup {
 }
 
 /// Renders a monitor's days as a horizontal strip, coloured by each day's worst state.
-pub(super) fn strip(days: &[TimeSpent]) -> Markup {
+pub(super) fn status_strip(days: &[TimeSpent]) -> Markup {
     let class = |day: &TimeSpent| match day {
         TimeSpent { down, .. } if down.is_positive() => "down",
         TimeSpent { degraded, .. } if degraded.is_positive() => "degraded",
         TimeSpent { up, .. } if up.is_positive() => "up",
         _ => "none",
     };
-    let runs = days.chunk_by(|one, next| class(one) == class(next)).scan(0, |end, run| {
+    let runs = days.chunk_by(|previous, next| class(previous) == class(next)).scan(0, |end, run| {
         *end += run.len();
         Some((class(&run[0]), *end - run.len(), run.len()))
     });
@@ -73,14 +73,14 @@ pub(super) fn strip(days: &[TimeSpent]) -> Markup {
 }
 
 /// Renders the remaining error budget over time. The dashed line marks zero.
-pub(super) fn budget(curve: &[Option<f64>]) -> Markup {
+pub(super) fn budget_sparkline(curve: &[Option<f64>]) -> Markup {
     let lowest = curve.iter().flatten().copied().fold(0.0, f64::min);
-    let y = |left: f64| 2.0 + 22.0 * (1.0 - left) / (1.0 - lowest);
-    let x = |place: usize| place * 120 / (curve.len() - 1).max(1);
+    let y = |remaining: f64| 2.0 + 22.0 * (1.0 - remaining) / (1.0 - lowest);
+    let x = |index: usize| index * 120 / (curve.len() - 1).max(1);
     let points = curve
         .iter()
         .enumerate()
-        .filter_map(|(place, left)| Some(format!("{},{:.1} ", x(place), y((*left)?))));
+        .filter_map(|(index, remaining)| Some(format!("{},{:.1} ", x(index), y((*remaining)?))));
 
     html! {
         svg width="120" height="26" aria-hidden="true" {
@@ -91,7 +91,7 @@ pub(super) fn budget(curve: &[Option<f64>]) -> Markup {
 }
 
 /// Renders bars for p50, p95 and p99, on a scale from zero to `slowest_ms`.
-pub(super) fn quantiles(checks: &ReportChecks, slowest_ms: f64) -> Markup {
+pub(super) fn quantile_bars(checks: &ReportChecks, slowest_ms: f64) -> Markup {
     html! {
         svg class="quantiles" width="120" height="10" aria-hidden="true" {
             @for ms in [checks.p99_ms, checks.p95_ms, checks.p50_ms].into_iter().flatten() {

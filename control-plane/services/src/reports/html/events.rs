@@ -1,30 +1,30 @@
 //! Renders the outage and correction tables of an HTML report.
 
-use super::table;
+use super::render_table;
 use crate::reports::model::Report;
-use crate::reports::text::duration;
+use crate::reports::text::format_duration;
 use hyperverge_api_types::Timestamp;
 use hyperverge_control_core::calendar::Calendar;
 use hyperverge_control_core::uptime::CorrectionKind;
 use maud::{Markup, html};
 
 /// Maximum number of monitors listed by name for each correction.
-const NAMED: usize = 10;
+const MAX_LISTED_MONITORS: usize = 10;
 
-pub(super) fn outages(report: &Report, calendar: &Calendar) -> Markup {
-    let head =
+pub(super) fn render_outages(report: &Report, calendar: &Calendar) -> Markup {
+    let headings =
         ["Service", "Start", "End", "Counted as down", "Acknowledged after", "Recovered after"];
-    let rows = table("Outages", &head, &report.outages, |row| {
+    let rows = render_table("Outages", &headings, &report.outages, |row| {
         html! {
             th scope="row" {
-                (title(report, row.place))
+                (monitor_title(report, row.place))
                 small { @if row.added { "added by a correction" } @else if let Some(cause) = &row.cause { (cause) } }
             }
-            td { (moment(calendar, row.started_at)) }
-            td { @if let Some(end) = row.ended_at { (moment(calendar, end)) } @else { "goes on" } }
-            td { @if row.counted_seconds > 0.0 { (duration(row.counted_seconds)) } @else { "not counted" } }
-            td { (duration(row.seconds_to_acknowledge)) }
-            td { (duration(row.seconds_to_recover)) }
+            td { (render_timestamp(calendar, row.started_at)) }
+            td { @if let Some(end) = row.ended_at { (render_timestamp(calendar, end)) } @else { "goes on" } }
+            td { @if row.counted_seconds > 0.0 { (format_duration(row.counted_seconds)) } @else { "not counted" } }
+            td { (format_duration(row.seconds_to_acknowledge)) }
+            td { (format_duration(row.seconds_to_recover)) }
         }
     });
     html! {
@@ -33,25 +33,25 @@ pub(super) fn outages(report: &Report, calendar: &Calendar) -> Markup {
     }
 }
 
-pub(super) fn corrections(report: &Report, calendar: &Calendar) -> Markup {
-    table("Corrections", &["Reason", "Change", "Start", "End"], &report.corrections, |row| {
-        let named =
-            Vec::from_iter(row.places.iter().take(NAMED).map(|place| title(report, *place)));
-        let more = row.places.len() - named.len();
+pub(super) fn render_corrections(report: &Report, calendar: &Calendar) -> Markup {
+    render_table("Corrections", &["Reason", "Change", "Start", "End"], &report.corrections, |row| {
+        let titles =
+            Vec::from_iter(row.places.iter().take(MAX_LISTED_MONITORS).map(|index| monitor_title(report, *index)));
+        let omitted_count = row.places.len() - titles.len();
         html! {
-            th scope="row" { (row.span.reason) small { (named.join(", ")) @if more > 0 { " and " (more) " more" } } }
+            th scope="row" { (row.span.reason) small { (titles.join(", ")) @if omitted_count > 0 { " and " (omitted_count) " more" } } }
             td { @if row.span.kind.is(CorrectionKind::Exclude) { "time excluded" } @else { "outage added" } }
-            td { (moment(calendar, row.span.starts_at)) }
-            td { (moment(calendar, row.span.ends_at)) }
+            td { (render_timestamp(calendar, row.span.starts_at)) }
+            td { (render_timestamp(calendar, row.span.ends_at)) }
         }
     })
 }
 
-fn title(report: &Report, place: usize) -> &str {
-    let monitor = &report.monitors[place];
+fn monitor_title(report: &Report, index: usize) -> &str {
+    let monitor = &report.monitors[index];
     monitor.title.as_ref().unwrap_or(&monitor.name)
 }
 
-pub(super) fn moment(calendar: &Calendar, at: Timestamp) -> Markup {
+pub(super) fn render_timestamp(calendar: &Calendar, at: Timestamp) -> Markup {
     html! { time datetime=(at) { (calendar.to_local(at.into()).strftime("%-d %b, %H:%M:%S")) } }
 }

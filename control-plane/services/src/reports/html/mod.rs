@@ -5,16 +5,16 @@ mod events;
 mod tables;
 
 use super::model::Report;
-use super::text::{amount, duration, latency, percent};
-use crate::look::light;
+use super::text::{format_time_spent, format_duration, format_latency, format_percent};
+use crate::look::inline_css_vars;
 use hyperverge_control_core::calendar::Calendar;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::sync::LazyLock;
 
 /// The page's inline style sheet, which the Content Security Policy must allow.
-pub static STYLE: LazyLock<String> = LazyLock::new(|| light(include_str!("report.css")));
+pub static STYLE: LazyLock<String> = LazyLock::new(|| inline_css_vars(include_str!("report.css")));
 
-pub fn html(report: &Report) -> String {
+pub fn render_html(report: &Report) -> String {
     let calendar = Calendar::new(Some(&report.time_zone));
     let page = html! {
         (DOCTYPE)
@@ -35,20 +35,20 @@ pub fn html(report: &Report) -> String {
                     @if report.monitors.is_empty() {
                         p { "No service matched in this period. A label counts only for the time in which a service had it." }
                     } @else {
-                        (summary(report))
+                        (render_summary(report))
                         @if let Some(until) = report.checks_until {
-                            p class="quiet" { "Checks after " (events::moment(&calendar, until)) " count for uptime, but not for response times and regions." }
+                            p class="quiet" { "Checks after " (events::render_timestamp(&calendar, until)) " count for uptime, but not for response times and regions." }
                         }
-                        (tables::objectives(report))
+                        (tables::render_objectives(report))
                         section class="whole" {
                             h2 { "Uptime by day" }
-                            div class="scrolls" tabindex="0" { (charts::days(&report.days)) }
+                            div class="scrolls" tabindex="0" { (charts::daily_uptime(&report.days)) }
                         }
-                        (tables::labels(report))
-                        (tables::monitors(report))
-                        (tables::regions(report))
-                        (events::outages(report, &calendar))
-                        (events::corrections(report, &calendar))
+                        (tables::render_labels(report))
+                        (tables::render_monitors(report))
+                        (tables::render_regions(report))
+                        (events::render_outages(report, &calendar))
+                        (events::render_corrections(report, &calendar))
                     }
                 }
                 footer {
@@ -66,42 +66,42 @@ pub fn html(report: &Report) -> String {
     page.into_string()
 }
 
-fn summary(Report { total, .. }: &Report) -> Markup {
-    let without_data = total.time.unknown + total.unchecked_seconds;
+fn render_summary(Report { total, .. }: &Report) -> Markup {
+    let no_data_seconds = total.time.unknown + total.unchecked_seconds;
     html! {
         dl {
             div {
                 dt { @if total.monitors == 1 { "Uptime" } @else { "Average uptime" } }
-                dd { (corrected(total.time.uptime, total.measured.uptime)) }
+                dd { (corrected_percent(total.time.uptime, total.measured.uptime)) }
             }
             div { dt { "Outages" } dd { (total.outages) } }
-            div { dt { "Mean time to acknowledge" } dd { (duration(total.mean_seconds_to_acknowledge)) } }
-            div { dt { "Mean time to recover" } dd { (duration(total.mean_seconds_to_recover)) } }
-            div { dt { "Good checks" } dd { (percent(total.checks.counts.good_share)) } }
-            div { dt { "Down" } dd { (amount(total, total.time.down)) } }
-            div { dt { "Degraded" } dd { (amount(total, total.time.degraded)) } }
-            div { dt { "Maintenance" } dd { (amount(total, total.time.maintenance)) } }
-            div { dt { "No data, or not checked" } dd { (amount(total, without_data)) } }
-            div { dt { "Response time, p95" } dd { (latency(total.checks.p95_ms)) } }
+            div { dt { "Mean time to acknowledge" } dd { (format_duration(total.mean_seconds_to_acknowledge)) } }
+            div { dt { "Mean time to recover" } dd { (format_duration(total.mean_seconds_to_recover)) } }
+            div { dt { "Good checks" } dd { (format_percent(total.checks.counts.good_share)) } }
+            div { dt { "Down" } dd { (format_time_spent(total, total.time.down)) } }
+            div { dt { "Degraded" } dd { (format_time_spent(total, total.time.degraded)) } }
+            div { dt { "Maintenance" } dd { (format_time_spent(total, total.time.maintenance)) } }
+            div { dt { "No data, or not checked" } dd { (format_time_spent(total, no_data_seconds)) } }
+            div { dt { "Response time, p95" } dd { (format_latency(total.checks.p95_ms)) } }
         }
     }
 }
 
 /// Renders a percentage, followed by the measured value if a correction changed it.
-fn corrected(share: Option<f64>, measured: Option<f64>) -> Markup {
-    html! { b { (percent(share)) } @if share != measured { small { "measured " (percent(measured)) } } }
+fn corrected_percent(ratio: Option<f64>, measured: Option<f64>) -> Markup {
+    html! { b { (format_percent(ratio)) } @if ratio != measured { small { "measured " (format_percent(measured)) } } }
 }
 
 /// Renders a titled table, or nothing if `rows` is empty.
-fn table<T>(title: &str, head: &[&str], rows: &[T], cells: impl Fn(&T) -> Markup) -> Markup {
+fn render_table<T>(title: &str, headings: &[&str], rows: &[T], render_cells: impl Fn(&T) -> Markup) -> Markup {
     html! {
         @if !rows.is_empty() {
             section {
                 h2 { (title) }
                 div class="scrolls" tabindex="0" {
                     table {
-                        thead { tr { @for name in head { th scope="col" { (name) } } } }
-                        tbody { @for row in rows { tr { (cells(row)) } } }
+                        thead { tr { @for name in headings { th scope="col" { (name) } } } }
+                        tbody { @for row in rows { tr { (render_cells(row)) } } }
                     }
                 }
             }

@@ -1,12 +1,12 @@
 //! Renders the SLO, monitor, label and region tables of an HTML report.
 
-use super::{charts, corrected, table};
-use crate::reports::figures::{ReportChecks, ReportFigures};
+use super::{charts, corrected_percent, render_table};
+use crate::reports::figures::{ReportChecks, ReportStats};
 use crate::reports::model::Report;
-use crate::reports::text::{NONE, amount, coverage, duration, latency, percent, promise};
+use crate::reports::text::{NO_VALUE, format_time_spent, format_coverage, format_duration, format_latency, format_percent, format_target};
 use maud::{Markup, html};
 
-const FIGURES: [&str; 10] = [
+const STATS_HEADINGS: [&str; 10] = [
     "Uptime",
     "Good checks",
     "Down",
@@ -19,36 +19,36 @@ const FIGURES: [&str; 10] = [
     "p99",
 ];
 
-pub(super) fn objectives(report: &Report) -> Markup {
-    let head = ["SLO", "Result", "Achieved", "Bad time", "Allowed", "Budget left", "Over time"];
-    table("SLOs", &head, &report.objectives, |row| {
+pub(super) fn render_objectives(report: &Report) -> Markup {
+    let headings = ["SLO", "Result", "Achieved", "Bad time", "Allowed", "Budget left", "Over time"];
+    render_table("SLOs", &headings, &report.objectives, |row| {
         let budget = &row.budget;
         html! {
-            th scope="row" { (row.title.as_ref().unwrap_or(&row.name)) small { (promise(row)) } }
+            th scope="row" { (row.title.as_ref().unwrap_or(&row.name)) small { (format_target(row)) } }
             td {
                 span class={ "result " (budget.status) } { (budget.status) }
-                @if let Some(coverage) = coverage(report, row) { small { (coverage) } }
+                @if let Some(coverage) = format_coverage(report, row) { small { (coverage) } }
             }
-            td { (corrected(budget.achieved, budget.measured)) }
+            td { (corrected_percent(budget.achieved, budget.measured)) }
             td {
-                (duration(budget.bad_seconds))
-                @if budget.unknown_seconds >= 1.0 { small { (duration(budget.unknown_seconds)) " no data" } }
+                (format_duration(budget.bad_seconds))
+                @if budget.unknown_seconds >= 1.0 { small { (format_duration(budget.unknown_seconds)) " no data" } }
             }
-            td { (duration(budget.allowed_seconds)) }
+            td { (format_duration(budget.allowed_seconds)) }
             td {
                 @match budget.left {
                     Some(left) if left >= 0.0 => { ((left * 100.0).floor()) "%" }
                     Some(_) => "none",
-                    None => (NONE),
+                    None => (NO_VALUE),
                 }
             }
-            td { (charts::budget(&row.curve)) }
+            td { (charts::budget_sparkline(&row.curve)) }
         }
     })
 }
 
-pub(super) fn monitors(report: &Report) -> Markup {
-    table("Services", &[&["Service"], &FIGURES[..]].concat(), &report.monitors, |row| {
+pub(super) fn render_monitors(report: &Report) -> Markup {
+    render_table("Services", &[&["Service"], &STATS_HEADINGS[..]].concat(), &report.monitors, |row| {
         html! {
             th scope="row" {
                 (row.title.as_ref().unwrap_or(&row.name))
@@ -57,58 +57,58 @@ pub(super) fn monitors(report: &Report) -> Markup {
                     @if row.title.is_some() { (row.name) " " }
                     @if let Some(target) = &row.target { (target) }
                 }
-                (charts::strip(&row.day_times))
+                (charts::status_strip(&row.day_times))
             }
-            (figures(&row.figures))
+            (stats_cells(&row.figures))
         }
     })
 }
 
-pub(super) fn labels(report: &Report) -> Markup {
-    table("Groups", &[&["Group"], &FIGURES[..]].concat(), &report.labels, |row| {
+pub(super) fn render_labels(report: &Report) -> Markup {
+    render_table("Groups", &[&["Group"], &STATS_HEADINGS[..]].concat(), &report.labels, |row| {
         let count = row.figures.monitors;
         html! {
             th scope="row" { (row.label) ": " (row.value) small { (count) " service" @if count > 1 { "s" } } }
-            (figures(&row.figures))
+            (stats_cells(&row.figures))
         }
     })
 }
 
-pub(super) fn regions(report: &Report) -> Markup {
-    let head = ["Checked from", "Good checks", "Checks", "Failed", "p50", "p95", "p99", "Compared"];
-    let slowest = report.regions.iter().filter_map(|it| it.checks.p99_ms).fold(0.001, f64::max);
-    table("Regions", &head, &report.regions, |row| {
+pub(super) fn render_regions(report: &Report) -> Markup {
+    let headings = ["Checked from", "Good checks", "Checks", "Failed", "p50", "p95", "p99", "Compared"];
+    let slowest = report.regions.iter().filter_map(|row| row.checks.p99_ms).fold(0.001, f64::max);
+    render_table("Regions", &headings, &report.regions, |row| {
         let counts = &row.checks.counts;
         html! {
             th scope="row" { (row.region) }
-            td { b { (percent(counts.good_share)) } }
+            td { b { (format_percent(counts.good_share)) } }
             td { (counts.total) }
             td { (counts.failed) }
-            (quantiles(&row.checks))
-            td { (charts::quantiles(&row.checks, slowest)) }
+            (quantile_cells(&row.checks))
+            td { (charts::quantile_bars(&row.checks, slowest)) }
         }
     })
 }
 
-fn figures(all: &ReportFigures) -> Markup {
+fn stats_cells(stats: &ReportStats) -> Markup {
     html! {
-        td { (corrected(all.time.uptime, all.measured.uptime)) }
-        td { (all.checks.counts.good_share.map_or(NONE.to_owned(), |share| percent(Some(share)))) }
-        td { (amount(all, all.time.down)) }
-        td { (amount(all, all.time.degraded)) }
+        td { (corrected_percent(stats.time.uptime, stats.measured.uptime)) }
+        td { (stats.checks.counts.good_share.map_or(NO_VALUE.to_owned(), |ratio| format_percent(Some(ratio)))) }
+        td { (format_time_spent(stats, stats.time.down)) }
+        td { (format_time_spent(stats, stats.time.degraded)) }
         td {
-            (amount(all, all.time.maintenance))
-            @if let Some(excluded) = all.time.excluded { small { (amount(all, excluded)) " excluded" } }
+            (format_time_spent(stats, stats.time.maintenance))
+            @if let Some(excluded) = stats.time.excluded { small { (format_time_spent(stats, excluded)) " excluded" } }
         }
         td {
-            (amount(all, all.time.unknown))
-            @if all.unchecked_seconds >= 1.0 { small { (amount(all, all.unchecked_seconds)) " not checked" } }
+            (format_time_spent(stats, stats.time.unknown))
+            @if stats.unchecked_seconds >= 1.0 { small { (format_time_spent(stats, stats.unchecked_seconds)) " not checked" } }
         }
-        td { (all.outages) }
-        (quantiles(&all.checks))
+        td { (stats.outages) }
+        (quantile_cells(&stats.checks))
     }
 }
 
-fn quantiles(checks: &ReportChecks) -> Markup {
-    html! { @for ms in [checks.p50_ms, checks.p95_ms, checks.p99_ms] { td { (latency(ms)) } } }
+fn quantile_cells(checks: &ReportChecks) -> Markup {
+    html! { @for ms in [checks.p50_ms, checks.p95_ms, checks.p99_ms] { td { (format_latency(ms)) } } }
 }

@@ -1,6 +1,6 @@
 //! Tests guarantees common to all channels: ordering, crash recovery, shutdown and isolation.
 
-use crate::support::stage::{QUICK, Stage, opened, resolved, wait_for, widened};
+use crate::support::stage::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, wait_for, escalated_notice};
 use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::routing::post;
@@ -8,7 +8,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::DeliveryState;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_services::notify::Pace;
+use hyperverge_control_services::notify::DeliveryTimings;
 use hyperverge_control_store::{deliveries, params};
 use hyperverge_test_servers::back_ends::on_both;
 use hyperverge_test_servers::receiver::{Answer, Receiver, silent_peer};
@@ -19,50 +19,50 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 
 /// Maximum number of concurrent delivery attempts per channel.
-const PLACES: usize = 16;
+const MAX_CONCURRENT_ATTEMPTS: usize = 16;
 
 #[tokio::test]
-async fn a_hung_channel_delays_no_other() {
-    let stage = Stage::new().await;
+async fn hung_channel_does_not_delay_other_channels() {
+    let fixture = Fixture::new().await;
     let hung = Receiver::start(vec![Answer::Hang; 100]).await;
-    let well = Receiver::start([]).await;
-    let (bad, _) = stage.webhook(&hung.url()).await;
-    let (good, _) = stage.webhook(&well.url()).await;
+    let healthy = Receiver::start([]).await;
+    let (hung_channel, _) = fixture.add_webhook(&hung.url()).await;
+    let (healthy_channel, _) = fixture.add_webhook(&healthy.url()).await;
     let mut stuck = Vec::new();
     for _ in 0..100 {
-        stuck.push(stage.tell_one(bad, &opened(clock::new_id())).await);
+        stuck.push(fixture.enqueue_one(hung_channel, &opened_notice(clock::new_id())).await);
     }
 
-    let _running = stage.run(QUICK);
-    wait_for(async || (hung.received().len() == PLACES).then_some(())).await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    wait_for(async || (hung.received().len() == MAX_CONCURRENT_ATTEMPTS).then_some(())).await;
     for _ in 0..20 {
-        let id = stage.tell_one(good, &opened(clock::new_id())).await;
-        stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+        let id = fixture.enqueue_one(healthy_channel, &opened_notice(clock::new_id())).await;
+        fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     }
 
-    assert_eq!(hung.received().len(), PLACES, "and the hung one has its few places");
+    assert_eq!(hung.received().len(), MAX_CONCURRENT_ATTEMPTS, "and the hung one has its few places");
     for id in stuck {
-        assert_eq!(stage.delivery(id).await.last_error, None, "before any of its attempts ended");
+        assert_eq!(fixture.delivery(id).await.last_error, None, "before any of its attempts ended");
     }
 }
 
 #[tokio::test]
-async fn after_a_crash_another_sends_the_same_message_under_the_same_id() {
-    let stage = Stage::new().await;
+async fn delivery_is_resent_with_same_id_after_crash() {
+    let fixture = Fixture::new().await;
     let receiver = Receiver::start([Answer::Hang]).await;
-    let (channel, _) = stage.webhook(&receiver.url()).await;
-    let crashing = stage.run(QUICK);
-    let id = stage.tell_one(channel, &opened(clock::new_id())).await;
+    let (channel, _) = fixture.add_webhook(&receiver.url()).await;
+    let first_notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     wait_for(async || (receiver.received().len() == 1).then_some(())).await;
-    drop(crashing);
+    drop(first_notifier);
 
-    let _running = stage.run(QUICK);
-    let other = stage.tell_one(channel, &opened(clock::new_id())).await;
-    stage.until(other, |d| d.state == DeliveryState::Delivered).await;
-    assert_eq!(stage.delivery(id).await.attempts, 1, "not before the lease ends");
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    let other = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+    fixture.wait_until(other, |delivery| delivery.state == DeliveryState::Delivered).await;
+    assert_eq!(fixture.delivery(id).await.attempts, 1, "not before the lease ends");
 
-    stage.let_leases_end().await;
-    let sent = stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+    fixture.expire_leases().await;
+    let sent = fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     assert_eq!(sent.attempts, 2);
     let received = receiver.received();
     let ids: Vec<&str> = received.iter().map(|request| request.header("webhook-id")).collect();
@@ -71,172 +71,172 @@ async fn after_a_crash_another_sends_the_same_message_under_the_same_id() {
 }
 
 #[tokio::test]
-async fn pause_extends_only_the_leases_that_end_in_it() {
+async fn extend_leases_only_affects_leases_expiring_during_pause() {
     on_both(async |store| {
-        let stage = Stage::over(store, "smtp://127.0.0.1:9");
+        let fixture = Fixture::with_store(store, "smtp://127.0.0.1:9");
         let receiver = Receiver::start([Answer::Hang]).await;
-        let (channel, _) = stage.webhook(&receiver.url()).await;
-        let running = stage.run(QUICK);
-        let id = stage.tell_one(channel, &opened(clock::new_id())).await;
-        let until = wait_for(async || stage.lease(id).await).await;
-        drop(running);
+        let (channel, _) = fixture.add_webhook(&receiver.url()).await;
+        let notifier = fixture.spawn_notifier(TEST_TIMINGS);
+        let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+        let expires_at = wait_for(async || fixture.lease_expiry(id).await).await;
+        drop(notifier);
 
         for (from, holder, expected) in [
-            (until, None, until),
-            (Timestamp::UNIX_EPOCH, Some(clock::new_id()), until),
-            (Timestamp::UNIX_EPOCH, None, until + TimeDelta::from_millis(9)),
+            (expires_at, None, expires_at),
+            (Timestamp::UNIX_EPOCH, Some(clock::new_id()), expires_at),
+            (Timestamp::UNIX_EPOCH, None, expires_at + TimeDelta::from_millis(9)),
         ] {
-            let mut tx = stage.shared.store.begin().await.unwrap();
-            deliveries::extend_leases(&mut tx, from..until + TimeDelta::from_millis(9), holder)
+            let mut tx = fixture.shared.store.begin().await.unwrap();
+            deliveries::extend_leases(&mut tx, from..expires_at + TimeDelta::from_millis(9), holder)
                 .await
                 .unwrap();
             tx.commit().await.unwrap();
-            assert_eq!(stage.lease(id).await, Some(expected));
+            assert_eq!(fixture.lease_expiry(id).await, Some(expected));
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn two_notifiers_send_each_delivery_once_and_in_order() {
+async fn concurrent_notifiers_deliver_once_and_in_order() {
     on_both(async |store| {
-        let stage = Stage::over(store, "smtp://127.0.0.1:9");
+        let fixture = Fixture::with_store(store, "smtp://127.0.0.1:9");
         let receiver = Receiver::start([]).await;
-        let (channel, _) = stage.webhook(&receiver.url()).await;
-        let _one = stage.run(QUICK);
-        let _two = stage.run(QUICK);
+        let (channel, _) = fixture.add_webhook(&receiver.url()).await;
+        let _first_notifier = fixture.spawn_notifier(TEST_TIMINGS);
+        let _second_notifier = fixture.spawn_notifier(TEST_TIMINGS);
 
         let mut ids = Vec::new();
         for _ in 0..30 {
             let incident = clock::new_id();
-            ids.push(stage.tell_one(channel, &opened(incident)).await);
-            ids.push(stage.tell_one(channel, &widened(incident)).await);
+            ids.push(fixture.enqueue_one(channel, &opened_notice(incident)).await);
+            ids.push(fixture.enqueue_one(channel, &escalated_notice(incident)).await);
         }
         for id in &ids {
-            stage.until(*id, |d| d.state == DeliveryState::Delivered).await;
+            fixture.wait_until(*id, |delivery| delivery.state == DeliveryState::Delivered).await;
         }
 
         let received = receiver.received();
-        let place = |id: &DeliveryId| {
-            let places: Vec<usize> = (0..received.len())
-                .filter(|at| received[*at].header("webhook-id") == id.to_string())
+        let position = |id: &DeliveryId| {
+            let positions: Vec<usize> = (0..received.len())
+                .filter(|index| received[*index].header("webhook-id") == id.to_string())
                 .collect();
-            assert_eq!(places.len(), 1, "{id} once");
-            places[0]
+            assert_eq!(positions.len(), 1, "{id} once");
+            positions[0]
         };
         for pair in ids.chunks(2) {
-            assert!(place(&pair[0]) < place(&pair[1]), "the opening first");
+            assert!(position(&pair[0]) < position(&pair[1]), "the opening first");
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_shutdown_marks_what_was_sent_and_gives_back_what_was_not() {
-    let stage = Stage::new().await;
+async fn shutdown_marks_sent_deliveries_unknown_and_releases_unsent() {
+    let fixture = Fixture::new().await;
     let receiver = Receiver::start([Answer::Hang]).await;
-    let (mute, peer) = silent_peer().await;
-    let (sending, _) = stage.webhook(&receiver.url()).await;
-    let (connecting, _) = stage.webhook(&format!("https://127.0.0.1:{mute}/")).await;
-    let running = stage.run(QUICK);
-    let sent = stage.tell_one(sending, &opened(clock::new_id())).await;
-    let unsent = stage.tell_one(connecting, &opened(clock::new_id())).await;
+    let (silent_port, peer) = silent_peer().await;
+    let (sending_channel, _) = fixture.add_webhook(&receiver.url()).await;
+    let (connecting_channel, _) = fixture.add_webhook(&format!("https://127.0.0.1:{silent_port}/")).await;
+    let notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    let sent = fixture.enqueue_one(sending_channel, &opened_notice(clock::new_id())).await;
+    let unsent = fixture.enqueue_one(connecting_channel, &opened_notice(clock::new_id())).await;
     wait_for(async || (receiver.received().len() == 1 && peer.connections() == 1).then_some(()))
         .await;
 
-    running.stop().await;
-    let sent = stage.delivery(sent).await;
+    notifier.stop().await;
+    let sent = fixture.delivery(sent).await;
     assert!(sent.outcome_unknown && sent.state == DeliveryState::Pending);
     assert!(sent.last_error.unwrap().contains("shutdown"));
-    let unsent = stage.delivery(unsent).await;
+    let unsent = fixture.delivery(unsent).await;
     assert_eq!((unsent.attempts, unsent.outcome_unknown), (0, false));
 
-    let mut tx = stage.shared.store.read().await.unwrap();
-    let held = tx
+    let mut tx = fixture.shared.store.read().await.unwrap();
+    let leased = tx
         .fetch_all("SELECT id FROM deliveries WHERE lease_until IS NOT NULL LIMIT 1", params![])
         .await
         .unwrap();
-    assert!(held.is_empty(), "nothing stays leased");
+    assert!(leased.is_empty(), "nothing stays leased");
 }
 
 #[tokio::test]
-async fn a_shutdown_lets_an_answer_that_comes_in_time_count() {
-    let stage = Stage::new().await;
+async fn shutdown_records_response_within_grace_period() {
+    let fixture = Fixture::new().await;
     let receiver = Receiver::start([]).await;
-    let (channel, _) = stage.webhook(&receiver.url()).await;
-    let running = stage.run(Pace { grace: Duration::from_secs(20), ..QUICK });
-    let id = stage.tell_one(channel, &opened(clock::new_id())).await;
-    stage.until(id, |d| d.attempts == 1).await;
-    running.stop().await;
-    assert_eq!(stage.delivery(id).await.state, DeliveryState::Delivered);
+    let (channel, _) = fixture.add_webhook(&receiver.url()).await;
+    let notifier = fixture.spawn_notifier(DeliveryTimings { shutdown_grace: Duration::from_secs(20), ..TEST_TIMINGS });
+    let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+    fixture.wait_until(id, |delivery| delivery.attempts == 1).await;
+    notifier.stop().await;
+    assert_eq!(fixture.delivery(id).await.state, DeliveryState::Delivered);
 }
 
 #[tokio::test]
-async fn an_end_tells_the_beginning_that_never_arrived() {
-    let stage = Stage::new().await;
+async fn resolution_supersedes_undelivered_opening() {
+    let fixture = Fixture::new().await;
     let receiver = Receiver::start([Answer::status(503)]).await;
-    let (channel, _) = stage.webhook(&receiver.url()).await;
-    let _running = stage.run(QUICK);
+    let (channel, _) = fixture.add_webhook(&receiver.url()).await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
-    let first = stage.tell_one(channel, &opened(incident)).await;
-    stage.until(first, |d| d.last_error.is_some()).await;
+    let opening = fixture.enqueue_one(channel, &opened_notice(incident)).await;
+    fixture.wait_until(opening, |delivery| delivery.last_error.is_some()).await;
 
-    let last = stage.tell_one(channel, &resolved(incident)).await;
-    stage.until(last, |d| d.state == DeliveryState::Delivered).await;
-    assert_eq!(stage.delivery(first).await.state, DeliveryState::Superseded);
+    let resolution = fixture.enqueue_one(channel, &resolved_notice(incident)).await;
+    fixture.wait_until(resolution, |delivery| delivery.state == DeliveryState::Delivered).await;
+    assert_eq!(fixture.delivery(opening).await.state, DeliveryState::Superseded);
     assert_eq!(receiver.types(), ["incident.opened", "incident.resolved"]);
     assert_eq!(receiver.received()[1].json()["data"]["opening_included"], true);
 }
 
 #[tokio::test]
-async fn an_end_waits_for_a_beginning_that_may_have_arrived() {
-    let stage = Stage::new().await;
+async fn resolution_waits_for_opening_with_unknown_outcome() {
+    let fixture = Fixture::new().await;
     let receiver = Receiver::start([Answer::HangUp]).await;
-    let (channel, _) = stage.webhook(&receiver.url()).await;
-    let _running = stage.run(QUICK);
+    let (channel, _) = fixture.add_webhook(&receiver.url()).await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
-    let first = stage.tell_one(channel, &opened(incident)).await;
-    stage.until(first, |d| d.last_error.is_some()).await;
+    let opening = fixture.enqueue_one(channel, &opened_notice(incident)).await;
+    fixture.wait_until(opening, |delivery| delivery.last_error.is_some()).await;
 
-    let last = stage.tell_one(channel, &resolved(incident)).await;
-    let probe = stage.tell_one(channel, &opened(clock::new_id())).await;
-    stage.until(probe, |d| d.state == DeliveryState::Delivered).await;
-    assert_eq!(stage.delivery(last).await.attempts, 0);
+    let resolution = fixture.enqueue_one(channel, &resolved_notice(incident)).await;
+    let unrelated = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+    fixture.wait_until(unrelated, |delivery| delivery.state == DeliveryState::Delivered).await;
+    assert_eq!(fixture.delivery(resolution).await.attempts, 0);
 
-    stage.let_time_pass().await;
-    stage.until(last, |d| d.state == DeliveryState::Delivered).await;
+    fixture.skip_retry_delays().await;
+    fixture.wait_until(resolution, |delivery| delivery.state == DeliveryState::Delivered).await;
     let types = receiver.types();
     assert_eq!(types[types.len() - 2..], ["incident.opened", "incident.resolved"]);
 }
 
 #[tokio::test]
-async fn a_replayed_letter_says_how_late_it_is_and_how_things_stand() {
-    let stage = Stage::new().await;
+async fn replayed_dead_letter_includes_delay_and_current_state() {
+    let fixture = Fixture::new().await;
     let receiver = Receiver::start([Answer::status(410)]).await;
-    let (channel, _) = stage.webhook(&receiver.url()).await;
+    let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let incident = clock::new_id();
-    const INCIDENT: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
+    const INSERT_INCIDENT: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
             subject_name, state, verdict, scope, severity, summary, regions, started_at, opened_at,
             resolved_at, last_event, paged)
         VALUES ($1, $2, 'monitor', '1', 'checkout-api', 'resolved', 'up', 'global', 'critical',
             'x', '[]', 1, 2, 1767323770000, 2, TRUE)";
-    let mut tx = stage.shared.store.begin().await.unwrap();
-    tx.execute(INCIDENT, params![stage.organisation, incident]).await.unwrap();
+    let mut tx = fixture.shared.store.begin().await.unwrap();
+    tx.execute(INSERT_INCIDENT, params![fixture.organisation, incident]).await.unwrap();
     tx.commit().await.unwrap();
 
-    let _running = stage.run(QUICK);
-    let id = stage.tell_one(channel, &opened(incident)).await;
-    stage.until(id, |d| d.state == DeliveryState::Dead).await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    let id = fixture.enqueue_one(channel, &opened_notice(incident)).await;
+    fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Dead).await;
 
-    let mut tx = stage.shared.store.begin().await.unwrap();
+    let mut tx = fixture.shared.store.begin().await.unwrap();
     tx.execute("UPDATE channels SET state = 'active', state_reason = NULL", params![])
         .await
         .unwrap();
     tx.execute("UPDATE deliveries SET created_at = created_at - 7200000", params![]).await.unwrap();
     let now = tx.now().await.unwrap();
-    assert!(deliveries::replay(&mut tx, stage.organisation, id, now).await.unwrap());
+    assert!(deliveries::replay(&mut tx, fixture.organisation, id, now).await.unwrap());
     tx.commit().await.unwrap();
-    stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+    fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
 
     let data = receiver.received()[1].json()["data"].clone();
     assert_eq!(data["replayed"], true);
@@ -246,43 +246,43 @@ async fn a_replayed_letter_says_how_late_it_is_and_how_things_stand() {
 }
 
 #[tokio::test]
-async fn a_channel_whose_rows_cannot_be_read_holds_up_no_other() {
-    let stage = Stage::new().await;
+async fn corrupt_delivery_does_not_block_other_channels() {
+    let fixture = Fixture::new().await;
     let receiver = Receiver::start([]).await;
-    let (broken, _) = stage.webhook(&receiver.url()).await;
-    let (well, _) = stage.webhook(&receiver.url()).await;
-    let bad = stage.tell_one(broken, &opened(clock::new_id())).await;
-    let mut tx = stage.shared.store.begin().await.unwrap();
-    const BREAK: &str = "UPDATE deliveries SET kind = 'shouted', notice = '{}' WHERE id = $1";
-    tx.execute(BREAK, params![bad]).await.unwrap();
+    let (broken, _) = fixture.add_webhook(&receiver.url()).await;
+    let (healthy, _) = fixture.add_webhook(&receiver.url()).await;
+    let corrupt_delivery = fixture.enqueue_one(broken, &opened_notice(clock::new_id())).await;
+    let mut tx = fixture.shared.store.begin().await.unwrap();
+    const CORRUPT_DELIVERY: &str = "UPDATE deliveries SET kind = 'shouted', notice = '{}' WHERE id = $1";
+    tx.execute(CORRUPT_DELIVERY, params![corrupt_delivery]).await.unwrap();
     tx.commit().await.unwrap();
 
-    let _running = stage.run(QUICK);
-    let good = stage.tell_one(well, &opened(clock::new_id())).await;
-    stage.until(good, |d| d.state == DeliveryState::Delivered).await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    let valid_delivery = fixture.enqueue_one(healthy, &opened_notice(clock::new_id())).await;
+    fixture.wait_until(valid_delivery, |delivery| delivery.state == DeliveryState::Delivered).await;
 }
 
 #[tokio::test]
-async fn messages_that_follow_each_other_share_a_connection() {
-    let stage = Stage::new().await;
-    let ports: Arc<Mutex<BTreeSet<SocketAddr>>> = Arc::default();
-    let seen = ports.clone();
-    let take = async move |ConnectInfo(peer): ConnectInfo<SocketAddr>| {
-        seen.lock().unwrap().insert(peer);
+async fn consecutive_deliveries_reuse_connections() {
+    let fixture = Fixture::new().await;
+    let peers: Arc<Mutex<BTreeSet<SocketAddr>>> = Arc::default();
+    let recorded_peers = peers.clone();
+    let handler = async move |ConnectInfo(peer): ConnectInfo<SocketAddr>| {
+        recorded_peers.lock().unwrap().insert(peer);
     };
-    let router = Router::new().route("/", post(take));
+    let router = Router::new().route("/", post(handler));
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());
     let service = router.into_make_service_with_connect_info::<SocketAddr>();
     tokio::spawn(async { axum::serve(listener, service).await.unwrap() });
 
-    let (channel, _) = stage.webhook(&url).await;
+    let (channel, _) = fixture.add_webhook(&url).await;
     for _ in 0..40 {
-        stage.tell_one(channel, &opened(clock::new_id())).await;
+        fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
     }
-    let last = stage.tell_one(channel, &opened(clock::new_id())).await;
-    let _running = stage.run(QUICK);
-    stage.until(last, |d| d.state == DeliveryState::Delivered).await;
-    let connections = ports.lock().unwrap().len();
-    assert!(connections <= PLACES, "{connections} connections");
+    let last = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    fixture.wait_until(last, |delivery| delivery.state == DeliveryState::Delivered).await;
+    let connections = peers.lock().unwrap().len();
+    assert!(connections <= MAX_CONCURRENT_ATTEMPTS, "{connections} connections");
 }

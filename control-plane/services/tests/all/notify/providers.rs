@@ -1,6 +1,6 @@
 //! Tests chat, push and paging channels against mock receivers that imitate each provider.
 
-use crate::support::stage::{QUICK, Stage, notice, opened};
+use crate::support::stage::{TEST_TIMINGS, Fixture, notice, opened_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{
@@ -19,102 +19,102 @@ pub(crate) struct Provider {
     pub(crate) kind: ChannelKind,
     /// The channel configuration, with `URL` as a placeholder for the receiver's URL.
     config: Value,
-    line: &'static str,
-    pub(crate) answer: (u16, &'static str),
+    request_line: &'static str,
+    pub(crate) response: (u16, &'static str),
     /// JSON pointer to the headline in the request body.
-    headline: &'static str,
+    headline_pointer: &'static str,
     /// JSON pointer to the incident link in the request body.
-    link: &'static str,
+    link_pointer: &'static str,
 }
 
 pub(crate) fn providers() -> Vec<Provider> {
-    chats().into_iter().chain(more_chats()).chain(alerting_systems()).collect()
+    chat_providers().into_iter().chain(additional_chat_providers()).chain(alerting_providers()).collect()
 }
 
-fn chats() -> [Provider; 5] {
+fn chat_providers() -> [Provider; 5] {
     [
         Provider {
             kind: ChannelKind::Slack,
             config: json!({ "token": "xoxb-1", "channel": "#ops", "url": "URL/api" }),
-            line: "POST /api/chat.postMessage HTTP/1.1",
-            answer: (200, r#"{"ok":true,"channel":"C1","ts":"17.1"}"#),
-            headline: "/blocks/0/text/text",
-            link: "/blocks/1/text/text",
+            request_line: "POST /api/chat.postMessage HTTP/1.1",
+            response: (200, r#"{"ok":true,"channel":"C1","ts":"17.1"}"#),
+            headline_pointer: "/blocks/0/text/text",
+            link_pointer: "/blocks/1/text/text",
         },
         Provider {
             kind: ChannelKind::Discord,
             config: json!({ "url": "URL/api/webhooks/123/abc?thread_id=7" }),
-            line: "POST /api/webhooks/123/abc?thread_id=7&wait=true HTTP/1.1",
-            answer: (200, "{\"id\":\"1\"}"),
-            headline: "/embeds/0/title",
-            link: "/embeds/0/url",
+            request_line: "POST /api/webhooks/123/abc?thread_id=7&wait=true HTTP/1.1",
+            response: (200, "{\"id\":\"1\"}"),
+            headline_pointer: "/embeds/0/title",
+            link_pointer: "/embeds/0/url",
         },
         Provider {
             kind: ChannelKind::Teams,
             config: json!({ "url": "URL/workflows/1?sig=abc" }),
-            line: "POST /workflows/1?sig=abc HTTP/1.1",
-            answer: (202, ""),
-            headline: "/attachments/0/content/body/0/inlines/0/text",
-            link: "/attachments/0/content/actions/0/url",
+            request_line: "POST /workflows/1?sig=abc HTTP/1.1",
+            response: (202, ""),
+            headline_pointer: "/attachments/0/content/body/0/inlines/0/text",
+            link_pointer: "/attachments/0/content/actions/0/url",
         },
         Provider {
             kind: ChannelKind::Telegram,
             config: json!({ "token": "123:abc", "chat_id": -1001, "topic_id": "42", "url": "URL" }),
-            line: "POST /bot123:abc/sendMessage HTTP/1.1",
-            answer: (200, r#"{"ok":true,"result":{"message_id":9}}"#),
-            headline: "/text",
-            link: "/text",
+            request_line: "POST /bot123:abc/sendMessage HTTP/1.1",
+            response: (200, r#"{"ok":true,"result":{"message_id":9}}"#),
+            headline_pointer: "/text",
+            link_pointer: "/text",
         },
         Provider {
             kind: ChannelKind::Ntfy,
             config: json!({ "url": "URL/ops-x8k2?auth=QmFzaWM", "token": "tk_1" }),
-            line: "POST /?auth=QmFzaWM HTTP/1.1",
-            answer: (200, "{}"),
-            headline: "/title",
-            link: "/click",
+            request_line: "POST /?auth=QmFzaWM HTTP/1.1",
+            response: (200, "{}"),
+            headline_pointer: "/title",
+            link_pointer: "/click",
         },
     ]
 }
 
-fn more_chats() -> [Provider; 3] {
+fn additional_chat_providers() -> [Provider; 3] {
     [
         Provider {
             kind: ChannelKind::GoogleChat,
             config: json!({ "url": "URL/v1/spaces/A/messages?key=k&token=t" }),
-            line: "POST /v1/spaces/A/messages?key=k&token=t\
+            request_line: "POST /v1/spaces/A/messages?key=k&token=t\
                 &messageReplyOption=REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD HTTP/1.1",
-            answer: (200, "{}"),
-            headline: "/cardsV2/0/card/header/title",
-            link: "/cardsV2/0/card/sections/0/widgets/3/buttonList/buttons/0/onClick/openLink/url",
+            response: (200, "{}"),
+            headline_pointer: "/cardsV2/0/card/header/title",
+            link_pointer: "/cardsV2/0/card/sections/0/widgets/3/buttonList/buttons/0/onClick/openLink/url",
         },
         Provider {
             kind: ChannelKind::Mattermost,
             config: json!({ "url": "URL/hooks/abc" }),
-            line: "POST /hooks/abc HTTP/1.1",
-            answer: (200, "ok"),
-            headline: "/text",
-            link: "/attachments/0/text",
+            request_line: "POST /hooks/abc HTTP/1.1",
+            response: (200, "ok"),
+            headline_pointer: "/text",
+            link_pointer: "/attachments/0/text",
         },
         Provider {
             kind: ChannelKind::Pushover,
             config: json!({ "token": "a1", "user": "u1", "url": "URL" }),
-            line: "POST /1/messages.json HTTP/1.1",
-            answer: (200, r#"{"status":1}"#),
-            headline: "/title",
-            link: "/url",
+            request_line: "POST /1/messages.json HTTP/1.1",
+            response: (200, r#"{"status":1}"#),
+            headline_pointer: "/title",
+            link_pointer: "/url",
         },
     ]
 }
 
-fn alerting_systems() -> [Provider; 4] {
+fn alerting_providers() -> [Provider; 4] {
     [
         Provider {
             kind: ChannelKind::Alertmanager,
             config: json!({ "url": "URL" }),
-            line: "POST /api/v2/alerts HTTP/1.1",
-            answer: (200, ""),
-            headline: "/0/annotations/summary",
-            link: "/0/generatorURL",
+            request_line: "POST /api/v2/alerts HTTP/1.1",
+            response: (200, ""),
+            headline_pointer: "/0/annotations/summary",
+            link_pointer: "/0/generatorURL",
         },
         Provider {
             kind: ChannelKind::Custom,
@@ -122,80 +122,80 @@ fn alerting_systems() -> [Provider; 4] {
                 "url": "URL/x", "method": "put", "headers": { "X-Api-Key": "k1" },
                 "body": { "text": "{{headline}}", "link": "{{incident_url}}", "regions": "{{regions}}", "what": "{{target}}" },
             }),
-            line: "PUT /x HTTP/1.1",
-            answer: (200, ""),
-            headline: "/text",
-            link: "/link",
+            request_line: "PUT /x HTTP/1.1",
+            response: (200, ""),
+            headline_pointer: "/text",
+            link_pointer: "/link",
         },
         Provider {
             kind: ChannelKind::Pagerduty,
             config: json!({ "routing_key": "R0123", "url": "URL" }),
-            line: "POST /v2/enqueue HTTP/1.1",
-            answer: (202, "{\"status\":\"success\"}"),
-            headline: "/payload/summary",
-            link: "/links/0/href",
+            request_line: "POST /v2/enqueue HTTP/1.1",
+            response: (202, "{\"status\":\"success\"}"),
+            headline_pointer: "/payload/summary",
+            link_pointer: "/links/0/href",
         },
         Provider {
             kind: ChannelKind::Opsgenie,
             config: json!({ "api_key": "k1", "url": "URL/jsm/ops/integration" }),
-            line: "POST /jsm/ops/integration/v2/alerts HTTP/1.1",
-            answer: (202, "{}"),
-            headline: "/message",
-            link: "/description",
+            request_line: "POST /jsm/ops/integration/v2/alerts HTTP/1.1",
+            response: (202, "{}"),
+            headline_pointer: "/message",
+            link_pointer: "/description",
         },
     ]
 }
 
 impl Provider {
-    pub(crate) fn read(&self, port: u16) -> ChannelConfig {
+    pub(crate) fn channel_config(&self, port: u16) -> ChannelConfig {
         let config = self.config.to_string().replace("URL", &format!("http://127.0.0.1:{port}"));
         ChannelConfig::parse(self.kind, serde_json::from_str(&config).unwrap()).unwrap()
     }
 }
 
-fn text<'a>(message: &'a Value, place: &str) -> &'a str {
-    message.pointer(place).and_then(Value::as_str).unwrap_or_else(|| panic!("{place}: {message}"))
+fn string_at<'a>(message: &'a Value, pointer: &str) -> &'a str {
+    message.pointer(pointer).and_then(Value::as_str).unwrap_or_else(|| panic!("{pointer}: {message}"))
 }
 
-fn assert_links_and_credentials(provider: &Provider, first: &Received) {
-    let message = first.json();
+fn assert_links_and_credentials(provider: &Provider, request: &Received) {
+    let message = request.json();
     // Messages include login-free acknowledge links, unless the provider has its own
     // acknowledgement feature.
-    let has_own = [ChannelKind::Pagerduty, ChannelKind::Opsgenie, ChannelKind::Alertmanager];
+    let native_ack_kinds = [ChannelKind::Pagerduty, ChannelKind::Opsgenie, ChannelKind::Alertmanager];
     let has_links = message.to_string().contains("/acknowledge/");
     let is_custom = provider.kind == ChannelKind::Custom;
-    assert_eq!(has_links, !has_own.contains(&provider.kind) && !is_custom, "{message}");
+    assert_eq!(has_links, !native_ack_kinds.contains(&provider.kind) && !is_custom, "{message}");
     let (authorization, topic) = match provider.kind {
         ChannelKind::Ntfy => ("Bearer tk_1", json!("ops-x8k2")),
         ChannelKind::Opsgenie => ("GenieKey k1", Value::Null),
         ChannelKind::Slack => ("Bearer xoxb-1", Value::Null),
         _ => ("", Value::Null),
     };
-    assert_eq!(first.header("authorization"), authorization);
+    assert_eq!(request.header("authorization"), authorization);
     assert_eq!(message["topic"], topic);
 }
 
 /// Checks the messages that follow the opening. `edits` contains the requests that edit the
 /// original message.
-fn assert_later_messages(
+fn assert_follow_up_messages(
     provider: &Provider,
     incident: IncidentId,
     received: &[Received],
-    changes: &[Received],
+    edits: &[Received],
 ) {
     let (message, last) = (received[0].json(), received[2].json());
     match provider.kind {
         ChannelKind::Slack => {
             assert_eq!(message["thread_ts"], Value::Null);
             assert_eq!((&last["channel"], &last["thread_ts"]), (&json!("C1"), &json!("17.1")));
-            assert_eq!(changes[1].json()["ts"], "17.1");
+            assert_eq!(edits[1].json()["ts"], "17.1");
         }
         ChannelKind::Discord => {
             assert_eq!(
-                changes[1].line,
+                edits[1].line,
                 "PATCH /api/webhooks/123/abc/messages/1?thread_id=7 HTTP/1.1"
             );
-            assert_eq!(changes[1].json(), last);
+            assert_eq!(edits[1].json(), last);
         }
         ChannelKind::Telegram => {
             assert_eq!(last["reply_parameters"]["message_id"], 9);
@@ -209,44 +209,44 @@ fn assert_later_messages(
             assert_eq!(received[0].header("x-api-key"), "k1");
             assert_eq!(message["regions"][0]["region"], "eu-west");
         }
-        _ => assert!(changes.is_empty(), "{}", provider.kind),
+        _ => assert!(edits.is_empty(), "{}", provider.kind),
     }
 }
 
 #[tokio::test]
-async fn each_provider_gets_an_incident_in_its_own_form() {
-    let stage = Stage::new().await;
+async fn each_provider_receives_its_own_payload_format() {
+    let fixture = Fixture::new().await;
     for provider in providers() {
-        let (status, body) = provider.answer;
+        let (status, body) = provider.response;
         let receiver = Receiver::start(vec![Answer::Text(status, body); 9]).await;
-        let channel = stage.configured(provider.read(receiver.port)).await;
+        let channel = fixture.add_channel(provider.channel_config(receiver.port)).await;
         let incident = clock::new_id();
         let kinds = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
         for (number, kind) in (1..).zip(kinds) {
             // Restart the notifier for each event, to check that the reference to the first message
             // is persisted.
-            let running = stage.run(QUICK);
+            let notifier = fixture.spawn_notifier(TEST_TIMINGS);
             let mut notice = notice(incident, number, kind);
             // Resolving an incident without a recovery must also close the alert.
             if kind == NoticeKind::Resolved && provider.kind == ChannelKind::Pagerduty {
                 notice.end = Some(StoredResolution::from(ResolutionOutcome::Unrecovered(ClosureReason::Deleted)).into());
             }
-            let id = stage.tell_one(channel, &notice).await;
-            stage.until(id, |d| d.state == DeliveryState::Delivered).await;
-            running.stop().await;
+            let id = fixture.enqueue_one(channel, &notice).await;
+            fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
+            notifier.stop().await;
         }
 
-        let is_change =
-            |one: &Received| one.line.starts_with("PATCH") || one.line.contains("update");
-        let (changes, received): (Vec<_>, Vec<_>) =
-            receiver.received().into_iter().partition(is_change);
+        let is_edit =
+            |request: &Received| request.line.starts_with("PATCH") || request.line.contains("update");
+        let (edits, received): (Vec<_>, Vec<_>) =
+            receiver.received().into_iter().partition(is_edit);
         assert_eq!(received.len(), 3, "{}", provider.kind);
-        assert_eq!(received[0].line, provider.line);
+        assert_eq!(received[0].line, provider.request_line);
         let message = received[0].json();
         // Strip backslash escapes, which Discord doesn't display.
-        let headline = text(&message, provider.headline).replace('\\', "");
+        let headline = string_at(&message, provider.headline_pointer).replace('\\', "");
         assert!(headline.starts_with(HEADLINE), "{message}");
-        let link = text(&message, provider.link);
+        let link = string_at(&message, provider.link_pointer);
         assert!(link.contains("https://hv.example.com/incidents/7"), "{message}");
 
         let last = received[2].json();
@@ -263,52 +263,52 @@ async fn each_provider_gets_an_incident_in_its_own_form() {
                 assert!(received[2].line.ends_with(&path), "{}", received[2].line);
                 assert_eq!(message["alias"], format!("{incident}-{channel}"));
             }
-            _ => assert!(text(&last, provider.headline).contains("RESOLVED"), "{last}"),
+            _ => assert!(string_at(&last, provider.headline_pointer).contains("RESOLVED"), "{last}"),
         }
-        assert_later_messages(&provider, incident, &received, &changes);
+        assert_follow_up_messages(&provider, incident, &received, &edits);
         assert_links_and_credentials(&provider, &received[0]);
 
-        let channel = stage.channel(channel).await;
-        let tested = send_test(&stage.shared, &channel).await.unwrap();
-        assert!(tested[0].accepted, "{tested:?}");
-        let tested = &receiver.received()[received.len() + changes.len()..];
-        let test = tested[0].json();
-        assert!(text(&test, provider.headline).contains("TEST"), "{test}");
+        let channel = fixture.channel(channel).await;
+        let results = send_test(&fixture.shared, &channel).await.unwrap();
+        assert!(results[0].accepted, "{results:?}");
+        let test_requests = &receiver.received()[received.len() + edits.len()..];
+        let test_message = test_requests[0].json();
+        assert!(string_at(&test_message, provider.headline_pointer).contains("TEST"), "{test_message}");
         // Test alerts are closed automatically, so that nobody has to close them by hand.
-        let ends = [ChannelKind::Pagerduty, ChannelKind::Opsgenie].contains(&provider.kind);
-        assert_eq!(tested.len(), if ends { 2 } else { 1 }, "{}", provider.kind);
+        let sends_close = [ChannelKind::Pagerduty, ChannelKind::Opsgenie].contains(&provider.kind);
+        assert_eq!(test_requests.len(), if sends_close { 2 } else { 1 }, "{}", provider.kind);
     }
 }
 
 #[tokio::test]
-async fn texts_from_outside_mention_nobody_and_are_no_markup() {
-    let stage = Stage::new().await;
-    let _running = stage.run(QUICK);
+async fn untrusted_text_cannot_inject_mentions_or_markup() {
+    let fixture = Fixture::new().await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let hostile = "@everyone <@1> **a** [b](https://example.org) `c`";
     for provider in providers() {
         let receiver = Receiver::start([]).await;
-        let channel = stage.configured(provider.read(receiver.port)).await;
-        let mut notice = opened(clock::new_id());
+        let channel = fixture.add_channel(provider.channel_config(receiver.port)).await;
+        let mut notice = opened_notice(clock::new_id());
         notice.summary = hostile.into();
         notice.subject.name = hostile.into();
         notice.regions[0].message = Some(hostile.into());
-        let id = stage.tell_one(channel, &notice).await;
-        stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+        let id = fixture.enqueue_one(channel, &notice).await;
+        fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
 
         let message = receiver.received()[0].json();
         match provider.kind {
             ChannelKind::Discord => {
                 assert_eq!(message["allowed_mentions"], json!({ "parse": [] }));
-                let text = text(&message, "/embeds/0/description");
-                let safe = "@\u{200b}everyone \\<@\u{200b}1\\> \\*\\*a\\*\\* \\[b\\](https\\://example.org) \\`c\\`";
-                assert!(text.contains(safe), "{text}");
+                let text = string_at(&message, "/embeds/0/description");
+                let escaped = "@\u{200b}everyone \\<@\u{200b}1\\> \\*\\*a\\*\\* \\[b\\](https\\://example.org) \\`c\\`";
+                assert!(text.contains(escaped), "{text}");
             }
             ChannelKind::Slack => {
                 let message = message.to_string();
                 assert!(!message.contains("<@") && message.contains("&lt;@"), "{message}");
             }
             ChannelKind::Telegram => {
-                assert!(!text(&message, "/text").contains("@everyone"), "{message}");
+                assert!(!string_at(&message, "/text").contains("@everyone"), "{message}");
                 assert_eq!(message["parse_mode"], Value::Null);
             }
             ChannelKind::GoogleChat => assert!(!message.to_string().contains("<@"), "{message}"),
@@ -328,10 +328,10 @@ async fn texts_from_outside_mention_nobody_and_are_no_markup() {
 }
 
 #[tokio::test]
-async fn refusals_are_explained_and_final_ones_disable_the_channel() {
-    let stage = Stage::new().await;
-    let _running = stage.run(QUICK);
-    for (kind, status, body, why, is_final) in [
+async fn provider_errors_are_described_and_permanent_errors_disable_channel() {
+    let fixture = Fixture::new().await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    for (kind, status, body, expected_error, is_permanent) in [
         (ChannelKind::Slack, 200, r#"{"ok":false,"error":"is_archived"}"#, "is archived", true),
         (ChannelKind::Slack, 200, r#"{"ok":false,"error":"not_in_channel"}"#, "/invite", false),
         (ChannelKind::Alertmanager, 400, "bad", "answered 400", false),
@@ -360,19 +360,19 @@ async fn refusals_are_explained_and_final_ones_disable_the_channel() {
         (ChannelKind::Opsgenie, 403, "{}", "does not exist or is switched off", true),
     ] {
         let receiver = Receiver::start([Answer::Text(status, body)]).await;
-        let provider = providers().into_iter().find(|one| one.kind == kind).unwrap();
-        let channel = stage.configured(provider.read(receiver.port)).await;
-        let id = stage.tell_one(channel, &opened(clock::new_id())).await;
+        let provider = providers().into_iter().find(|provider| provider.kind == kind).unwrap();
+        let channel = fixture.add_channel(provider.channel_config(receiver.port)).await;
+        let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
 
-        let tried = stage.until(id, |d| d.last_error.is_some()).await;
-        let error = tried.last_error.clone().unwrap();
-        assert!(error.contains(why), "{kind}: {error}");
-        let state = if is_final { DeliveryState::Dead } else { DeliveryState::Pending };
-        assert_eq!(tried.state, state, "{kind} {status}");
-        assert_eq!(stage.channel(channel).await.disabled_reason.is_some(), is_final, "{kind} {status}");
+        let delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
+        let error = delivery.last_error.clone().unwrap();
+        assert!(error.contains(expected_error), "{kind}: {error}");
+        let state = if is_permanent { DeliveryState::Dead } else { DeliveryState::Pending };
+        assert_eq!(delivery.state, state, "{kind} {status}");
+        assert_eq!(fixture.channel(channel).await.disabled_reason.is_some(), is_permanent, "{kind} {status}");
         if status == 429 {
             assert!(
-                tried.next_at >= tried.created_at + TimeDelta::from_secs(30),
+                delivery.next_at >= delivery.created_at + TimeDelta::from_secs(30),
                 "{kind} asked for 30 s"
             );
         }
@@ -380,7 +380,7 @@ async fn refusals_are_explained_and_final_ones_disable_the_channel() {
 }
 
 #[test]
-fn what_cannot_work_is_refused_before_it_is_stored() {
+fn invalid_channel_config_is_rejected() {
     for (kind, config, field) in [
         (ChannelKind::Discord, json!({ "url": "https://discord.com/channels/1/2" }), "config.url"),
         (

@@ -1,6 +1,6 @@
 //! Tests providers that accept a request even though the message is never delivered.
 
-use crate::support::stage::{QUICK, Stage, opened, resolved, widened};
+use crate::support::stage::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, escalated_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, DeliveryState, Notice};
@@ -9,25 +9,25 @@ use hyperverge_control_store::{params, pulse};
 use hyperverge_test_servers::receiver::{Answer, Receiver};
 use serde_json::{Value, json};
 
-async fn channel(
-    stage: &Stage,
+async fn create_channel(
+    fixture: &Fixture,
     kind: ChannelKind,
     mut config: Value,
     receiver: &Receiver,
 ) -> ChannelId {
     config["url"] = json!(format!("http://127.0.0.1:{}", receiver.port));
-    stage.configured(ChannelConfig::parse(kind, config).unwrap()).await
+    fixture.add_channel(ChannelConfig::parse(kind, config).unwrap()).await
 }
 
 #[tokio::test]
-async fn message_that_reaches_nobody_is_a_dead_letter_at_once() {
-    let stage = Stage::new().await;
-    let _running = stage.run(QUICK);
+async fn undeliverable_message_is_dead_lettered_immediately() {
+    let fixture = Fixture::new().await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let pushover = (ChannelKind::Pushover, json!({ "token": "a1", "user": "u1" }));
     let twilio = json!({ "account_sid": "AC1", "token": "t", "from": "+15550100000", "to": ["+15550100001"] });
     let (twilio, queued) =
         ((ChannelKind::Twilio, twilio), (201, r#"{"sid":"SM1","status":"queued"}"#));
-    for ((kind, config), answers, why) in [
+    for ((kind, config), responses, expected_error) in [
         (
             &pushover,
             &[(200, r#"{"status":1,"info":"no active devices to send to"}"#)][..],
@@ -46,40 +46,40 @@ async fn message_that_reaches_nobody_is_a_dead_letter_at_once() {
         (&twilio, &[queued, (200, r#"{"status":"delivered","error_code":null}"#)], None),
     ] {
         let receiver =
-            Receiver::start(answers.iter().map(|(status, body)| Answer::Text(*status, body))).await;
-        let channel = channel(&stage, *kind, config.clone(), &receiver).await;
-        let id = stage.tell_one(channel, &opened(clock::new_id())).await;
+            Receiver::start(responses.iter().map(|(status, body)| Answer::Text(*status, body))).await;
+        let channel = create_channel(&fixture, *kind, config.clone(), &receiver).await;
+        let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
 
-        let settled = stage.until(id, |it| it.settled_at.is_some()).await;
+        let settled = fixture.wait_until(id, |delivery| delivery.settled_at.is_some()).await;
         assert_eq!(
             settled.state,
-            if why.is_some() { DeliveryState::Dead } else { DeliveryState::Delivered }
+            if expected_error.is_some() { DeliveryState::Dead } else { DeliveryState::Delivered }
         );
         assert!(
-            settled.last_error.unwrap_or_default().contains(why.unwrap_or_default()),
-            "{why:?}"
+            settled.last_error.unwrap_or_default().contains(expected_error.unwrap_or_default()),
+            "{expected_error:?}"
         );
-        assert_eq!(receiver.received().len(), answers.len());
-        assert!(stage.channel(channel).await.disabled_reason.is_none());
+        assert_eq!(receiver.received().len(), responses.len());
+        assert!(fixture.channel(channel).await.disabled_reason.is_none());
     }
 }
 
 #[tokio::test]
-async fn opsgenie_alert_of_an_older_version_keeps_its_alias() {
-    let (stage, receiver, incident) =
-        (Stage::new().await, Receiver::start([]).await, clock::new_id());
+async fn legacy_opsgenie_alert_keeps_its_alias() {
+    let (fixture, receiver, incident) =
+        (Fixture::new().await, Receiver::start([]).await, clock::new_id());
     let channel =
-        channel(&stage, ChannelKind::Opsgenie, json!({ "api_key": "k" }), &receiver).await;
-    stage.tell_one(channel, &opened(incident)).await;
-    let mut tx = stage.shared.store.begin().await.unwrap();
+        create_channel(&fixture, ChannelKind::Opsgenie, json!({ "api_key": "k" }), &receiver).await;
+    fixture.enqueue_one(channel, &opened_notice(incident)).await;
+    let mut tx = fixture.shared.store.begin().await.unwrap();
     tx.execute("UPDATE deliveries SET revivals = NULL", params![]).await.unwrap();
     tx.commit().await.unwrap();
 
-    let _running = stage.run(QUICK);
-    let end = Notice { event_number: 3, ..resolved(incident) };
-    for notice in [Notice { severity_increased: true, ..widened(incident) }, end] {
-        let id = stage.tell_one(channel, &notice).await;
-        stage.until(id, |it| it.state == DeliveryState::Delivered).await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    let resolution = Notice { event_number: 3, ..resolved_notice(incident) };
+    for notice in [Notice { severity_increased: true, ..escalated_notice(incident) }, resolution] {
+        let id = fixture.enqueue_one(channel, &notice).await;
+        fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     }
 
     let received = receiver.received();
@@ -95,58 +95,58 @@ async fn opsgenie_alert_of_an_older_version_keeps_its_alias() {
 }
 
 #[tokio::test]
-async fn nobody_is_reached_until_a_receiver_accepts_something() {
-    let stage = Stage::new().await;
-    let _running = stage.run(QUICK);
-    let reaches_nobody = async |later: TimeDelta| {
-        let mut tx = stage.shared.store.read().await.unwrap();
+async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
+    let fixture = Fixture::new().await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    let is_delivery_failing = async |offset: TimeDelta| {
+        let mut tx = fixture.shared.store.read().await.unwrap();
         let now = tx.now().await.unwrap();
-        pulse::load(&mut tx, now + later).await.unwrap().all_deliveries_failing
+        pulse::load(&mut tx, now + offset).await.unwrap().all_deliveries_failing
     };
     let (broken, working) =
         (Receiver::start(vec![Answer::status(500); 99]).await, Receiver::start([]).await);
 
-    let id = stage.tell_one(stage.webhook(&broken.url()).await.0, &opened(clock::new_id())).await;
-    stage.until(id, |it| it.last_error.is_some()).await;
+    let id = fixture.enqueue_one(fixture.add_webhook(&broken.url()).await.0, &opened_notice(clock::new_id())).await;
+    fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
     assert_eq!(
-        [reaches_nobody(TimeDelta::ZERO).await, reaches_nobody(TimeDelta::from_secs(121)).await],
+        [is_delivery_failing(TimeDelta::ZERO).await, is_delivery_failing(TimeDelta::from_secs(121)).await],
         [false, true]
     );
 
-    let id = stage.tell_one(stage.webhook(&working.url()).await.0, &opened(clock::new_id())).await;
-    stage.until(id, |it| it.state == DeliveryState::Delivered).await;
-    assert!(!reaches_nobody(TimeDelta::from_secs(121)).await);
+    let id = fixture.enqueue_one(fixture.add_webhook(&working.url()).await.0, &opened_notice(clock::new_id())).await;
+    fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
+    assert!(!is_delivery_failing(TimeDelta::from_secs(121)).await);
 }
 
 #[tokio::test]
-async fn late_opening_opens_no_alert_that_is_over() {
-    let (stage, incident) = (Stage::new().await, clock::new_id());
-    const INCIDENT: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
+async fn late_opening_does_not_reopen_resolved_alert() {
+    let (fixture, incident) = (Fixture::new().await, clock::new_id());
+    const INSERT_INCIDENT: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
             subject_name, state, verdict, scope, severity, summary, regions, started_at, opened_at,
             resolved_at, last_event, paged)
         VALUES ($1, $2, 'monitor', '1', 'shop', 'resolved', 'down', 'global', 'critical',
             'x', '[]', 1, 2, 1767323770000, 2, TRUE)";
 
     let mut sent = Vec::new();
-    for (kind, config, end) in [
+    for (kind, config, resolve_marker) in [
         (ChannelKind::Pagerduty, json!({ "routing_key": "k" }), r#""event_action":"resolve""#),
         (ChannelKind::Opsgenie, json!({ "api_key": "k" }), "/close?"),
         (ChannelKind::Alertmanager, json!({}), r#""endsAt":"2026-01-02T03:16:10"#),
     ] {
         let receiver = Receiver::start([]).await;
-        let channel = channel(&stage, kind, config, &receiver).await;
-        sent.push((stage.tell_one(channel, &opened(incident)).await, receiver, end));
+        let channel = create_channel(&fixture, kind, config, &receiver).await;
+        sent.push((fixture.enqueue_one(channel, &opened_notice(incident)).await, receiver, resolve_marker));
     }
 
-    let mut tx = stage.shared.store.begin().await.unwrap();
-    tx.execute(INCIDENT, params![stage.organisation, incident]).await.unwrap();
+    let mut tx = fixture.shared.store.begin().await.unwrap();
+    tx.execute(INSERT_INCIDENT, params![fixture.organisation, incident]).await.unwrap();
     tx.execute("UPDATE deliveries SET created_at = created_at - 7200000", params![]).await.unwrap();
     tx.commit().await.unwrap();
 
-    let _running = stage.run(QUICK);
-    for (id, receiver, end) in sent {
-        stage.until(id, |it| it.state == DeliveryState::Delivered).await;
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    for (id, receiver, resolve_marker) in sent {
+        fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
         let request = &receiver.received()[0];
-        assert!(request.line.contains(end) || request.body.contains(end), "{}", request.body);
+        assert!(request.line.contains(resolve_marker) || request.body.contains(resolve_marker), "{}", request.body);
     }
 }

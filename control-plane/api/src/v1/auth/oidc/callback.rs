@@ -11,8 +11,8 @@ use http::HeaderMap;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
 use hyperverge_control_core::people::DenialReason;
-use hyperverge_control_services::auth::oidc::{self, Arrival, Journey, Provider};
-use hyperverge_control_services::notify::send_account_mail_later;
+use hyperverge_control_services::auth::oidc::{self, SsoSignIn, AuthFlowState, Provider};
+use hyperverge_control_services::notify::spawn_account_email;
 use hyperverge_control_store::audit::{self, Author, Diff, Field};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, login_sessions, organisations};
@@ -65,7 +65,7 @@ async fn finish(
     api: &Api,
     network: Network,
     headers: &HeaderMap,
-    journey: Option<Journey>,
+    journey: Option<AuthFlowState>,
     returned: Returned,
 ) -> Result<Result<HeaderMap, String>, Problem> {
     let Returned { state: Some(state), code: Some(code), .. } = returned else {
@@ -76,13 +76,13 @@ async fn finish(
         let words = known.map_or("it gave no known reason", |(_, words)| words);
         return Ok(Err(format!("the sign-in provider refused: {words}")));
     };
-    let Some(journey) = journey.filter(|journey| journey.is_answered_by(&state)) else {
+    let Some(journey) = journey.filter(|journey| journey.accepts_callback(&state)) else {
         return Ok(Err("this sign-in took too long or began in another browser".to_owned()));
     };
 
     let asking = async {
         let provider = Provider::discover(&api.shared).await?;
-        Ok::<_, oidc::OidcError>((provider.finish(&journey, code).await?, provider.settings))
+        Ok::<_, oidc::OidcError>((provider.finish_flow(&journey, code).await?, provider.settings))
     };
     let (statement, settings) = match asking.await {
         Ok(answer) => answer,
@@ -90,7 +90,7 @@ async fn finish(
     };
 
     let mut tx = api.shared.store.begin().await?;
-    let Some(organisation) = oidc::organisation(&mut tx, &settings).await? else {
+    let Some(organisation) = oidc::sso_organisation(&mut tx, &settings).await? else {
         let why = "the sign-in provider has no organisation: register first, or check that \
                    `[oidc] organisation` names exactly one";
         return Ok(Err(why.to_owned()));
@@ -102,7 +102,7 @@ async fn finish(
     }
 
     let (shared, statement, settings) = (&api.shared, &statement, &settings);
-    let arrival = Arrival { shared, settings, organisation, statement, network, linking };
+    let arrival = SsoSignIn { shared, settings, organisation, assertion: statement, network, linking_user: linking };
     let mut mails = Vec::new();
     let outcome = match oidc::sign_in(&mut tx, &arrival, &mut mails).await? {
         Ok(user) => {
@@ -121,7 +121,7 @@ async fn finish(
     };
 
     tx.commit().await?;
-    mails.into_iter().for_each(|mail| send_account_mail_later(shared, mail));
+    mails.into_iter().for_each(|mail| spawn_account_email(shared, mail));
     Ok(outcome)
 }
 
@@ -139,11 +139,11 @@ async fn linking_person(
 /// Records a rejected sign-in in the audit log, and returns the message to show the user.
 async fn record_refusal(
     tx: &mut Tx,
-    arrival: &Arrival<'_>,
+    arrival: &SsoSignIn<'_>,
     why: DenialReason,
 ) -> Result<String, Problem> {
-    let subject = &arrival.statement.subject;
-    let name = arrival.address().unwrap_or_else(|| subject.clone());
+    let subject = &arrival.assertion.subject;
+    let name = arrival.email().unwrap_or_else(|| subject.clone());
     let reason = why.to_string();
     let changes =
         Diff::added(&[Field::Method("provider"), Field::Reason(&reason), Field::Subject(subject)]);

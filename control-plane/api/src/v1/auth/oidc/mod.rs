@@ -3,7 +3,7 @@
 pub(super) mod callback;
 
 use super::cookie;
-use crate::limits::JOURNEY;
+use crate::limits::SSO_FLOW_TIMEOUT;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -13,7 +13,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::HeaderMap;
 use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_core::ids::{OrganisationId, SessionId, UserId};
-use hyperverge_control_services::auth::oidc::{Journey, Provider};
+use hyperverge_control_services::auth::oidc::{AuthFlowState, Provider};
 use hyperverge_control_store::organisations;
 use serde::Serialize;
 
@@ -64,15 +64,15 @@ pub(in crate::v1) async fn begin_journey(
     let provider = Provider::discover(&api.shared)
         .await
         .map_err(|error| Problem::unavailable(error.to_string()))?;
-    let (url, mut journey) = provider.begin();
+    let (url, mut journey) = provider.start_flow();
     journey.linking = linking;
     let journey = serde_json::to_vec(&journey).map_err(Problem::internal)?;
     let sealed = URL_SAFE_NO_PAD.encode(api.shared.keys.encrypt(PLACE, &journey));
-    Ok((cookie::journey(&sealed, JOURNEY, api.is_https()), url))
+    Ok((cookie::journey(&sealed, SSO_FLOW_TIMEOUT, api.is_https()), url))
 }
 
 /// Decrypts the sign-in state from a callback request's cookie.
-fn journey_of(api: &Api, headers: &HeaderMap) -> Option<Journey> {
+fn journey_of(api: &Api, headers: &HeaderMap) -> Option<AuthFlowState> {
     let sealed = URL_SAFE_NO_PAD.decode(cookie::read_journey(headers)?).ok()?;
     serde_json::from_slice(&api.shared.keys.decrypt(PLACE, &sealed).ok()?).ok()
 }
