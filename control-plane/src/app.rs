@@ -5,7 +5,7 @@
 //! is better than a control plane that only appears to work.
 //!
 //! Shutdown stops accepting connections, finishes and acknowledges in-flight commits, sends each
-//! session the reason for closing, and releases leases. It takes at most [`limits::SHUTDOWN`].
+//! session the reason for closing, and releases leases. It takes at most [`limits::SHUTDOWN_TIMEOUT`].
 
 mod collector;
 mod database;
@@ -27,7 +27,7 @@ use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_base::roles::{Role, Roles};
 use hyperverge_control_base::settings::{BoundAddresses, with_port};
 use hyperverge_control_gateway::ingest::{self, IngestHandle};
-use hyperverge_control_gateway::link::{Gateway, Submit, bind};
+use hyperverge_control_gateway::link::{Gateway, SubmitFn, bind};
 use hyperverge_control_scheduler::{Process, presence, upkeep};
 use hyperverge_control_services::notify;
 use hyperverge_control_services::shared::Shared;
@@ -64,7 +64,7 @@ pub fn serve(
         let early = tasks.first_to_end().await;
         app.readiness.stop();
         stop.cancel();
-        let finished = tokio::time::timeout(limits::SHUTDOWN, async {
+        let finished = tokio::time::timeout(limits::SHUTDOWN_TIMEOUT, async {
             tasks.all_end().await;
             if roles.contains(Role::Scheduler)
                 && let Err(error) = release_leases(&app.shared).await
@@ -78,7 +78,7 @@ pub fn serve(
         match (early, finished) {
             (Some(name), _) => bail!("the {name} task stopped unexpectedly"),
             (None, Err(_)) => {
-                warn!(waited = ?limits::SHUTDOWN, "stopped before all work was finished");
+                warn!(waited = ?limits::SHUTDOWN_TIMEOUT, "stopped before all work was finished");
                 Ok(())
             }
             (None, Ok(())) => {
@@ -188,10 +188,10 @@ impl App {
 
         let mut entrance = None;
         if let Some(endpoint) = self.link.take() {
-            let (ingest, ingesting) = ingest::ingest(shared.clone(), tasks.stop.clone());
+            let (ingest, ingesting) = ingest::ingest_task(shared.clone(), tasks.stop.clone());
             tasks.spawn("ingest", collector::beside_ingest(shared.clone(), ingesting));
             let gateway = Gateway::new(shared.clone(), endpoint, submit(ingest)).await?;
-            entrance = Some(gateway.entrance());
+            entrance = Some(gateway.websocket_acceptor());
             tasks.spawn("gateway", gateway.run(tasks.stop.clone()));
         }
 
@@ -223,9 +223,9 @@ impl App {
 }
 
 /// Returns the callback that the gateway uses to submit batches for ingest.
-fn submit(ingest: IngestHandle) -> Submit {
+fn submit(ingest: IngestHandle) -> SubmitFn {
     Arc::new(move |source, envelope| {
         let ingest = ingest.clone();
-        Box::pin(async move { ingest.answer(&source, &envelope).await })
+        Box::pin(async move { ingest.handle_batch(&source, &envelope).await })
     })
 }

@@ -6,77 +6,77 @@ use hyperverge_control_core::time::TimeDelta;
 use std::time::Duration;
 
 /// How long a graceful shutdown may take before unfinished work is abandoned.
-pub const SHUTDOWN: Duration = Duration::from_secs(10);
+pub const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often the gateway polls for new assignment sets and revocations for its sessions.
-pub const GATEWAY_POLL: Duration = Duration::from_secs(1);
+pub const GATEWAY_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The database is considered unreachable if no write has succeeded for this long.
-pub const GATEWAY_CUT_OFF: Duration = Duration::from_secs(8);
+pub const DATABASE_UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(8);
 /// Initial and maximum delay before resending an assignment set that the agent hasn't accepted.
-pub const SET_RESEND: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(300));
+pub const SET_RESEND_BACKOFF: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(300));
 /// How long to wait for the first frame of a session.
-pub const FIRST_FRAME: Duration = Duration::from_secs(10);
+pub const FIRST_FRAME_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often agents send a heartbeat. An agent is considered offline after three missed heartbeats.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 /// Idle timeout for agent connections.
-pub const LINK_IDLE: Duration = Duration::from_secs(45);
+pub const LINK_IDLE_TIMEOUT: Duration = Duration::from_secs(45);
 /// A session is closed if it receives no frames for this long.
-pub const SESSION_SILENCE: Duration = Duration::from_secs(45);
+pub const SESSION_IDLE_TIMEOUT: Duration = Duration::from_secs(45);
 /// The timeout for writing a frame to an agent.
-pub const FRAME_WRITE: Duration = Duration::from_secs(20);
+pub const FRAME_WRITE_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a closing session waits for the agent to receive its final frames.
-pub const FAREWELL: Duration = Duration::from_millis(1_500);
+pub const CLOSE_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Maximum number of attempts for a transaction that hits a conflict.
-pub const TRANSACTION_ATTEMPTS: u32 = 5;
+pub const MAX_TRANSACTION_ATTEMPTS: u32 = 5;
 /// Maximum number of batches per session that are awaiting a response.
 ///
 /// This exceeds an agent's 8 live batches plus its backlog credit ([`BACKLOG_CREDIT_RANGE`]), so
 /// that heartbeats are still read during a slow commit.
-pub const SESSION_BATCHES: usize = 13;
+pub const MAX_IN_FLIGHT_BATCHES: usize = 13;
 /// Highest batch number accepted in a `Hello`. At ten batches per second, an agent would take 28
 /// million years to reach it.
-pub const HELLO_BATCH_NUMBER: u64 = 1 << 53;
+pub const MAX_HELLO_BATCH_NUMBER: u64 = 1 << 53;
 /// Budget of unacknowledged backlog batches, shared by all agents connected to a gateway.
-pub const BACKLOG_CREDITS: usize = 32;
+pub const TOTAL_BACKLOG_CREDITS: usize = 32;
 /// Minimum and maximum number of unacknowledged backlog batches granted to an agent. Kept small
 /// because responses to live batches queue behind these batches.
-pub const BACKLOG_CREDIT: (usize, usize) = (2, 4);
+pub const BACKLOG_CREDIT_RANGE: (usize, usize) = (2, 4);
 /// Maximum number of connections that are handshaking or have yet to send their first frame.
-pub const PENDING_SESSIONS: usize = 4_096;
+pub const MAX_PENDING_SESSIONS: usize = 4_096;
 /// Maximum number of WebSockets that are handshaking or have yet to send their first frame. Each
 /// uses a file descriptor.
-pub const PENDING_WEBSOCKETS: usize = 256;
+pub const MAX_PENDING_WEBSOCKETS: usize = 256;
 /// Number of concurrent handshakes above which clients must pass address validation.
-pub const RETRY_ABOVE: usize = 256;
+pub const ADDRESS_VALIDATION_THRESHOLD: usize = 256;
 /// Maximum number of enrolment attempts with an unknown token, per IP address per minute.
-pub const UNKNOWN_TOKENS_PER_MINUTE: u32 = 10;
+pub const MAX_UNKNOWN_TOKENS_PER_MINUTE: u32 = 10;
 /// Maximum number of IP addresses tracked by the rate limit on unknown tokens.
-pub const UNKNOWN_TOKEN_ADDRESSES: usize = 4_096;
+pub const MAX_THROTTLED_ADDRESSES: usize = 4_096;
 /// Maximum number of batches queued for commit. Sessions wait while the queue is full.
-pub const INGEST_QUEUE_BATCHES: usize = 256;
+pub const INGEST_QUEUE_CAPACITY: usize = 256;
 /// Maximum number of batches that a commit takes from each lane.
-pub const INGEST_GROUP_BATCHES: usize = 256;
+pub const MAX_GROUP_BATCHES: usize = 256;
 /// Soft limit on the number of rows that a commit takes from each lane.
-pub const INGEST_GROUP_ROWS: usize = 12_000;
+pub const MAX_GROUP_ROWS: usize = 12_000;
 /// Weight of an unsuccessful result relative to a successful one, reflecting the cost of evaluating
 /// its monitor. With this weight, a commit stops taking batches after 500 failures.
-pub const INGEST_FAILURE_ROWS: usize = 24;
+pub const FAILURE_ROW_WEIGHT: usize = 24;
 /// Soft limit on backlog rows per commit, raised to the number of live rows if that is higher.
 ///
 /// The limit is low because an alert takes several consecutive commits, and SQLite runs them
 /// serially.
-pub const INGEST_BACKLOG_ROWS: usize = 1_000;
+pub const BACKLOG_ROWS_PER_COMMIT: usize = 1_000;
 /// Maximum number of attempts for an ingest transaction that hits a conflict.
-pub const INGEST_ATTEMPTS: u32 = 4;
+pub const MAX_INGEST_ATTEMPTS: u32 = 4;
 /// How long an agent should wait before resending a batch that couldn't be stored.
 pub const INGEST_RETRY_AFTER: Duration = Duration::from_millis(1_000);
 /// If no gateway was running for longer than this, every monitor's verdict history is recalculated.
-pub const ABSENCE_MS: TimeDelta = TimeDelta::from_secs(3);
+pub const GATEWAY_DOWNTIME_THRESHOLD: TimeDelta = TimeDelta::from_secs(3);
 /// Maximum number of open confirmation orders loaded per poll, across all sessions.
-pub const CONFIRMATION_ORDERS_READ: i64 = 20_000;
+pub const MAX_CONFIRMATION_ORDERS_PER_POLL: i64 = 20_000;
 
 /// Agents aren't marked offline while heartbeat writes are delayed by at least this long.
-pub const REPORTS_DELAYED: Duration = Duration::from_secs(8);
+pub const HEARTBEAT_DELAY_THRESHOLD: Duration = Duration::from_secs(8);
 /// An ingest commit that takes longer than this halves the row limit for the next commit.
-pub const INGEST_SLOW_COMMIT: Duration = Duration::from_secs(2);
+pub const SLOW_COMMIT_THRESHOLD: Duration = Duration::from_secs(2);
 /// Lower bound for the per-commit row limit, which shrinks after slow commits.
-pub const INGEST_FEWEST_ROWS: usize = 3_000;
+pub const MIN_GROUP_ROWS: usize = 3_000;

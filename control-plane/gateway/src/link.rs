@@ -53,7 +53,7 @@ mod tls;
 
 pub use crate::ingest::Source as BatchSource;
 pub use endpoint::{BindError, Gateway, bind};
-pub use entrance::Entrance;
+pub use entrance::WebSocketAcceptor;
 pub use tls::TlsSetupError;
 
 use futures_util::future::BoxFuture;
@@ -64,5 +64,5 @@ use std::sync::Arc;
 ///
 /// The server implements this with [`crate::ingest`]. Each session submits its batches in arrival
 /// order.
-pub type Submit =
+pub type SubmitFn =
     Arc<dyn Fn(BatchSource, Envelope) -> BoxFuture<'static, control_frame::Body> + Send + Sync>;

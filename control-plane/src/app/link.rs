@@ -6,7 +6,7 @@ use axum::response::IntoResponse;
 use axum::routing::get;
 use http::StatusCode;
 use hyperverge_control_api::client::client_behind;
-use hyperverge_control_gateway::link::Entrance;
+use hyperverge_control_gateway::link::WebSocketAcceptor;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_protocol::LINK_PATH;
 use std::net::SocketAddr;
@@ -14,14 +14,14 @@ use std::sync::Arc;
 
 /// Builds the WebSocket route. `acceptor` is `None` if this process doesn't have the `gateway`
 /// role.
-pub(super) fn router(shared: Arc<Shared>, entrance: Option<Entrance>) -> Router {
+pub(super) fn router(shared: Arc<Shared>, entrance: Option<WebSocketAcceptor>) -> Router {
     let answer = async move |ConnectInfo(peer): ConnectInfo<SocketAddr>, request: Request| {
         let Some(entrance) = entrance else {
             let text = "Send this path to a process with the role gateway.\n";
             return (StatusCode::MISDIRECTED_REQUEST, text).into_response();
         };
         let client = client_behind(peer.ip(), request.headers(), &shared.settings().server);
-        entrance.answer(request, client)
+        entrance.handle_request(request, client)
     };
     Router::new().route(LINK_PATH, get(answer))
 }

@@ -5,7 +5,7 @@ use crate::server::{self, Readiness};
 use axum::Router;
 use hyperverge_control_api::{self as api, ConsoleFiles};
 use hyperverge_control_base::roles::{Role, Roles};
-use hyperverge_control_gateway::link::Entrance;
+use hyperverge_control_gateway::link::WebSocketAcceptor;
 use hyperverge_control_services::shared::Shared;
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ pub(super) fn router(
     shared: &Arc<Shared>,
     roles: &Roles,
     readiness: Arc<Readiness>,
-    entrance: Option<Entrance>,
+    entrance: Option<WebSocketAcceptor>,
 ) -> Router {
     let bulk_writes = readiness.bulk_writes.clone();
     let operations =

@@ -32,7 +32,7 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp};
-use hyperverge_control_gateway::ingest::{IngestHandle, Source, ingest};
+use hyperverge_control_gateway::ingest::{IngestHandle, Source, ingest_task};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::agents::{self, NewAgent};
 use hyperverge_control_store::assignments::{self, Assignment};
@@ -189,7 +189,7 @@ impl Bench {
         tx.execute(confirmations, params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let (ingest, running) = ingest(shared.clone(), CancellationToken::new());
+        let (ingest, running) = ingest_task(shared.clone(), CancellationToken::new());
         tokio::spawn(running);
         let monitors = ids;
         Self { _dir: dir, shared, ingest, agents: enrolled, monitors, first_slot, interval_ms }
@@ -236,7 +236,7 @@ impl Bench {
         let source = &self.agents[0].source;
         let began = clock::monotonic();
         let sent = envelopes.iter().map(async |envelope| {
-            assert_eq!(self.ingest.submit(source, envelope).await.unwrap().refused, 0);
+            assert_eq!(self.ingest.submit(source, envelope).await.unwrap().rejected, 0);
         });
         futures_util::future::join_all(sent).await;
         began.elapsed()
@@ -285,7 +285,7 @@ impl Bench {
             let began = clock::monotonic();
             let sent = self.agents.iter().zip(&envelopes).map(async |(agent, envelope)| {
                 let outcome = self.ingest.submit(&agent.source, envelope).await.unwrap();
-                assert_eq!((outcome.stored, outcome.refused), (ROWS as u32, 0));
+                assert_eq!((outcome.stored, outcome.rejected), (ROWS as u32, 0));
             });
             futures_util::future::join_all(sent).await;
             spent += began.elapsed();

@@ -14,48 +14,48 @@ use std::collections::BTreeMap;
 ///
 /// All maps are keyed by monitor ID and revision.
 #[derive(Debug, Default)]
-pub(super) struct NewAbilities {
+pub(super) struct AbilityChanges {
     /// Assignments with no successful or failed check yet. The value is `true` if the agent has
     /// rejected a check.
     unproven: BTreeMap<(MonitorId, i64), bool>,
     /// Start time of each assignment's first successful or failed check, or `None` if the agent
     /// rejected the check.
-    pub(super) shown: BTreeMap<(MonitorId, i64), Option<Timestamp>>,
+    pub(super) first_checks: BTreeMap<(MonitorId, i64), Option<Timestamp>>,
     /// Assignments with a stored rejection. The value is `true` if the rejection is still current.
-    refused: BTreeMap<(MonitorId, i64), bool>,
+    stored_rejections: BTreeMap<(MonitorId, i64), bool>,
     /// Assignments that the agent has started (`true`) or stopped (`false`) rejecting.
-    pub(super) refusals: BTreeMap<(MonitorId, i64), bool>,
+    pub(super) rejection_changes: BTreeMap<(MonitorId, i64), bool>,
 }
 
-impl NewAbilities {
-    pub(super) fn of(held: &[AgentAssignment]) -> Self {
-        let key = |one: &AgentAssignment| (one.assigned.monitor_id, one.assigned.revision);
-        let unproven = held.iter().filter_map(|one| Some((key(one), one.has_rejected?)));
-        let refused = held.iter().filter_map(|one| Some((key(one), one.is_rejection_current?)));
-        Self { unproven: unproven.collect(), refused: refused.collect(), ..Self::default() }
+impl AbilityChanges {
+    pub(super) fn new(assignments: &[AgentAssignment]) -> Self {
+        let key = |assignment: &AgentAssignment| (assignment.assigned.monitor_id, assignment.assigned.revision);
+        let unproven = assignments.iter().filter_map(|assignment| Some((key(assignment), assignment.has_rejected?)));
+        let rejections = assignments.iter().filter_map(|assignment| Some((key(assignment), assignment.is_rejection_current?)));
+        Self { unproven: unproven.collect(), stored_rejections: rejections.collect(), ..Self::default() }
     }
 
-    pub(super) fn add(&mut self, key: (MonitorId, i64), check: &CheckReport) {
-        let is_able = can_check_target(check.outcome, check.reason.as_deref());
-        let is_refusal = matches!(check.outcome, Outcome::Policy | Outcome::Unsupported);
-        match (is_able, self.refused.get(&key)) {
-            (Some(false), None | Some(false)) if is_refusal => {
-                self.refusals.insert(key, true);
+    pub(super) fn record_check(&mut self, key: (MonitorId, i64), check: &CheckReport) {
+        let can_run = can_check_target(check.outcome, check.reason.as_deref());
+        let is_rejection = matches!(check.outcome, Outcome::Policy | Outcome::Unsupported);
+        match (can_run, self.stored_rejections.get(&key)) {
+            (Some(false), None | Some(false)) if is_rejection => {
+                self.rejection_changes.insert(key, true);
             }
             (Some(true), Some(_)) => {
-                self.refusals.insert(key, false);
+                self.rejection_changes.insert(key, false);
             }
             _ => {}
         }
 
-        let Some(has_refused) = self.unproven.get(&key) else { return };
-        match is_able {
+        let Some(has_rejected) = self.unproven.get(&key) else { return };
+        match can_run {
             Some(true) => {
-                let first = self.shown.entry(key).or_default();
-                *first = Some(first.map_or(check.started_at, |at| at.min(check.started_at)));
+                let first_started_at = self.first_checks.entry(key).or_default();
+                *first_started_at = Some(first_started_at.map_or(check.started_at, |earliest| earliest.min(check.started_at)));
             }
-            Some(false) if !has_refused => {
-                self.shown.entry(key).or_default();
+            Some(false) if !has_rejected => {
+                self.first_checks.entry(key).or_default();
             }
             _ => {}
         }

@@ -1,9 +1,9 @@
 //! Validates a batch's rows against the agent's assignments and confirmation orders.
 
-use super::abilities::NewAbilities;
-use super::redact::redacted;
-use super::reports::GroupReports;
-use super::sealed::Sealed;
+use super::abilities::AbilityChanges;
+use super::redact::redact_rows;
+use super::reports::PendingReports;
+use super::sealed::VerifiedBatch;
 use hyperverge_control_core::correlation::SlotReport;
 use hyperverge_control_core::ids::{BootId, ConfirmationId};
 use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
@@ -17,89 +17,89 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct AcceptedRows {
     pub(super) rows: Vec<NewResult>,
     pub(super) missed: Vec<NewMissedRange>,
-    pub(super) refused: i64,
+    pub(super) rejected: i64,
 }
 
-pub(super) async fn accept(
+pub(super) async fn validate_rows(
     tx: &mut Tx,
-    sealed: &Sealed,
-    held: Vec<AgentAssignment>,
-    reports: &mut GroupReports,
+    verified: &VerifiedBatch,
+    agent_assignments: Vec<AgentAssignment>,
+    reports: &mut PendingReports,
     now: Timestamp,
 ) -> Result<AcceptedRows, StoreError> {
-    let (source, batch) = (&sealed.source, &sealed.batch);
-    let ordered = ordered(tx, sealed).await?;
-    let boot = BootId::from_slice(&batch.boot_id).unwrap_or_default();
-    let mut abilities = NewAbilities::of(&held);
-    let assigned = held.into_iter().map(|one| one.assigned);
+    let (source, batch) = (&verified.source, &verified.batch);
+    let orders = load_confirmation_orders(tx, verified).await?;
+    let boot_id = BootId::from_slice(&batch.boot_id).unwrap_or_default();
+    let mut abilities = AbilityChanges::new(&agent_assignments);
+    let assigned = agent_assignments.into_iter().map(|assignment| assignment.assigned);
     let validator =
-        RowValidator::new(assigned, ordered, sealed.stays_undated().then_some(boot), now);
-    let dating = sealed.dating_boot();
+        RowValidator::new(assigned, orders, verified.lacks_timestamps().then_some(boot_id), now);
+    let reference_boot = verified.reference_boot();
 
-    let mut accepted = AcceptedRows { rows: Vec::new(), missed: Vec::new(), refused: 0 };
-    let mut first = None;
+    let mut accepted = AcceptedRows { rows: Vec::new(), missed: Vec::new(), rejected: 0 };
+    let mut first_error = None;
     accepted.rows.reserve(batch.rows.len());
-    for row in redacted(tx, sealed).await?.iter() {
-        let dated = dating.map(|boot| boot.resolve_times(row, &validator));
-        match validator.validate_row(dated.as_ref().unwrap_or(row)) {
-            Ok(fit) => {
-                if let Some(SlotReport::Check(check)) = &fit.report {
-                    abilities.add((fit.row.monitor_id, fit.row.revision), check);
-                    if dated.is_some() || now - fit.row.ended.to_millis() > LATE_RESULT_THRESHOLD {
-                        reports.add_late(source, fit.row.monitor_id, check.started_at);
+    for row in redact_rows(tx, verified).await?.iter() {
+        let dated_row = reference_boot.map(|boot| boot.resolve_times(row, &validator));
+        match validator.validate_row(dated_row.as_ref().unwrap_or(row)) {
+            Ok(valid) => {
+                if let Some(SlotReport::Check(check)) = &valid.report {
+                    abilities.record_check((valid.row.monitor_id, valid.row.revision), check);
+                    if dated_row.is_some() || now - valid.row.ended.to_millis() > LATE_RESULT_THRESHOLD {
+                        reports.invalidate_history(source, valid.row.monitor_id, check.started_at);
                     }
                 }
-                let report = fit.report.filter(|it| !it.is_too_old(now));
-                reports.add(source, fit.row.monitor_id, fit.row.revision, report);
-                accepted.rows.push(fit.row);
+                let report = valid.report.filter(|report| !report.is_too_old(now));
+                reports.add(source, valid.row.monitor_id, valid.row.revision, report);
+                accepted.rows.push(valid.row);
             }
-            Err(rejected) => {
-                accepted.refused += 1;
-                first.get_or_insert(rejected);
+            Err(error) => {
+                accepted.rejected += 1;
+                first_error.get_or_insert(error);
             }
         }
     }
 
     // Skip the missed ranges of an undated batch, because they have no timestamps. The verdict
     // history treats their slots as unknown anyway.
-    for range in batch.missed.iter().filter(|_| dating.is_none()) {
+    for range in batch.missed.iter().filter(|_| reference_boot.is_none()) {
         match validator.validate_missed(range) {
-            Ok(fit) => {
-                if let Some(due_at) = fit.due_at.filter(|at| now - *at > LATE_RESULT_THRESHOLD) {
-                    reports.add_late(source, fit.range.monitor_id, due_at);
+            Ok(valid) => {
+                if let Some(due_at) = valid.due_at.filter(|due_at| now - *due_at > LATE_RESULT_THRESHOLD) {
+                    reports.invalidate_history(source, valid.range.monitor_id, due_at);
                 }
-                reports.add(source, fit.range.monitor_id, fit.range.revision, fit.report);
-                accepted.missed.push(fit.range);
+                reports.add(source, valid.range.monitor_id, valid.range.revision, valid.report);
+                accepted.missed.push(valid.range);
             }
-            Err(rejected) => {
-                accepted.refused += 1;
-                first.get_or_insert(rejected);
+            Err(error) => {
+                accepted.rejected += 1;
+                first_error.get_or_insert(error);
             }
         }
     }
 
-    if let Some(rejected) = first {
+    if let Some(error) = first_error {
         warn!(
-            agent = source.agent_id, lane = ?sealed.lane, number = sealed.number,
-            refused = accepted.refused, first = %rejected, "rows refused"
+            agent = source.agent_id, lane = ?verified.lane, number = verified.number,
+            refused = accepted.rejected, first = %error, "rows refused"
         );
     }
 
     let agent = (source.region_id, source.agent_id.as_str());
-    votes::record_eligibility(tx, source.organisation_id, agent, &abilities.shown).await?;
-    assignments::record_rejections(tx, source.organisation_id, agent, &abilities.refusals).await?;
+    votes::record_eligibility(tx, source.organisation_id, agent, &abilities.first_checks).await?;
+    assignments::record_rejections(tx, source.organisation_id, agent, &abilities.rejection_changes).await?;
     Ok(accepted)
 }
 
 /// Loads the confirmation orders that the batch's rows refer to, if they were issued to this agent.
-async fn ordered(
+async fn load_confirmation_orders(
     tx: &mut Tx,
-    sealed: &Sealed,
+    verified: &VerifiedBatch,
 ) -> Result<BTreeMap<ConfirmationId, ConfirmationOrder>, StoreError> {
-    let source = &sealed.source;
-    let named = sealed.batch.rows.iter().filter(|row| !row.burst_id.is_empty());
+    let source = &verified.source;
+    let confirmation_rows = verified.batch.rows.iter().filter(|row| !row.burst_id.is_empty());
     let ids: BTreeSet<ConfirmationId> =
-        named.filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok()).collect();
+        confirmation_rows.filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok()).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }

@@ -2,11 +2,11 @@
 //!
 //! The next group accumulates while the current one commits, so groups grow with the load.
 
-use super::commit::{self, Settled};
-use super::lanes::WaitingBatches;
-use super::reports::GroupReports;
-use super::{Answer, IngestRefusal, Waiting};
-use crate::limits::INGEST_ATTEMPTS;
+use super::commit::{self, CommitOutcome};
+use super::lanes::LaneQueues;
+use super::reports::PendingReports;
+use super::{IngestResult, IngestRejection, PendingBatch};
+use crate::limits::MAX_INGEST_ATTEMPTS;
 use hyperverge_control_base::clock;
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_services::evaluation::confirm::ConfirmationStats;
@@ -22,16 +22,16 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 /// Delay before retrying a transaction after a conflict.
-const PAUSE: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 
 pub(super) async fn run(
     shared: Arc<Shared>,
-    mut queue: mpsc::Receiver<Waiting>,
+    mut queue: mpsc::Receiver<PendingBatch>,
     stop: CancellationToken,
 ) {
-    let mut lanes = WaitingBatches::new();
+    let mut pending = LaneQueues::new();
     loop {
-        if lanes.is_empty() {
+        if pending.is_empty() {
             let first = tokio::select! {
                 biased;
                 () = stop.cancelled(), if !queue.is_closed() => {
@@ -42,47 +42,47 @@ pub(super) async fn run(
                 first = queue.recv() => first,
             };
             let Some(first) = first else { return };
-            lanes.push(first);
+            pending.push(first);
         }
         if stop.is_cancelled() {
             queue.close();
         }
 
-        lanes.fill_from(&mut queue);
-        let began = clock::monotonic();
-        store(&shared, lanes.next_group()).await;
-        lanes.note_commit(began.elapsed());
+        pending.fill_from(&mut queue);
+        let started = clock::monotonic();
+        commit_group(&shared, pending.next_group()).await;
+        pending.record_commit_duration(started.elapsed());
     }
 }
 
 /// Commits a group and responds to each batch. On failure, falls back to committing the batches
 /// individually.
-async fn store(shared: &Shared, mut group: Vec<Waiting>) {
+async fn commit_group(shared: &Shared, mut group: Vec<PendingBatch>) {
     // Sort so that all replicas write rows in the same order, which makes deadlocks rare. The sort
     // is stable, so each lane's batches stay in order.
     group.sort_by(|a, b| {
-        let key = |w: &Waiting| (w.sealed.source.organisation_id, w.sealed.stored_lane());
-        let agents = a.sealed.source.agent_id.cmp(&b.sealed.source.agent_id);
-        agents.then_with(|| key(a).cmp(&key(b)))
+        let key = |pending: &PendingBatch| (pending.verified.source.organisation_id, pending.verified.db_lane());
+        let by_agent = a.verified.source.agent_id.cmp(&b.verified.source.agent_id);
+        by_agent.then_with(|| key(a).cmp(&key(b)))
     });
 
-    let failed = match attempt(shared, &group).await {
-        Ok(answers) => return answer(group, answers),
-        Err(failed) => failed,
+    let error = match commit_with_retry(shared, &group).await {
+        Ok(results) => return send_responses(group, results),
+        Err(error) => error,
     };
-    if group.len() == 1 || matches!(failed, Failed::Begin(_)) {
-        report(&failed);
-        return refuse(group, &failed);
+    if group.len() == 1 || matches!(error, CommitError::Begin(_)) {
+        log_commit_error(&error);
+        return reject_all(group, &error);
     }
 
     warn!(batches = group.len(), "a group was not stored; trying batch by batch");
-    for waiting in group {
-        let alone = [waiting];
-        match attempt(shared, &alone).await {
-            Ok(answers) => answer(alone, answers),
-            Err(failed) => {
-                report(&failed);
-                refuse(alone, &failed);
+    for pending in group {
+        let single_batch = [pending];
+        match commit_with_retry(shared, &single_batch).await {
+            Ok(results) => send_responses(single_batch, results),
+            Err(error) => {
+                log_commit_error(&error);
+                reject_all(single_batch, &error);
             }
         }
     }
@@ -90,19 +90,19 @@ async fn store(shared: &Shared, mut group: Vec<Waiting>) {
 
 /// An error that prevented a group from being committed.
 #[derive(Debug, thiserror::Error)]
-enum Failed {
+enum CommitError {
     #[error("cannot start a database transaction")]
     Begin(#[source] StoreError),
     #[error("the transaction failed")]
-    Within(#[source] StoreError),
+    Transaction(#[source] StoreError),
 }
 
-async fn attempt(shared: &Shared, group: &[Waiting]) -> Result<Vec<Answer>, Failed> {
+async fn commit_with_retry(shared: &Shared, group: &[PendingBatch]) -> Result<Vec<IngestResult>, CommitError> {
     let mut attempts = 1;
     loop {
-        match transact(shared, group).await {
-            Err(Failed::Within(error))
-                if attempts < INGEST_ATTEMPTS
+        match try_commit(shared, group).await {
+            Err(CommitError::Transaction(error))
+                if attempts < MAX_INGEST_ATTEMPTS
                     && (error.is_transient() || matches!(error, StoreError::Conflict)) =>
             {
                 attempts += 1;
@@ -111,66 +111,66 @@ async fn attempt(shared: &Shared, group: &[Waiting]) -> Result<Vec<Answer>, Fail
                     .store_transactions_retried_total
                     .with_label_values(&[RetrySource::Ingest])
                     .inc();
-                tokio::time::sleep(PAUSE).await;
+                tokio::time::sleep(RETRY_DELAY).await;
             }
-            settled => return settled,
+            result => return result,
         }
     }
 }
 
-async fn transact(shared: &Shared, group: &[Waiting]) -> Result<Vec<Answer>, Failed> {
-    let began = clock::monotonic();
-    let mut tx = shared.store.begin().await.map_err(Failed::Begin)?;
-    let stored = async {
+async fn try_commit(shared: &Shared, group: &[PendingBatch]) -> Result<Vec<IngestResult>, CommitError> {
+    let started = clock::monotonic();
+    let mut tx = shared.store.begin().await.map_err(CommitError::Begin)?;
+    let transaction = async {
         let now = tx.now().await?;
-        let mut reports = GroupReports::default();
-        reports.checks = StoredChecks::new(shared.spans.get());
-        let batches = group.iter().map(|waiting| &waiting.sealed).collect();
-        let answers = commit::batches(&mut tx, batches, &mut reports, now).await?;
+        let mut reports = PendingReports::default();
+        reports.stored_checks = StoredChecks::new(shared.spans.get());
+        let batches = group.iter().map(|pending| &pending.verified).collect();
+        let outcomes = commit::store_batches(&mut tx, batches, &mut reports, now).await?;
 
-        let wait = shared.settings().correlator.group_wait();
-        let mut checks = std::mem::take(&mut reports.checks);
-        let (turned, confirmed) = reports.correlate(&mut tx, wait, now).await?;
-        checks.link_events(&mut tx, &turned.events).await?;
+        let group_wait_ms = shared.settings().correlator.group_wait();
+        let mut checks = std::mem::take(&mut reports.stored_checks);
+        let (summary, confirmation_stats) = reports.evaluate_monitors(&mut tx, group_wait_ms, now).await?;
+        checks.link_events(&mut tx, &summary.events).await?;
 
         tx.commit().await?;
-        checks.export(shared.spans.get(), began.elapsed());
-        Ok((answers, turned, confirmed))
+        checks.export(shared.spans.get(), started.elapsed());
+        Ok((outcomes, summary, confirmation_stats))
     };
-    let (settled, turned, confirmed) = stored.await.map_err(Failed::Within)?;
+    let (outcomes, summary, confirmation_stats) = transaction.await.map_err(CommitError::Transaction)?;
 
-    shared.metrics.ingest_commit_duration_seconds.observe(began.elapsed().as_secs_f64());
-    count(shared, group, &settled);
-    tell(shared, &turned);
-    tell_confirmed(shared, &confirmed);
-    Ok(settled.into_iter().map(Settled::answer).collect())
+    shared.metrics.ingest_commit_duration_seconds.observe(started.elapsed().as_secs_f64());
+    record_metrics(shared, group, &outcomes);
+    report_evaluation(shared, &summary);
+    report_confirmations(shared, &confirmation_stats);
+    Ok(outcomes.into_iter().map(CommitOutcome::into_result).collect())
 }
 
-fn count(shared: &Shared, group: &[Waiting], settled: &[Settled]) {
+fn record_metrics(shared: &Shared, group: &[PendingBatch], outcomes: &[CommitOutcome]) {
     let metrics = &shared.metrics;
-    for (waiting, settled) in group.iter().zip(settled) {
-        let became = match settled {
-            Settled::Stored(_) => IngestOutcome::Stored.into(),
-            Settled::Again(_) => IngestOutcome::Duplicate.into(),
-            Settled::Refused(refusal) => refusal.0.code().as_str_name(),
+    for (pending, commit_outcome) in group.iter().zip(outcomes) {
+        let label = match commit_outcome {
+            CommitOutcome::Stored(_) => IngestOutcome::Stored.into(),
+            CommitOutcome::Duplicate(_) => IngestOutcome::Duplicate.into(),
+            CommitOutcome::Rejected(rejection) => rejection.0.code().as_str_name(),
         };
-        metrics.ingest_batches_total.with_label_values(&[became]).inc();
+        metrics.ingest_batches_total.with_label_values(&[label]).inc();
 
-        let Settled::Stored(outcome) = settled else { continue };
-        let rows = [
+        let CommitOutcome::Stored(outcome) = commit_outcome else { continue };
+        let row_counts = [
             (IngestOutcome::Stored, outcome.stored),
             (IngestOutcome::Duplicate, outcome.duplicates),
-            (IngestOutcome::Refused, outcome.refused),
+            (IngestOutcome::Refused, outcome.rejected),
         ];
-        for (word, count) in rows {
-            metrics.ingest_rows_total.with_label_values(&[word]).inc_by(u64::from(count));
+        for (label, count) in row_counts {
+            metrics.ingest_rows_total.with_label_values(&[label]).inc_by(u64::from(count));
         }
 
-        for row in &waiting.sealed.batch.rows {
-            let word = labels::outcome(row.outcome());
-            metrics.monitor_checks_executed_total.with_label_values(&[word]).inc();
+        for row in &pending.verified.batch.rows {
+            let label = labels::outcome(row.outcome());
+            metrics.monitor_checks_executed_total.with_label_values(&[label]).inc();
         }
-        for range in &waiting.sealed.batch.missed {
+        for range in &pending.verified.batch.missed {
             let slots = range.last_slot.saturating_sub(range.first_slot).saturating_add(1);
             let slots = u64::try_from(slots).unwrap_or(0);
             let reason = labels::missed_reason(range.reason());
@@ -180,57 +180,57 @@ fn count(shared: &Shared, group: &[Waiting], settled: &[Settled]) {
 }
 
 /// Records evaluation metrics, and wakes the correlator if a notification may be needed.
-pub(crate) fn tell(shared: &Shared, turned: &EvaluationSummary) {
-    turned.record_metrics(&shared.metrics);
-    if turned.intents > 0 {
+pub(crate) fn report_evaluation(shared: &Shared, summary: &EvaluationSummary) {
+    summary.record_metrics(&shared.metrics);
+    if summary.intents > 0 {
         shared.wake.correlator.notify_one();
     }
 }
 
 /// Records confirmation metrics. Wakes the signing task if checks were requested, and the
 /// correlator if a round has completed.
-fn tell_confirmed(shared: &Shared, confirmed: &ConfirmationStats) {
-    shared.metrics.confirmations_requested_total.inc_by(confirmed.requested);
-    for (reason, times) in &confirmed.skipped {
-        shared.metrics.confirmations_skipped_total.with_label_values(&[reason]).inc_by(*times);
+fn report_confirmations(shared: &Shared, stats: &ConfirmationStats) {
+    shared.metrics.confirmations_requested_total.inc_by(stats.requested);
+    for (reason, count) in &stats.skipped {
+        shared.metrics.confirmations_skipped_total.with_label_values(&[reason]).inc_by(*count);
     }
-    if confirmed.requested > 0 {
+    if stats.requested > 0 {
         shared.wake.confirmations.notify_one();
     }
-    if confirmed.completed > 0 {
+    if stats.completed > 0 {
         shared.wake.correlator.notify_one();
     }
 }
 
-fn answer(group: impl IntoIterator<Item = Waiting>, answers: Vec<Answer>) {
-    for (waiting, answer) in group.into_iter().zip(answers) {
+fn send_responses(group: impl IntoIterator<Item = PendingBatch>, results: Vec<IngestResult>) {
+    for (pending, result) in group.into_iter().zip(results) {
         // If the session has closed, the agent resends the batch when it reconnects.
-        let _gone = waiting.answer.send(answer);
+        let _send_result = pending.response_tx.send(result);
     }
 }
 
-fn refuse(group: impl IntoIterator<Item = Waiting>, failed: &Failed) {
-    for waiting in group {
-        let refusal = match failed {
-            Failed::Within(StoreError::Column { .. }) => {
-                let mut refusal = IngestRefusal::busy("this batch cannot be stored now");
-                refusal.0.code = RefusalCode::Internal.into();
-                refusal
+fn reject_all(group: impl IntoIterator<Item = PendingBatch>, error: &CommitError) {
+    for pending in group {
+        let rejection = match error {
+            CommitError::Transaction(StoreError::Column { .. }) => {
+                let mut rejection = IngestRejection::busy("this batch cannot be stored now");
+                rejection.0.code = RefusalCode::Internal.into();
+                rejection
             }
-            Failed::Begin(_) | Failed::Within(_) => {
-                IngestRefusal::busy("the database cannot store results now")
+            CommitError::Begin(_) | CommitError::Transaction(_) => {
+                IngestRejection::busy("the database cannot store results now")
             }
         };
-        let _gone = waiting.answer.send(Err(refusal));
+        let _send_result = pending.response_tx.send(Err(rejection));
     }
 }
 
-fn report(failed: &Failed) {
+fn log_commit_error(error: &CommitError) {
     let mut causes = Vec::new();
-    let mut source = std::error::Error::source(failed);
+    let mut source = std::error::Error::source(error);
     while let Some(cause) = source {
         causes.push(cause.to_string());
         source = cause.source();
     }
-    error!(error = %failed, causes = causes.join(": "), "results were not stored");
+    error!(error = %error, causes = causes.join(": "), "results were not stored");
 }

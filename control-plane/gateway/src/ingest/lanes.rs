@@ -1,9 +1,9 @@
 //! Selects the batches for the next commit: live results first, then part of the backlog.
 
-use super::Waiting;
+use super::PendingBatch;
 use crate::limits::{
-    INGEST_BACKLOG_ROWS, INGEST_FAILURE_ROWS, INGEST_FEWEST_ROWS, INGEST_GROUP_BATCHES,
-    INGEST_GROUP_ROWS, INGEST_QUEUE_BATCHES, INGEST_SLOW_COMMIT,
+    BACKLOG_ROWS_PER_COMMIT, FAILURE_ROW_WEIGHT, MIN_GROUP_ROWS, MAX_GROUP_BATCHES,
+    MAX_GROUP_ROWS, INGEST_QUEUE_CAPACITY, SLOW_COMMIT_THRESHOLD,
 };
 use hyperverge_protocol::wire::{Lane, Outcome};
 use std::collections::VecDeque;
@@ -11,16 +11,16 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 /// Batches waiting to be committed, in one FIFO queue per lane.
-pub(super) struct WaitingBatches {
-    live: VecDeque<Waiting>,
-    backlog: VecDeque<Waiting>,
+pub(super) struct LaneQueues {
+    live: VecDeque<PendingBatch>,
+    backlog: VecDeque<PendingBatch>,
     /// Weighted number of rows that the next commit takes from each lane.
-    most_weight: usize,
+    max_weight: usize,
 }
 
-impl WaitingBatches {
+impl LaneQueues {
     pub(super) fn new() -> Self {
-        Self { live: VecDeque::new(), backlog: VecDeque::new(), most_weight: INGEST_GROUP_ROWS }
+        Self { live: VecDeque::new(), backlog: VecDeque::new(), max_weight: MAX_GROUP_ROWS }
     }
 
     /// Adapts the group size to the duration of the last commit.
@@ -28,18 +28,18 @@ impl WaitingBatches {
     /// Commits must stay short because heartbeats and notifications wait for their locks. Fixed
     /// weights aren't enough, since successes cost as much as failures while monitors are
     /// recovering.
-    pub(super) fn note_commit(&mut self, took: Duration) {
-        let next =
-            if took > INGEST_SLOW_COMMIT { self.most_weight / 2 } else { self.most_weight * 5 / 4 };
-        self.most_weight = next.clamp(INGEST_FEWEST_ROWS, INGEST_GROUP_ROWS);
+    pub(super) fn record_commit_duration(&mut self, elapsed: Duration) {
+        let new_weight =
+            if elapsed > SLOW_COMMIT_THRESHOLD { self.max_weight / 2 } else { self.max_weight * 5 / 4 };
+        self.max_weight = new_weight.clamp(MIN_GROUP_ROWS, MAX_GROUP_ROWS);
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.live.is_empty() && self.backlog.is_empty()
     }
 
-    pub(super) fn push(&mut self, batch: Waiting) {
-        match batch.sealed.lane {
+    pub(super) fn push(&mut self, batch: PendingBatch) {
+        match batch.verified.lane {
             Lane::Backlog => self.backlog.push_back(batch),
             _ => self.live.push_back(batch),
         }
@@ -47,36 +47,36 @@ impl WaitingBatches {
 
     /// Receives batches from `queue` until it is empty or `INGEST_QUEUE_CAPACITY` batches are
     /// pending.
-    pub(super) fn fill_from(&mut self, queue: &mut mpsc::Receiver<Waiting>) {
-        while self.live.len() + self.backlog.len() < INGEST_QUEUE_BATCHES {
-            let Ok(next) = queue.try_recv() else { return };
-            self.push(next);
+    pub(super) fn fill_from(&mut self, queue: &mut mpsc::Receiver<PendingBatch>) {
+        while self.live.len() + self.backlog.len() < INGEST_QUEUE_CAPACITY {
+            let Ok(batch) = queue.try_recv() else { return };
+            self.push(batch);
         }
     }
 
     /// Removes and returns the next group to commit.
     ///
     /// Every group includes part of the backlog, so that the backlog drains under any load.
-    pub(super) fn next_group(&mut self) -> Vec<Waiting> {
-        let mut group = take(&mut self.live, usize::MAX, self.most_weight);
-        let live_rows = group.iter().map(|it| it.sealed.batch.rows.len()).sum();
-        let backlog_rows = INGEST_BACKLOG_ROWS.max(live_rows);
-        group.extend(take(&mut self.backlog, backlog_rows, self.most_weight));
+    pub(super) fn next_group(&mut self) -> Vec<PendingBatch> {
+        let mut group = take_batches(&mut self.live, usize::MAX, self.max_weight);
+        let live_rows = group.iter().map(|pending| pending.verified.batch.rows.len()).sum();
+        let backlog_rows = BACKLOG_ROWS_PER_COMMIT.max(live_rows);
+        group.extend(take_batches(&mut self.backlog, backlog_rows, self.max_weight));
         group
     }
 }
 
-fn take(lane: &mut VecDeque<Waiting>, most_rows: usize, most_weight: usize) -> Vec<Waiting> {
-    let (mut taken, mut rows, mut weight) = (Vec::new(), 0, 0);
-    while taken.len() < INGEST_GROUP_BATCHES && rows < most_rows && weight < most_weight {
-        let Some(next) = lane.pop_front() else { break };
-        for row in &next.sealed.batch.rows {
+fn take_batches(lane: &mut VecDeque<PendingBatch>, max_rows: usize, max_weight: usize) -> Vec<PendingBatch> {
+    let (mut batches, mut rows, mut weight) = (Vec::new(), 0, 0);
+    while batches.len() < MAX_GROUP_BATCHES && rows < max_rows && weight < max_weight {
+        let Some(pending) = lane.pop_front() else { break };
+        for row in &pending.verified.batch.rows {
             rows += 1;
-            weight += if row.outcome() == Outcome::Ok { 1 } else { INGEST_FAILURE_ROWS };
+            weight += if row.outcome() == Outcome::Ok { 1 } else { FAILURE_ROW_WEIGHT };
         }
-        taken.push(next);
+        batches.push(pending);
     }
-    taken
+    batches
 }
 
 #[cfg(test)]
@@ -84,11 +84,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commits_shrink_while_they_are_slow() {
-        let mut lanes = WaitingBatches::new();
+    fn slow_commits_reduce_group_size() {
+        let mut lanes = LaneQueues::new();
         let weights = [1, 9, 9, 9, 1].map(|seconds| {
-            lanes.note_commit(Duration::from_secs(seconds));
-            lanes.most_weight
+            lanes.record_commit_duration(Duration::from_secs(seconds));
+            lanes.max_weight
         });
         assert_eq!(weights, [12_000, 6_000, 3_000, 3_000, 3_750]);
     }

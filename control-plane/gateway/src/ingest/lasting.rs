@@ -10,44 +10,44 @@ use std::collections::BTreeMap;
 
 /// Locks the monitors and stores any reports that only repeat an ongoing outage. Returns the
 /// remaining monitors, which need a full evaluation.
-pub(super) async fn lock_changing(
+pub(super) async fn lock_and_apply_repeats(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
     by_region: Vec<(RegionId, &ReportsByMonitor)>,
     now: Timestamp,
 ) -> Result<Vec<MonitorState>, StoreError> {
-    let (mut locked, mut lasting, mut rows) = (Vec::new(), BTreeMap::new(), Vec::new());
+    let (mut locked, mut ongoing, mut rows) = (Vec::new(), BTreeMap::new(), Vec::new());
     for (state, outage) in states::lock_with_outages(tx, organisation_id, monitor_ids, now).await? {
-        lasting.extend(outage.map(|outage| (state.monitor_id, outage)));
+        ongoing.extend(outage.map(|outage| (state.monitor_id, outage)));
         locked.push(state);
     }
 
-    for (region_id, reported) in by_region {
+    for (region_id, region_reports) in by_region {
         let ids: Vec<MonitorId> =
-            reported.keys().map(|(id, _)| *id).filter(|id| lasting.contains_key(id)).collect();
+            region_reports.keys().map(|(id, _)| *id).filter(|id| ongoing.contains_key(id)).collect();
         if ids.is_empty() {
             continue;
         }
 
-        let mut stored = states::load_states_in_region(tx, organisation_id, region_id, ids).await?;
-        for (&(monitor_id, revision), reports) in reported {
-            let Some(outage) = lasting.remove(&monitor_id) else { continue };
-            if let Some(counted) =
-                outage.apply_repeated_reports((region_id, revision), stored.get(&monitor_id), reports, now)
+        let mut stored_rows = states::load_states_in_region(tx, organisation_id, region_id, ids).await?;
+        for (&(monitor_id, revision), reports) in region_reports {
+            let Some(outage) = ongoing.remove(&monitor_id) else { continue };
+            if let Some(update) =
+                outage.apply_repeated_reports((region_id, revision), stored_rows.get(&monitor_id), reports, now)
             {
-                let (place, both) =
-                    (RegionStateKey { monitor_id, region_id }, stored.remove(&monitor_id).zip(counted.row));
-                rows.extend(both.map(|(before, after)| (place, before, after)));
-                lasting.insert(monitor_id, outage);
+                let (key, row_change) =
+                    (RegionStateKey { monitor_id, region_id }, stored_rows.remove(&monitor_id).zip(update.row));
+                rows.extend(row_change.map(|(before, after)| (key, before, after)));
+                ongoing.insert(monitor_id, outage);
             }
         }
     }
 
     // If any region reported a change, drop the monitor's updates: the full evaluation counts the
     // reports from all of its regions.
-    rows.retain(|(place, ..)| lasting.contains_key(&place.monitor_id));
+    rows.retain(|(key, ..)| ongoing.contains_key(&key.monitor_id));
     states::update_region_states(tx, organisation_id, rows).await?;
-    locked.retain(|state| !lasting.contains_key(&state.monitor_id));
+    locked.retain(|state| !ongoing.contains_key(&state.monitor_id));
     Ok(locked)
 }

@@ -35,7 +35,7 @@ mod reports;
 mod sealed;
 mod write;
 
-use crate::limits::{INGEST_QUEUE_BATCHES, INGEST_RETRY_AFTER};
+use crate::limits::{INGEST_QUEUE_CAPACITY, INGEST_RETRY_AFTER};
 use ed25519_dalek::VerifyingKey;
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::results::HostBoot;
@@ -48,7 +48,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
-use sealed::Sealed;
+use sealed::VerifiedBatch;
 
 /// The agent that sent a batch. Its identity is derived from its enrolled key, never from the
 /// batch.
@@ -74,7 +74,7 @@ pub struct BatchOutcome {
     /// Number of rows skipped because their slot already had a result.
     pub duplicates: u32,
     /// Number of rows that failed validation.
-    pub refused: u32,
+    pub rejected: u32,
 }
 
 impl From<BatchOutcome> for Body {
@@ -84,7 +84,7 @@ impl From<BatchOutcome> for Body {
             number: outcome.number,
             stored: outcome.stored,
             duplicates: outcome.duplicates,
-            refused: outcome.refused,
+            refused: outcome.rejected,
         })
     }
 }
@@ -92,9 +92,9 @@ impl From<BatchOutcome> for Body {
 /// The error returned when a batch is rejected. None of the batch's rows are stored.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 #[error("{}", .0.message)]
-pub struct IngestRefusal(pub Refusal);
+pub struct IngestRejection(pub Refusal);
 
-impl IngestRefusal {
+impl IngestRejection {
     fn new(code: RefusalCode, message: impl Into<String>) -> Self {
         Self(Refusal { code: code.into(), message: message.into(), ..Refusal::default() })
     }
@@ -105,43 +105,43 @@ impl IngestRefusal {
         Self(Refusal { retry_after_ms, ..Self::new(RefusalCode::Busy, message).0 })
     }
 
-    fn fatal(mut self) -> Self {
+    fn into_fatal(mut self) -> Self {
         self.0.fatal = true;
         self
     }
 
-    fn of(mut self, lane: Lane, number: u64) -> Self {
+    fn for_batch(mut self, lane: Lane, number: u64) -> Self {
         self.0.lane = lane.into();
         self.0.number = number;
         self
     }
 }
 
-type Answer = Result<BatchOutcome, IngestRefusal>;
+type IngestResult = Result<BatchOutcome, IngestRejection>;
 
-struct Waiting {
-    sealed: Sealed,
-    answer: oneshot::Sender<Answer>,
+struct PendingBatch {
+    verified: VerifiedBatch,
+    response_tx: oneshot::Sender<IngestResult>,
 }
 
 /// A handle through which sessions submit batches. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct IngestHandle {
     shared: Arc<Shared>,
-    queue: mpsc::Sender<Waiting>,
+    queue: mpsc::Sender<PendingBatch>,
 }
 
 /// Creates the ingest task and a handle to it.
 ///
 /// The task exits once `stop` is cancelled and the queue is drained, or when all handles are
 /// dropped.
-pub fn ingest(
+pub fn ingest_task(
     shared: Arc<Shared>,
     stop: CancellationToken,
 ) -> (IngestHandle, BoxFuture<'static, ()>) {
-    let (queue, waiting) = mpsc::channel(INGEST_QUEUE_BATCHES);
+    let (queue, receiver) = mpsc::channel(INGEST_QUEUE_CAPACITY);
     let handle = IngestHandle { shared: shared.clone(), queue };
-    (handle, Box::pin(group::run(shared, waiting, stop)))
+    (handle, Box::pin(group::run(shared, receiver, stop)))
 }
 
 impl IngestHandle {
@@ -149,38 +149,38 @@ impl IngestHandle {
     ///
     /// Each lane's batches must be submitted in arrival order. Waits while the queue is full, which
     /// applies backpressure to the sender.
-    pub async fn submit(&self, source: &Source, envelope: &Envelope) -> Answer {
-        match Sealed::open(source, envelope) {
-            Ok(sealed) => self.queued(sealed).await,
-            Err(refusal) => {
-                let word = refusal.0.code().as_str_name();
-                self.shared.metrics.ingest_batches_total.with_label_values(&[word]).inc();
-                Err(refusal)
+    pub async fn submit(&self, source: &Source, envelope: &Envelope) -> IngestResult {
+        match VerifiedBatch::from_envelope(source, envelope) {
+            Ok(verified) => self.enqueue_and_wait(verified).await,
+            Err(rejection) => {
+                let label = rejection.0.code().as_str_name();
+                self.shared.metrics.ingest_batches_total.with_label_values(&[label]).inc();
+                Err(rejection)
             }
         }
     }
 
     /// Like [`Self::submit`], but converts the result into a response frame for the agent.
-    pub async fn answer(&self, source: &Source, envelope: &Envelope) -> Body {
+    pub async fn handle_batch(&self, source: &Source, envelope: &Envelope) -> Body {
         match self.submit(source, envelope).await {
             Ok(outcome) => outcome.into(),
-            Err(IngestRefusal(refusal)) => Body::Refusal(refusal),
+            Err(IngestRejection(rejection)) => Body::Refusal(rejection),
         }
     }
 
-    async fn queued(&self, sealed: Sealed) -> Answer {
-        let (lane, number) = (sealed.lane, sealed.number);
-        let stopping = || IngestRefusal::busy("this control plane is stopping").of(lane, number);
+    async fn enqueue_and_wait(&self, verified: VerifiedBatch) -> IngestResult {
+        let (lane, number) = (verified.lane, verified.number);
+        let shutdown_error = || IngestRejection::busy("this control plane is stopping").for_batch(lane, number);
 
-        let (answer, answered) = oneshot::channel();
+        let (response_tx, response_rx) = oneshot::channel();
         self.shared.metrics.ingest_queue_batches.inc();
-        let sent = self.queue.send(Waiting { sealed, answer }).await;
-        let answer = match sent {
-            Ok(()) => answered.await.map_err(|_| stopping()).flatten(),
-            Err(_) => Err(stopping()),
+        let send_result = self.queue.send(PendingBatch { verified, response_tx }).await;
+        let result = match send_result {
+            Ok(()) => response_rx.await.map_err(|_| shutdown_error()).flatten(),
+            Err(_) => Err(shutdown_error()),
         };
         self.shared.metrics.ingest_queue_batches.dec();
 
-        answer.map_err(|refusal| refusal.of(lane, number))
+        result.map_err(|rejection| rejection.for_batch(lane, number))
     }
 }

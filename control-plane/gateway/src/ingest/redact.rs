@@ -1,6 +1,6 @@
 //! Redacts the secrets that older agents leave in their results.
 
-use super::sealed::Sealed;
+use super::sealed::VerifiedBatch;
 use hyperverge_control_core::secrets::redact_cut_message;
 use hyperverge_control_store::{StoreError, Tx, agents};
 use hyperverge_protocol::REDACTION_CAPABILITY;
@@ -10,23 +10,23 @@ use hyperverge_protocol::wire::ResultRow;
 use std::borrow::Cow;
 
 /// Returns the batch's rows with secrets redacted, so that they are safe to store.
-pub(super) async fn redacted<'a>(
+pub(super) async fn redact_rows<'a>(
     tx: &mut Tx,
-    sealed: &'a Sealed,
+    verified: &'a VerifiedBatch,
 ) -> Result<Cow<'a, [ResultRow]>, StoreError> {
-    let rows = &sealed.batch.rows;
-    if sealed.batch.redacted {
+    let rows = &verified.batch.rows;
+    if verified.batch.redacted {
         return Ok(Cow::from(rows));
     }
 
-    let mut cuts_first = rows.iter().any(|row| redact_cut_message(&row.message).is_some());
-    if cuts_first && let Some(agent) = agents::find(tx, &sealed.source.agent_id).await? {
-        cuts_first = !agent.capabilities.iter().any(|it| it == REDACTION_CAPABILITY);
+    let mut truncates_before_redacting = rows.iter().any(|row| redact_cut_message(&row.message).is_some());
+    if truncates_before_redacting && let Some(agent) = agents::find(tx, &verified.source.agent_id).await? {
+        truncates_before_redacting = !agent.capabilities.iter().any(|capability| capability == REDACTION_CAPABILITY);
     }
 
     let mut rows = rows.clone();
     for row in &mut rows {
-        if cuts_first && let Some(message) = redact_cut_message(&row.message) {
+        if truncates_before_redacting && let Some(message) = redact_cut_message(&row.message) {
             row.message = message[..message.floor_char_boundary(MAX_MESSAGE_BYTES)].to_owned();
         }
         redact_row(row);

@@ -18,31 +18,31 @@ use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An organisation ID and a region ID.
-type Place = (OrganisationId, RegionId);
+type RegionKey = (OrganisationId, RegionId);
 /// A monitor ID and a revision number.
-type Question = (MonitorId, i64);
-pub(super) type ReportsByMonitor = BTreeMap<Question, Vec<SlotReport>>;
+type MonitorRevision = (MonitorId, i64);
+pub(super) type ReportsByMonitor = BTreeMap<MonitorRevision, Vec<SlotReport>>;
 
 /// The reports received in one ingest transaction, awaiting evaluation.
 #[derive(Debug, Default)]
-pub(super) struct GroupReports {
-    by_place: BTreeMap<Place, ReportsByMonitor>,
+pub(super) struct PendingReports {
+    by_region: BTreeMap<RegionKey, ReportsByMonitor>,
     /// Maps each monitor with a non-routine report to the last agent that sent such a report.
-    eventful: BTreeMap<Place, BTreeMap<MonitorId, String>>,
+    non_routine: BTreeMap<RegionKey, BTreeMap<MonitorId, String>>,
     /// Results of confirmation checks, keyed by organisation ID, round ID and region ID.
-    answers: BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, RegionTally>>>,
+    confirmation_results: BTreeMap<OrganisationId, BTreeMap<ConfirmationId, BTreeMap<RegionId, RegionTally>>>,
     /// The latest check stored before each monitor's first non-routine report.
-    newest: BTreeMap<Place, BTreeMap<Question, LatestCheck>>,
+    previous_checks: BTreeMap<RegionKey, BTreeMap<MonitorRevision, LatestCheck>>,
     /// Monitors already handled by `load_previous_checks`. A second lookup could return the very
     /// results that are awaiting evaluation.
-    asked: BTreeSet<(Place, MonitorId)>,
+    looked_up: BTreeSet<(RegionKey, MonitorId)>,
     /// History invalidated by late reports, keyed by organisation ID and then by monitor ID.
-    late: BTreeMap<OrganisationId, BTreeMap<MonitorId, OutdatedHistory>>,
+    outdated_history: BTreeMap<OrganisationId, BTreeMap<MonitorId, OutdatedHistory>>,
     /// Results retained for trace export.
-    pub(super) checks: StoredChecks,
+    pub(super) stored_checks: StoredChecks,
 }
 
-impl GroupReports {
+impl PendingReports {
     /// Queues a report for evaluation.
     ///
     /// `report` is `None` if the result can't affect the monitor's current state, for example
@@ -55,47 +55,47 @@ impl GroupReports {
         report: Option<SlotReport>,
     ) {
         let Some(report) = report else { return };
-        let place = (source.organisation_id, source.region_id);
+        let region = (source.organisation_id, source.region_id);
 
         if !report.is_routine() {
-            let eventful = self.eventful.entry(place).or_default();
-            eventful.insert(monitor_id, source.agent_id.clone());
+            let non_routine = self.non_routine.entry(region).or_default();
+            non_routine.insert(monitor_id, source.agent_id.clone());
         }
 
-        if let SlotReport::Check(CheckReport { confirmation: Some(mark), outcome, .. }) = &report {
-            let confirmations = self.answers.entry(source.organisation_id).or_default();
-            let regions = confirmations.entry(mark.id).or_default();
-            let answer = regions.entry(source.region_id).or_default();
+        if let SlotReport::Check(CheckReport { confirmation: Some(round), outcome, .. }) = &report {
+            let rounds = self.confirmation_results.entry(source.organisation_id).or_default();
+            let regions = rounds.entry(round.id).or_default();
+            let tally = regions.entry(source.region_id).or_default();
             match outcome {
-                Outcome::Ok | Outcome::Degraded => answer.succeeded = true,
-                _ => answer.failures += 1,
+                Outcome::Ok | Outcome::Degraded => tally.succeeded = true,
+                _ => tally.failures += 1,
             }
         }
 
-        let questions = self.by_place.entry(place).or_default();
-        questions.entry((monitor_id, revision)).or_default().push(report);
+        let reports = self.by_region.entry(region).or_default();
+        reports.entry((monitor_id, revision)).or_default().push(report);
     }
 
     /// Records that a report arrived late, so the monitor's history must be recalculated starting
     /// at `from`.
-    pub(super) fn add_late(&mut self, source: &Source, monitor_id: MonitorId, from: Timestamp) {
-        let monitors = self.late.entry(source.organisation_id).or_default();
-        let known = monitors.entry(monitor_id).or_insert(OutdatedHistory { from, is_late: true });
-        known.from = known.from.min(from);
+    pub(super) fn invalidate_history(&mut self, source: &Source, monitor_id: MonitorId, from: Timestamp) {
+        let monitors = self.outdated_history.entry(source.organisation_id).or_default();
+        let outdated = monitors.entry(monitor_id).or_insert(OutdatedHistory { from, is_late: true });
+        outdated.from = outdated.from.min(from);
     }
 
     /// Loads the latest stored check for monitors with a non-routine report. Each monitor is looked
     /// up only once.
-    pub(super) async fn read_newest(
+    pub(super) async fn load_previous_checks(
         &mut self,
         tx: &mut Tx,
         organisation_id: OrganisationId,
         region_id: RegionId,
     ) -> Result<(), StoreError> {
-        let place = (organisation_id, region_id);
-        let Some(eventful) = self.eventful.get(&place) else { return Ok(()) };
+        let region = (organisation_id, region_id);
+        let Some(non_routine) = self.non_routine.get(&region) else { return Ok(()) };
         let ids: Vec<MonitorId> =
-            eventful.keys().filter(|id| self.asked.insert((place, **id))).copied().collect();
+            non_routine.keys().filter(|id| self.looked_up.insert((region, **id))).copied().collect();
         if ids.is_empty() {
             return Ok(());
         }
@@ -103,115 +103,115 @@ impl GroupReports {
         // A revision that is already failing needs no lookup, because its region state includes the
         // latest check.
         let failing = states::find_failing_in_region(tx, organisation_id, region_id, ids.clone()).await?;
-        let reported = self.by_place.get(&place);
-        let is_unknown = |id: &MonitorId| {
-            let questions =
-                reported.into_iter().flat_map(|it| it.range((*id, i64::MIN)..=(*id, i64::MAX)));
-            questions.map(|(question, _)| question).any(|question| !failing.contains(question))
+        let region_reports = self.by_region.get(&region);
+        let needs_lookup = |id: &MonitorId| {
+            let revisions =
+                region_reports.into_iter().flat_map(|reports| reports.range((*id, i64::MIN)..=(*id, i64::MAX)));
+            revisions.map(|(key, _)| key).any(|key| !failing.contains(key))
         };
 
-        let ids: Vec<MonitorId> = ids.into_iter().filter(is_unknown).collect();
+        let ids: Vec<MonitorId> = ids.into_iter().filter(needs_lookup).collect();
         if !ids.is_empty() {
-            let found = results::load_latest_slots(tx, organisation_id, region_id, ids).await?;
-            self.newest.entry(place).or_default().extend(found);
+            let latest_checks = results::load_latest_slots(tx, organisation_id, region_id, ids).await?;
+            self.previous_checks.entry(region).or_default().extend(latest_checks);
         }
         Ok(())
     }
 
     /// Evaluates the monitors whose state may have changed, and requests confirmation checks for
     /// monitors that have started failing.
-    pub(super) async fn correlate(
+    pub(super) async fn evaluate_monitors(
         mut self,
         tx: &mut Tx,
-        group_wait_ms: TimeDelta,
+        group_wait: TimeDelta,
         now: Timestamp,
     ) -> Result<(EvaluationSummary, ConfirmationStats), StoreError> {
-        let (mut summary, mut confirmed) = (EvaluationSummary::default(), ConfirmationStats::default());
+        let (mut summary, mut confirmation_stats) = (EvaluationSummary::default(), ConfirmationStats::default());
         let organisations: BTreeSet<OrganisationId> =
-            self.by_place.keys().map(|(id, _)| id).chain(self.late.keys()).copied().collect();
+            self.by_region.keys().map(|(id, _)| id).chain(self.outdated_history.keys()).copied().collect();
 
         for organisation_id in organisations {
-            let mut late = self.late.remove(&organisation_id).unwrap_or_default();
-            let locked = self.lock_changing(tx, organisation_id, now).await?;
+            let mut outdated = self.outdated_history.remove(&organisation_id).unwrap_or_default();
+            let locked = self.lock_monitors_to_evaluate(tx, organisation_id, now).await?;
 
             let mut monitors = Vec::new();
             if !locked.is_empty() {
                 monitors = evaluation::load(tx, organisation_id, locked).await?;
-                for one in &mut monitors {
-                    let reports = self.take(organisation_id, &one.snapshot.monitor);
-                    one.changes = evaluate(&mut one.snapshot, &reports, group_wait_ms, now);
-                    if let Some(changed) = one.changes.outdated_history {
-                        one.changes.outdated_history =
-                            changed.merge(late.remove(&one.snapshot.state.monitor_id));
+                for monitor in &mut monitors {
+                    let reports = self.take_reports(organisation_id, &monitor.snapshot.monitor);
+                    monitor.changes = evaluate(&mut monitor.snapshot, &reports, group_wait, now);
+                    if let Some(range) = monitor.changes.outdated_history {
+                        monitor.changes.outdated_history =
+                            range.merge(outdated.remove(&monitor.snapshot.state.monitor_id));
                     }
                 }
                 summary.merge(
-                    evaluation::apply(tx, organisation_id, &mut monitors, group_wait_ms, now)
+                    evaluation::apply(tx, organisation_id, &mut monitors, group_wait, now)
                         .await?,
                 );
             }
 
-            record::mark_outdated(tx, organisation_id, &late, record::MarkReason::Backlog, now).await?;
-            if let Some(answers) = self.answers.remove(&organisation_id) {
-                confirmed.completed +=
-                    confirmations::record_results(tx, organisation_id, &answers, now).await?;
+            record::mark_outdated(tx, organisation_id, &outdated, record::MarkReason::Backlog, now).await?;
+            if let Some(rounds) = self.confirmation_results.remove(&organisation_id) {
+                confirmation_stats.completed +=
+                    confirmations::record_results(tx, organisation_id, &rounds, now).await?;
             }
-            confirmed.add(confirm::request_checks(tx, organisation_id, &monitors, now).await?);
+            confirmation_stats.add(confirm::request_checks(tx, organisation_id, &monitors, now).await?);
         }
 
-        Ok((summary, confirmed))
+        Ok((summary, confirmation_stats))
     }
 
     /// Locks the monitors that the reports could affect, and returns those that need evaluating.
-    async fn lock_changing(
+    async fn lock_monitors_to_evaluate(
         &self,
         tx: &mut Tx,
         organisation_id: OrganisationId,
         now: Timestamp,
     ) -> Result<Vec<states::MonitorState>, StoreError> {
-        let (mut unsteady, mut by_region) = (BTreeSet::new(), Vec::new());
-        for ((organisation, region_id), questions) in &self.by_place {
+        let (mut candidates, mut by_region) = (BTreeSet::new(), Vec::new());
+        for ((organisation, region_id), reports) in &self.by_region {
             if *organisation != organisation_id {
                 continue;
             }
 
-            let place = (organisation_id, *region_id);
-            let eventful = self.eventful.get(&place).cloned().unwrap_or_default();
-            let plain: BTreeSet<MonitorId> = questions
+            let region = (organisation_id, *region_id);
+            let non_routine = self.non_routine.get(&region).cloned().unwrap_or_default();
+            let routine_ids: BTreeSet<MonitorId> = reports
                 .keys()
                 .map(|(monitor_id, _)| *monitor_id)
-                .filter(|id| !eventful.contains_key(id))
+                .filter(|id| !non_routine.contains_key(id))
                 .collect();
-            let plain = plain.into_iter().collect();
-            unsteady.extend(states::find_unsteady(tx, organisation_id, *region_id, plain, now).await?);
-            unsteady.extend(eventful.into_keys());
-            by_region.push((*region_id, questions));
+            let routine_ids = routine_ids.into_iter().collect();
+            candidates.extend(states::find_unsteady(tx, organisation_id, *region_id, routine_ids, now).await?);
+            candidates.extend(non_routine.into_keys());
+            by_region.push((*region_id, reports));
         }
 
-        if unsteady.is_empty() {
+        if candidates.is_empty() {
             return Ok(Vec::new());
         }
-        lasting::lock_changing(tx, organisation_id, unsteady.into_iter().collect(), by_region, now)
+        lasting::lock_and_apply_repeats(tx, organisation_id, candidates.into_iter().collect(), by_region, now)
             .await
     }
 
     /// Removes and returns each region's reports for the monitor's current revision.
-    fn take(
+    fn take_reports(
         &mut self,
         organisation_id: OrganisationId,
         monitor: &MonitorWithRegions,
     ) -> Vec<RegionReports> {
-        let question = (monitor.monitor_id, monitor.revision);
-        let regions = monitor.regions.iter().filter_map(|seat| seat.region_id);
+        let key = (monitor.monitor_id, monitor.revision);
+        let regions = monitor.regions.iter().filter_map(|vote| vote.region_id);
         let reports = regions.filter_map(|region_id| {
-            let place = (organisation_id, region_id);
-            let newest = self.newest.get(&place);
-            let eventful = self.eventful.get(&place);
+            let region = (organisation_id, region_id);
+            let previous_checks = self.previous_checks.get(&region);
+            let non_routine = self.non_routine.get(&region);
             Some(RegionReports {
                 region_id,
-                reports: self.by_place.get_mut(&place)?.remove(&question)?,
-                previous_check: newest.and_then(|all| all.get(&question)).copied(),
-                failing_agent: eventful.and_then(|all| all.get(&monitor.monitor_id)).cloned(),
+                reports: self.by_region.get_mut(&region)?.remove(&key)?,
+                previous_check: previous_checks.and_then(|checks| checks.get(&key)).copied(),
+                failing_agent: non_routine.and_then(|agents| agents.get(&monitor.monitor_id)).cloned(),
             })
         });
         reports.collect()

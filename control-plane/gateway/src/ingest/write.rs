@@ -1,9 +1,9 @@
 //! Inserts new batches from multiple agents. In the common case, all batches share the same SQL
 //! statements.
 
-use super::accept::accept;
-use super::reports::GroupReports;
-use super::sealed::Sealed;
+use super::accept::validate_rows;
+use super::reports::PendingReports;
+use super::sealed::VerifiedBatch;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::MAX_CLOCK_SKEW;
 use hyperverge_control_core::time::Timestamp;
@@ -14,70 +14,70 @@ use hyperverge_control_store::{StoreError, Tx, certificates};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// A batch, paired with the set version in which its agent's assignments last changed.
-type NewBatch<'a> = (&'a Sealed, Option<i64>);
+type NewBatch<'a> = (&'a VerifiedBatch, Option<i64>);
 /// Assignments keyed by organisation and region ID, and then by agent ID.
-type Assignments = BTreeMap<(OrganisationId, RegionId), HashMap<String, Vec<AgentAssignment>>>;
+type AssignmentsByRegion = BTreeMap<(OrganisationId, RegionId), HashMap<String, Vec<AgentAssignment>>>;
 
 /// Inserts the batches and returns the record stored for each. The caller must have locked their
 /// lanes.
-pub(super) async fn batches(
+pub(super) async fn insert_batches(
     tx: &mut Tx,
-    new: &[NewBatch<'_>],
-    reports: &mut GroupReports,
+    new_batches: &[NewBatch<'_>],
+    reports: &mut PendingReports,
     now: Timestamp,
 ) -> Result<Vec<Batch>, StoreError> {
-    if new.is_empty() {
+    if new_batches.is_empty() {
         return Ok(Vec::new());
     }
 
-    let latest = now.saturating_add(MAX_CLOCK_SKEW);
-    let (mut held, mut accepted) = (read_assignments(tx, new).await?, Vec::new());
-    for &(sealed, content_version) in new {
-        let source = &sealed.source;
-        let of_region = held.get_mut(&(source.organisation_id, source.region_id));
-        let own = of_region.and_then(|all| all.remove(&source.agent_id)).unwrap_or_default();
-        let rows = accept(tx, sealed, own, reports, now).await?;
+    let max_timestamp = now.saturating_add(MAX_CLOCK_SKEW);
+    let (mut by_region, mut accepted) = (load_assignments(tx, new_batches).await?, Vec::new());
+    for &(verified, content_version) in new_batches {
+        let source = &verified.source;
+        let region_assignments = by_region.get_mut(&(source.organisation_id, source.region_id));
+        let agent_assignments = region_assignments.and_then(|by_agent| by_agent.remove(&source.agent_id)).unwrap_or_default();
+        let rows = validate_rows(tx, verified, agent_assignments, reports, now).await?;
 
         // A rejected row leaves a gap, so its batch can't mark the agent's results as complete.
-        let through = complete_through(sealed, content_version).filter(|_| rows.refused == 0);
+        let watermark = complete_through(verified, content_version).filter(|_| rows.rejected == 0);
         let origin = Origin {
             organisation_id: source.organisation_id,
             region_id: source.region_id,
             agent_id: source.agent_id.clone(),
-            undated: sealed.stays_undated(),
+            undated: verified.lacks_timestamps(),
             received_at: now,
-            complete_through: through.map(|through| through.min(latest)),
+            complete_through: watermark.map(|watermark| watermark.min(max_timestamp)),
         };
         accepted.push((origin, rows));
     }
 
     // Load the previous checks before inserting the new results.
-    for (organisation_id, region_id) in held.into_keys() {
-        reports.read_newest(tx, organisation_id, region_id).await?;
+    for (organisation_id, region_id) in by_region.into_keys() {
+        reports.load_previous_checks(tx, organisation_id, region_id).await?;
     }
-    let rows: Vec<_> = accepted.iter().map(|(origin, it)| (origin, it.rows.as_slice())).collect();
+    let rows: Vec<_> = accepted.iter().map(|(origin, batch)| (origin, batch.rows.as_slice())).collect();
     let counts = results::insert_all(tx, &rows).await?;
 
-    let (mut records, mut reported) = (Vec::new(), Vec::new());
-    for (((sealed, _), (origin, accepted)), stored) in new.iter().zip(accepted).zip(counts) {
+    let (mut records, mut watermarks) = (Vec::new(), Vec::new());
+    for (((verified, _), (origin, accepted)), stored) in new_batches.iter().zip(accepted).zip(counts) {
         results::insert_missed(tx, &origin, &accepted.missed).await?;
         certificates::track_expiring(tx, origin.organisation_id, &accepted.rows, now).await?;
         let record = Batch {
-            lane: sealed.stored_lane(),
-            number: sealed.stored_number(),
-            payload_hash: sealed.payload_hash.to_vec(),
+            lane: verified.db_lane(),
+            number: verified.db_number(),
+            payload_hash: verified.payload_hash.to_vec(),
             stored: stored.cast_signed(),
             duplicates: (accepted.rows.len() as u64).saturating_sub(stored).cast_signed(),
-            refused: accepted.refused,
+            refused: accepted.rejected,
             complete_through: origin.complete_through,
         };
-        let agent_id = sealed.source.agent_id.as_str();
-        reported.extend(origin.complete_through.map(|through| (agent_id, through)));
+        let agent_id = verified.source.agent_id.as_str();
+        watermarks.extend(origin.complete_through.map(|watermark| (agent_id, watermark)));
         records.push((origin.organisation_id, agent_id, record));
-        reports.checks.add(origin, accepted.rows);
+        reports.stored_checks.add(origin, accepted.rows);
     }
 
-    agents::advance_complete_through(tx, &reported, latest).await?;
+    agents::advance_complete_through(tx, &watermarks, max_timestamp).await?;
     agents::insert_batches(tx, &records, now).await?;
     Ok(records.into_iter().map(|(_, _, record)| record).collect())
 }
@@ -86,26 +86,26 @@ pub(super) async fn batches(
 ///
 /// Returns `None` if the batch was produced under outdated assignments. Such a batch doesn't cover
 /// monitors added since then, which would wrongly be considered healthy.
-fn complete_through(sealed: &Sealed, content_version: Option<i64>) -> Option<Timestamp> {
-    let made_under = i64::try_from(sealed.batch.set_version).unwrap_or(0);
-    let is_present = content_version.is_none_or(|present| made_under >= present);
-    if is_present && !sealed.batch.undated { sealed.batch.complete_through_ms } else { None }
+fn complete_through(verified: &VerifiedBatch, content_version: Option<i64>) -> Option<Timestamp> {
+    let set_version = i64::try_from(verified.batch.set_version).unwrap_or(0);
+    let is_current = content_version.is_none_or(|current| set_version >= current);
+    if is_current && !verified.batch.undated { verified.batch.complete_through_ms } else { None }
         .map(Timestamp::from_millis)
 }
 
-async fn read_assignments(tx: &mut Tx, new: &[NewBatch<'_>]) -> Result<Assignments, StoreError> {
-    let mut named: BTreeMap<(OrganisationId, RegionId), BTreeSet<MonitorId>> = BTreeMap::new();
-    for (Sealed { source, batch, .. }, _) in new {
+async fn load_assignments(tx: &mut Tx, new_batches: &[NewBatch<'_>]) -> Result<AssignmentsByRegion, StoreError> {
+    let mut monitor_ids: BTreeMap<(OrganisationId, RegionId), BTreeSet<MonitorId>> = BTreeMap::new();
+    for (VerifiedBatch { source, batch, .. }, _) in new_batches {
         let rows = batch.rows.iter().map(|row| &row.monitor_id);
         let missed = batch.missed.iter().map(|range| &range.monitor_id);
         let ids = rows.chain(missed).filter_map(|id| MonitorId::from_slice(id).ok());
-        named.entry((source.organisation_id, source.region_id)).or_default().extend(ids);
+        monitor_ids.entry((source.organisation_id, source.region_id)).or_default().extend(ids);
     }
 
-    let mut held = Assignments::new();
-    for (place @ (organisation_id, region_id), ids) in named {
+    let mut by_region = AssignmentsByRegion::new();
+    for (region @ (organisation_id, region_id), ids) in monitor_ids {
         let ids = Vec::from_iter(ids);
-        held.insert(place, assignments::load_by_agent(tx, organisation_id, region_id, ids).await?);
+        by_region.insert(region, assignments::load_by_agent(tx, organisation_id, region_id, ids).await?);
     }
-    Ok(held)
+    Ok(by_region)
 }

@@ -10,12 +10,12 @@ use prost::Message;
 ///
 /// Only explicitly configured addresses are included, because the addresses that the agent already
 /// uses are more reliable than a guess.
-pub(super) fn statement(settings: &Settings, keys: &Keys, agent_id: &str) -> Body {
+pub(super) fn signed_frame(settings: &Settings, keys: &Keys, agent_id: &str) -> Body {
     let url = (!settings.server.is_url_guessed).then(|| settings.server.public_url.clone());
-    let is_known = url.is_some() || !settings.link.advertise.is_empty();
+    let is_configured = url.is_some() || !settings.link.advertise.is_empty();
     let statement = Addresses {
         agent_id: hex::decode(agent_id).unwrap_or_default().into(),
-        addresses: if is_known { settings.advertised_addresses() } else { Vec::new() },
+        addresses: if is_configured { settings.advertised_addresses() } else { Vec::new() },
         url,
         link_keys: keys
             .public_keys(KeyKind::Link)

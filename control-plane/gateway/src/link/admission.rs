@@ -1,7 +1,7 @@
 //! Starts a session in response to a `Hello`, or rejects the agent.
 
 use super::{agent_keys, ahead, refusal};
-use crate::limits::TRANSACTION_ATTEMPTS;
+use crate::limits::MAX_TRANSACTION_ATTEMPTS;
 use crate::quarantine::quarantine;
 use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
@@ -17,7 +17,7 @@ use uuid::Uuid;
 
 /// An agent whose new session has been recorded in the database.
 #[derive(Debug)]
-pub(super) struct Admitted {
+pub(super) struct AdmittedAgent {
     pub(super) boot: Option<HostBoot>,
     pub(super) agent: Agent,
     pub(super) session_id: AgentSessionId,
@@ -30,11 +30,11 @@ pub(super) async fn admit(
     shared: &Shared,
     key: &VerifyingKey,
     hello: &Hello,
-) -> Result<Result<Admitted, Refusal>, StoreError> {
+) -> Result<Result<AdmittedAgent, Refusal>, StoreError> {
     let mut attempt = 1;
     loop {
         match try_admit(shared, key, hello).await {
-            Err(error) if error.is_transient() && attempt < TRANSACTION_ATTEMPTS => attempt += 1,
+            Err(error) if error.is_transient() && attempt < MAX_TRANSACTION_ATTEMPTS => attempt += 1,
             other => return other,
         }
     }
@@ -44,34 +44,34 @@ async fn try_admit(
     shared: &Shared,
     key: &VerifyingKey,
     hello: &Hello,
-) -> Result<Result<Admitted, Refusal>, StoreError> {
+) -> Result<Result<AdmittedAgent, Refusal>, StoreError> {
     let store = &shared.store;
     // Look up the agent first, so that unknown keys are rejected without a write transaction.
-    let agent = match agent_keys::identify(store, key).await? {
+    let agent = match agent_keys::authenticate(store, key).await? {
         Ok(agent) => agent,
-        Err(refusal) => return Ok(Err(refusal)),
+        Err(rejection) => return Ok(Err(rejection)),
     };
-    let served = agent_keys::require_served(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
-    if let Err(refusal) = served {
-        return Ok(Err(refusal));
+    let key_check = agent_keys::require_active_key(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
+    if let Err(rejection) = key_check {
+        return Ok(Err(rejection));
     }
 
     let id = agent.id.clone();
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
-    let ahead = ahead::follow(&mut tx, agent.organisation_id, &id, hello).await?;
+    let divergence = ahead::reconcile(&mut tx, agent.organisation_id, &id, hello).await?;
 
-    let before = agents::lock_processes(&mut tx, agent.organisation_id, &id).await?;
-    let processes = before.after_hello(Uuid::from_slice(&hello.process_id).unwrap_or_default());
+    let previous_processes = agents::lock_processes(&mut tx, agent.organisation_id, &id).await?;
+    let processes = previous_processes.after_hello(Uuid::from_slice(&hello.process_id).unwrap_or_default());
     if processes.is_key_shared() {
         let reason = "two processes connect with its key in turns";
         quarantine(&mut tx, agent.organisation_id, &id, reason).await?;
         tx.commit().await?;
-        return Ok(Err(refusal::barred(AgentState::Quarantined, Some(reason))));
+        return Ok(Err(refusal::for_agent_state(AgentState::Quarantined, Some(reason))));
     }
 
     let session_id = clock::new_id();
-    let said = agents::AgentHello {
+    let session_info = agents::AgentHello {
         session_id,
         processes,
         version: &hello.version,
@@ -79,28 +79,28 @@ async fn try_admit(
         capabilities: &hello.capabilities,
         wall_skew: Timestamp::from_millis(hello.wall_time_ms).saturating_since(now),
     };
-    if !agents::start_session(&mut tx, agent.organisation_id, &id, &said, now).await? {
+    if !agents::start_session(&mut tx, agent.organisation_id, &id, &session_info, now).await? {
         // The agent was revoked or quarantined after the first query.
         let code = RefusalCode::NotEnrolled;
         return Ok(Err(refusal::fatal(code, "this agent may not take part any more")));
     }
 
-    if processes.newest != before.newest {
+    if processes.newest != previous_processes.newest {
         assignments::mark_rejections_stale(&mut tx, agent.organisation_id, &id).await?;
     }
 
-    let marks = agents::lane_cursors(&mut tx, agent.organisation_id, &id).await?;
+    let lane_positions = agents::lane_cursors(&mut tx, agent.organisation_id, &id).await?;
     tx.commit().await?;
-    ahead.log(&id);
-    Ok(Ok(Admitted { boot: None, agent, session_id, lanes: lane_states(&marks) }))
+    divergence.log(&id);
+    Ok(Ok(AdmittedAgent { boot: None, agent, session_id, lanes: lane_states(&lane_positions) }))
 }
 
-fn lane_states(marks: &[LaneCursor]) -> Vec<LaneState> {
-    let next = |lane: Lane| {
-        let mark = marks.iter().find(|mark| mark.lane == i64::from(i32::from(lane)));
-        mark.map_or(1, |mark| u64::try_from(mark.next_number).unwrap_or(1))
+fn lane_states(positions: &[LaneCursor]) -> Vec<LaneState> {
+    let next_number = |lane: Lane| {
+        let position = positions.iter().find(|position| position.lane == i64::from(i32::from(lane)));
+        position.map_or(1, |position| u64::try_from(position.next_number).unwrap_or(1))
     };
     [Lane::Live, Lane::Backlog]
-        .map(|lane| LaneState { lane: lane.into(), next_number: next(lane), waiting_batches: 0 })
+        .map(|lane| LaneState { lane: lane.into(), next_number: next_number(lane), waiting_batches: 0 })
         .to_vec()
 }

@@ -15,7 +15,7 @@ use prost::Message;
 /// Returns the agent that owns `key`, or a rejection if the agent isn't allowed to connect.
 ///
 /// The first use of an announced key completes the rotation and invalidates the previous key.
-pub(super) async fn identify(
+pub(super) async fn authenticate(
     store: &Store,
     key: &VerifyingKey,
 ) -> Result<Result<Agent, Refusal>, StoreError> {
@@ -24,8 +24,8 @@ pub(super) async fn identify(
         let message = "this key is not enrolled; enrol it with a token";
         return Ok(Err(refusal::fatal(RefusalCode::NotEnrolled, message)));
     };
-    if let Some(refusal) = judge(&agent, key) {
-        return Ok(Err(refusal));
+    if let Some(rejection) = rejection_for_key(&agent, key) {
+        return Ok(Err(rejection));
     }
 
     if agent.public_key != key.as_bytes() {
@@ -39,20 +39,20 @@ pub(super) async fn identify(
 
 /// Returns a rejection if the agent is no longer enrolled or has replaced `key`, which must be one
 /// of its current or former keys.
-pub(super) fn judge(agent: &Agent, key: &VerifyingKey) -> Option<Refusal> {
+pub(super) fn rejection_for_key(agent: &Agent, key: &VerifyingKey) -> Option<Refusal> {
     if agent.state != AgentState::Enrolled {
-        return Some(refusal::barred(agent.state, agent.state_reason.as_deref()));
+        return Some(refusal::for_agent_state(agent.state, agent.state_reason.as_deref()));
     }
-    let is_next = agent.next_key_id == Some(Fingerprint::from_key(key).to_string());
+    let is_next_key = agent.next_key_id == Some(Fingerprint::from_key(key).to_string());
     let message = "this agent has changed its key, so this one is invalid";
-    (agent.public_key != key.as_bytes() && !is_next)
+    (agent.public_key != key.as_bytes() && !is_next_key)
         .then(|| refusal::fatal(RefusalCode::NotEnrolled, message))
 }
 
 /// Rejects an agent that trusts only retired control plane keys of the given kind.
 ///
 /// Such an agent would appear healthy, but would reject every assignment set or fail to reconnect.
-pub(super) fn require_served(
+pub(super) fn require_active_key(
     keys: &Keys,
     kind: KeyKind,
     trusted: &Fingerprints,
@@ -68,15 +68,15 @@ pub(super) fn require_served(
 }
 
 /// Stores the key that an agent is rotating to. The announcement must be signed with the new key.
-pub(super) async fn announce(
+pub(super) async fn store_next_key(
     store: &Store,
     agent: &Agent,
     envelope: &Envelope,
 ) -> Result<Result<(), Refusal>, StoreError> {
-    let malformed = |rule| Ok(Err(refusal::malformed(&FieldProblem::new("next_key", rule))));
+    let malformed = |message| Ok(Err(refusal::malformed(&FieldProblem::new("next_key", message))));
     let statement = NextKey::decode(envelope.payload.clone()).ok();
-    let statement = statement.filter(|it| hex::encode(&it.agent_id) == agent.id);
-    let key = statement.and_then(|it| identity::public_key(&it.public_key).ok());
+    let statement = statement.filter(|next_key| hex::encode(&next_key.agent_id) == agent.id);
+    let key = statement.and_then(|next_key| identity::public_key(&next_key.public_key).ok());
     let Some(key) = key.filter(|key| envelope::open(Purpose::NextKey, envelope, key).is_ok())
     else {
         return malformed("must name this agent, and be signed with the next key");
@@ -84,8 +84,8 @@ pub(super) async fn announce(
 
     let key_id = Fingerprint::from_key(&key).to_string();
     let mut tx = store.begin().await?;
-    let holder = agents::find_by_key(&mut tx, &key_id).await?;
-    if holder.is_some_and(|it| it.id != agent.id || it.next_key_id.as_ref() != Some(&key_id)) {
+    let owner = agents::find_by_key(&mut tx, &key_id).await?;
+    if owner.is_some_and(|owner| owner.id != agent.id || owner.next_key_id.as_ref() != Some(&key_id)) {
         return malformed("must be a new key");
     }
 

@@ -14,15 +14,15 @@ use hyperverge_protocol::wire::{Hello, Lane};
 
 /// The ways in which an agent's state is ahead of the database.
 #[derive(Debug, Default)]
-pub(super) struct Ahead {
-    lost: Vec<Lost>,
+pub(super) struct Divergence {
+    lost_batches: Vec<LostBatches>,
     /// The version of the agent's assignment set, if it is newer than any in the database.
     set_version: Option<u64>,
 }
 
 /// An inclusive range of batch numbers that neither the agent nor the database has.
 #[derive(Debug)]
-struct Lost {
+struct LostBatches {
     lane: Lane,
     from: i64,
     to: i64,
@@ -33,38 +33,38 @@ struct Lost {
 ///
 /// Call this first in the transaction to match the lock order used by ingest: the lane, then the
 /// agent.
-pub(super) async fn follow(
+pub(super) async fn reconcile(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     agent_id: &str,
     hello: &Hello,
-) -> Result<Ahead, StoreError> {
-    let mut ahead = Ahead::default();
-    for mark in agents::lane_cursors(tx, organisation_id, agent_id).await? {
-        let said = hello.lanes.iter().find(|said| i64::from(said.lane) == mark.lane);
-        let Some(said) = said else { continue };
-        let next = i64::try_from(said.next_number).unwrap_or(0);
-        if next > mark.next_number
-            && agents::advance_lane(tx, organisation_id, agent_id, mark.lane, next).await?
+) -> Result<Divergence, StoreError> {
+    let mut divergence = Divergence::default();
+    for stored in agents::lane_cursors(tx, organisation_id, agent_id).await? {
+        let reported = hello.lanes.iter().find(|reported| i64::from(reported.lane) == stored.lane);
+        let Some(reported) = reported else { continue };
+        let next = i64::try_from(reported.next_number).unwrap_or(0);
+        if next > stored.next_number
+            && agents::advance_lane(tx, organisation_id, agent_id, stored.lane, next).await?
         {
-            ahead.lost.push(Lost { lane: said.lane(), from: mark.next_number, to: next - 1 });
+            divergence.lost_batches.push(LostBatches { lane: reported.lane(), from: stored.next_number, to: next - 1 });
         }
     }
 
-    let held = i64::try_from(hello.set_version).unwrap_or(0);
-    if assignments::invalidate_set(tx, organisation_id, agent_id, held).await? {
-        ahead.set_version = Some(hello.set_version);
+    let agent_version = i64::try_from(hello.set_version).unwrap_or(0);
+    if assignments::invalidate_set(tx, organisation_id, agent_id, agent_version).await? {
+        divergence.set_version = Some(hello.set_version);
     }
-    Ok(ahead)
+    Ok(divergence)
 }
 
-impl Ahead {
+impl Divergence {
     /// Logs any lost batches or unknown assignment set. Call this after the commit.
     pub(super) fn log(&self, agent: &str) {
-        for Lost { lane, from, to } in &self.lost {
+        for LostBatches { lane, from, to } in &self.lost_batches {
             warn!(
                 agent,
-                lane = word(*lane),
+                lane = lane_name(*lane),
                 from,
                 to,
                 "batches are lost: the database was restored from a backup, or the agent lost \
@@ -82,7 +82,7 @@ impl Ahead {
     }
 }
 
-fn word(lane: Lane) -> &'static str {
+fn lane_name(lane: Lane) -> &'static str {
     match lane {
         Lane::Live => "live",
         Lane::Backlog => "backlog",

@@ -1,17 +1,17 @@
 //! Handles the opening frames of a connection: an enrolment request, a `Hello`, a key rotation or a
 //! status query from `doctor`.
 
-use super::admission::{self, Admitted};
+use super::admission::{self, AdmittedAgent};
 use super::agent_keys;
 use super::connection::Connection;
 use super::endpoint::Gateway;
-use super::enrolment::{self, Outcome};
+use super::enrolment::{self, EnrolmentOutcome};
 use super::frames::{self, ReadError, Reader, Writer};
 use super::input;
 use super::refusal;
-use super::registry::{Ending, Line};
-use super::session::{self, End, Session};
-use crate::limits::{FAREWELL, FIRST_FRAME, HEARTBEAT_INTERVAL};
+use super::registry::{EvictionReason, SessionSignals};
+use super::session::{self, CloseReason, Session};
+use crate::limits::{CLOSE_TIMEOUT, FIRST_FRAME_TIMEOUT, HEARTBEAT_INTERVAL};
 use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
@@ -33,183 +33,183 @@ use tokio_util::sync::CancellationToken;
 
 /// Serves a connection from the end of its handshake until it closes. Releases `permit` once the
 /// agent is admitted.
-pub(super) async fn receive(
+pub(super) async fn serve_connection(
     gateway: &Gateway,
     connection: Connection,
-    pending: OwnedSemaphorePermit,
+    permit: OwnedSemaphorePermit,
     stop: &CancellationToken,
 ) {
     let Connection { key, address, mut recv, mut send, quic } = connection;
     let agent = Fingerprint::from_key(&key);
 
-    let end = match first_frame(gateway, address, &key, &mut send, &mut recv, stop).await {
+    let end = match wait_for_hello(gateway, address, &key, &mut send, &mut recv, stop).await {
         Err(end) => end,
         Ok(hello) => match admit(gateway, &key, &hello).await {
             Err(end) => end,
             Ok(admitted) => {
-                drop(pending);
+                drop(permit);
                 let end;
-                (end, send) = welcomed(gateway, key, &hello, &admitted, send, recv, stop).await;
+                (end, send) = run_session(gateway, key, &hello, &admitted, send, recv, stop).await;
                 end
             }
         },
     };
 
     debug!(agent = agent.short(), %end, "connection ends");
-    part(gateway, quic, send, &end).await;
+    close_connection(gateway, quic, send, &end).await;
 }
 
 /// Handles enrolment requests until a `Hello` arrives. An agent normally enrols only once.
-async fn first_frame(
+async fn wait_for_hello(
     gateway: &Gateway,
     address: IpAddr,
     key: &VerifyingKey,
     send: &mut Writer,
     recv: &mut Reader,
     stop: &CancellationToken,
-) -> Result<Hello, End> {
+) -> Result<Hello, CloseReason> {
     loop {
         let frame = tokio::select! {
-            () = stop.cancelled() => return Err(End::Stopping),
-            frame = tokio::time::timeout(FIRST_FRAME, frames::read(recv)) => frame,
+            () = stop.cancelled() => return Err(CloseReason::Shutdown),
+            frame = tokio::time::timeout(FIRST_FRAME_TIMEOUT, frames::read(recv)) => frame,
         };
         let body = match frame {
             Ok(Ok(body)) => body,
-            Ok(Err(error)) => return Err(not_begun(&error)),
-            Err(_) => return Err(End::Silent),
+            Ok(Err(error)) => return Err(close_reason_for(&error)),
+            Err(_) => return Err(CloseReason::IdleTimeout),
         };
 
         match body {
             agent_frame::Body::Hello(hello) => return Ok(hello),
             agent_frame::Body::Enroll(request) => {
-                let enrolled = enroll(gateway, key, &request, address).await?;
-                send.write(Body::Enrolled(enrolled)).await?;
+                let response = handle_enrolment(gateway, key, &request, address).await?;
+                send.write(Body::Enrolled(response)).await?;
             }
             agent_frame::Body::Standing(request) => {
-                let agent = standing(gateway, key, request.is_enrolling).await?;
-                send.write(Body::Enrolled(enrolled(&agent.id, agent.region))).await?;
-                return Err(End::Left("it only asked for its standing".into()));
+                let agent = check_agent_status(gateway, key, request.is_enrolling).await?;
+                send.write(Body::Enrolled(enrolled_response(&agent.id, agent.region))).await?;
+                return Err(CloseReason::Disconnected("it only asked for its standing".into()));
             }
             agent_frame::Body::NextKey(envelope) => {
-                let agent = standing(gateway, key, false).await?;
-                let announced = agent_keys::announce(&gateway.shared.store, &agent, &envelope);
-                announced.await?.map_err(End::Refused)?;
-                send.write(Body::Enrolled(enrolled(&agent.id, agent.region))).await?;
-                return Err(End::Left("it only announced its next key".into()));
+                let agent = check_agent_status(gateway, key, false).await?;
+                let store_key = agent_keys::store_next_key(&gateway.shared.store, &agent, &envelope);
+                store_key.await?.map_err(CloseReason::Rejected)?;
+                send.write(Body::Enrolled(enrolled_response(&agent.id, agent.region))).await?;
+                return Err(CloseReason::Disconnected("it only announced its next key".into()));
             }
             _ => {
                 let problem = FieldProblem::new("frame", "must be enroll or hello at first");
-                return Err(End::Refused(refusal::malformed(&problem)));
+                return Err(CloseReason::Rejected(refusal::malformed(&problem)));
             }
         }
     }
 }
 
-fn not_begun(error: &ReadError) -> End {
-    match refusal::unreadable(error) {
-        Some(refusal) => End::Refused(refusal),
-        None => End::Left(error.to_string()),
+fn close_reason_for(error: &ReadError) -> CloseReason {
+    match refusal::for_read_error(error) {
+        Some(rejection) => CloseReason::Rejected(rejection),
+        None => CloseReason::Disconnected(error.to_string()),
     }
 }
 
 /// Returns the agent that owns `key`, or the reason why it can't currently start a session.
-async fn standing(gateway: &Gateway, key: &VerifyingKey, is_enrolling: bool) -> Result<Agent, End> {
-    if gateway.contact.is_lost() {
-        return Err(End::Ordered(Ending::CutOff));
+async fn check_agent_status(gateway: &Gateway, key: &VerifyingKey, is_enrolling: bool) -> Result<Agent, CloseReason> {
+    if gateway.db_health.is_unreachable() {
+        return Err(CloseReason::Evicted(EvictionReason::DatabaseUnreachable));
     }
 
     let shared = &gateway.shared;
-    let agent = agent_keys::identify(&shared.store, key).await?.map_err(End::Refused)?;
+    let agent = agent_keys::authenticate(&shared.store, key).await?.map_err(CloseReason::Rejected)?;
     if !is_enrolling {
-        let served =
-            agent_keys::require_served(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
-        served.map_err(End::Refused)?;
+        let key_check =
+            agent_keys::require_active_key(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
+        key_check.map_err(CloseReason::Rejected)?;
     }
     Ok(agent)
 }
 
-fn enrolled(agent_id: &str, region: String) -> Enrolled {
+fn enrolled_response(agent_id: &str, region: String) -> Enrolled {
     Enrolled { agent_id: hex::decode(agent_id).unwrap_or_default().into(), region }
 }
 
-async fn enroll(
+async fn handle_enrolment(
     gateway: &Gateway,
     key: &VerifyingKey,
     request: &EnrollRequest,
     address: IpAddr,
-) -> Result<Enrolled, End> {
+) -> Result<Enrolled, CloseReason> {
     let shared = &gateway.shared;
     let enrolments = &shared.metrics.enrollments_total;
-    let count = |result: Enrolment| enrolments.with_label_values(&[result]).inc();
+    let record_result = |result: Enrolment| enrolments.with_label_values(&[result]).inc();
 
-    if let Err(problem) = input::check_enroll(request) {
-        count(Enrolment::Malformed);
-        return Err(End::Refused(refusal::malformed(&problem)));
+    if let Err(problem) = input::validate_enroll(request) {
+        record_result(Enrolment::Malformed);
+        return Err(CloseReason::Rejected(refusal::malformed(&problem)));
     }
-    if let Some(wait) = gateway.unknown_tokens.wait(address, clock::monotonic()) {
-        count(Enrolment::Throttled);
+    if let Some(retry_after) = gateway.token_throttle.retry_after(address, clock::monotonic()) {
+        record_result(Enrolment::Throttled);
         let message = "too many unknown tokens came from this address; wait";
-        return Err(End::Refused(refusal::busy(message, wait)));
+        return Err(CloseReason::Rejected(refusal::busy(message, retry_after)));
     }
 
     match enrolment::enroll(&shared.store, key, request).await? {
-        Outcome::Enrolled { agent_id, region, new } => {
-            count(if new { Enrolment::Enrolled } else { Enrolment::Again });
-            if new {
+        EnrolmentOutcome::Enrolled { agent_id, region, is_new } => {
+            record_result(if is_new { Enrolment::Enrolled } else { Enrolment::Again });
+            if is_new {
                 info!(agent = agent_id, region, "agent enrolled");
                 shared.wake.planner.notify_one();
             }
-            Ok(enrolled(&agent_id, region))
+            Ok(enrolled_response(&agent_id, region))
         }
-        Outcome::Refused(refusal) => {
-            count(Enrolment::Refused);
-            if refusal.code() == RefusalCode::TokenUnknown {
-                gateway.unknown_tokens.count(address, clock::monotonic());
+        EnrolmentOutcome::Rejected(rejection) => {
+            record_result(Enrolment::Refused);
+            if rejection.code() == RefusalCode::TokenUnknown {
+                gateway.token_throttle.record_failure(address, clock::monotonic());
             }
-            Err(End::Refused(refusal))
+            Err(CloseReason::Rejected(rejection))
         }
     }
 }
 
-async fn admit(gateway: &Gateway, key: &VerifyingKey, hello: &Hello) -> Result<Admitted, End> {
-    if let Err(problem) = input::check_hello(hello) {
-        return Err(End::Refused(refusal::malformed(&problem)));
+async fn admit(gateway: &Gateway, key: &VerifyingKey, hello: &Hello) -> Result<AdmittedAgent, CloseReason> {
+    if let Err(problem) = input::validate_hello(hello) {
+        return Err(CloseReason::Rejected(refusal::malformed(&problem)));
     }
     if gateway.registry.len() >= gateway.shared.settings().limits.sessions as usize {
-        let wait = Duration::from_secs(30);
-        return Err(End::Refused(refusal::busy(
+        let retry_after = Duration::from_secs(30);
+        return Err(CloseReason::Rejected(refusal::busy(
             "this gateway has reached its session limit",
-            wait,
+            retry_after,
         )));
     }
 
     // Read the clock first, because admission may block on the database.
-    let boot = HostBoot::from_hello(hello, gateway.clock.now_ms());
-    let admitted = admission::admit(&gateway.shared, key, hello).await?.map_err(End::Refused)?;
-    Ok(Admitted { boot, ..admitted })
+    let boot = HostBoot::from_hello(hello, gateway.clock.now());
+    let admitted = admission::admit(&gateway.shared, key, hello).await?.map_err(CloseReason::Rejected)?;
+    Ok(AdmittedAgent { boot, ..admitted })
 }
 
-async fn welcomed(
+async fn run_session(
     gateway: &Gateway,
     key: VerifyingKey,
     hello: &Hello,
-    admitted: &Admitted,
+    admitted: &AdmittedAgent,
     mut send: Writer,
     recv: Reader,
     stop: &CancellationToken,
-) -> (End, Writer) {
+) -> (CloseReason, Writer) {
     let agent = &admitted.agent;
     let session_id = admitted.session_id;
-    let (presence, line) = Presence::begin(gateway, admitted, &key);
+    let (guard, signals) = SessionGuard::register(gateway, admitted, &key);
     info!(agent = agent.id, region = agent.region, version = hello.version, "agent connected");
 
     let set_version = i64::try_from(hello.set_version).unwrap_or(i64::MAX);
     if set_version > 0 {
-        gateway.registry.note(&agent.id, session_id, |r| r.accepted_set = Some(set_version));
+        gateway.registry.update_report(&agent.id, session_id, |report| report.accepted_set = Some(set_version));
     }
 
     let welcome = Welcome {
-        control_time_ms: gateway.clock.now_ms().as_millis(),
+        control_time_ms: gateway.clock.now().as_millis(),
         boot_time_ms: hello.boot_time_ms,
         lanes: admitted.lanes.clone(),
         region: agent.region.clone(),
@@ -218,51 +218,51 @@ async fn welcomed(
         capabilities: vec![KEYS_CAPABILITY.to_owned(), LEAVING_CAPABILITY.to_owned()],
     };
     let outcome = match send.write(Body::Welcome(welcome)).await {
-        Err(error) => (End::from(error), send),
+        Err(error) => (CloseReason::from(error), send),
         Ok(()) => {
             // Wake the poll loop so that the new session gets its assignment set immediately.
             gateway.shared.wake.gateway.notify_one();
             // Replan, because the agent may have been offline or may have gained capabilities.
             gateway.shared.wake.planner.notify_one();
-            let session = Session::new(gateway, admitted, key, line, send, hello);
+            let session = Session::new(gateway, admitted, key, signals, send, hello);
             session.run(recv, stop).await
         }
     };
 
-    drop(presence);
+    drop(guard);
     info!(agent = agent.id, end = %outcome.0, "agent disconnected");
     outcome
 }
 
 /// Keeps a session registered and counted in the metrics until dropped.
-struct Presence<'g> {
+struct SessionGuard<'g> {
     gateway: &'g Gateway,
-    admitted: &'g Admitted,
+    admitted: &'g AdmittedAgent,
 }
 
-impl<'g> Presence<'g> {
-    fn begin(gateway: &'g Gateway, admitted: &'g Admitted, key: &VerifyingKey) -> (Self, Line) {
+impl<'g> SessionGuard<'g> {
+    fn register(gateway: &'g Gateway, admitted: &'g AdmittedAgent, key: &VerifyingKey) -> (Self, SessionSignals) {
         let agent = &admitted.agent;
         let key_id = Fingerprint::from_key(key).to_string();
-        let line =
-            gateway.registry.join(&agent.id, key_id, agent.organisation_id, admitted.session_id);
+        let signals =
+            gateway.registry.register(&agent.id, key_id, agent.organisation_id, admitted.session_id);
         gateway.shared.metrics.link_agents_connected.inc();
-        (Self { gateway, admitted }, line)
+        (Self { gateway, admitted }, signals)
     }
 }
 
-impl Drop for Presence<'_> {
+impl Drop for SessionGuard<'_> {
     fn drop(&mut self) {
-        self.gateway.registry.leave(&self.admitted.agent.id, self.admitted.session_id);
+        self.gateway.registry.unregister(&self.admitted.agent.id, self.admitted.session_id);
         self.gateway.shared.metrics.link_agents_connected.dec();
     }
 }
 
 /// Sends the close reason, waits for it to be delivered, and closes the connection.
-async fn part(gateway: &Gateway, quic: Option<quinn::Connection>, mut send: Writer, end: &End) {
-    let (refusal, code, reason) = session::farewell(end);
-    if let Some(refusal) = refusal {
-        tell(gateway, &mut send, refusal).await;
+async fn close_connection(gateway: &Gateway, quic: Option<quinn::Connection>, mut send: Writer, end: &CloseReason) {
+    let (rejection, code, reason) = session::close_details(end);
+    if let Some(rejection) = rejection {
+        send_rejection(gateway, &mut send, rejection).await;
     }
     send.finish().await;
     if let Some(connection) = quic {
@@ -270,10 +270,10 @@ async fn part(gateway: &Gateway, quic: Option<quinn::Connection>, mut send: Writ
     }
 }
 
-async fn tell(gateway: &Gateway, send: &mut Writer, refusal: Refusal) {
-    gateway.count_refusal(&refusal);
-    let written = tokio::time::timeout(FAREWELL, send.write(Body::Refusal(refusal)));
-    if !matches!(written.await, Ok(Ok(()))) {
+async fn send_rejection(gateway: &Gateway, send: &mut Writer, rejection: Refusal) {
+    gateway.count_rejection(&rejection);
+    let write = tokio::time::timeout(CLOSE_TIMEOUT, send.write(Body::Refusal(rejection)));
+    if !matches!(write.await, Ok(Ok(()))) {
         debug!("a refusal could not be delivered");
     }
 }

@@ -21,22 +21,22 @@ impl ControlClock {
     /// Creates a clock that is synchronised with the database.
     pub(super) async fn new(store: &Store) -> Result<Self, StoreError> {
         let clock = Self { origin: clock::monotonic(), offset_ms: AtomicI64::new(0) };
-        clock.look(store).await?;
+        clock.sync(store).await?;
         Ok(clock)
     }
 
     /// Resynchronises with the database, assuming that it read its clock halfway through the query.
-    pub(super) async fn look(&self, store: &Store) -> Result<(), StoreError> {
+    pub(super) async fn sync(&self, store: &Store) -> Result<(), StoreError> {
         let mut tx = store.read().await?;
-        let before = self.elapsed_us();
+        let start_us = self.elapsed_us();
         let now_ms = tx.now().await?;
-        let middle_us = i64::midpoint(before, self.elapsed_us());
-        self.offset_ms.store(now_ms.as_millis() - middle_us / 1_000, Ordering::Relaxed);
+        let midpoint_us = i64::midpoint(start_us, self.elapsed_us());
+        self.offset_ms.store(now_ms.as_millis() - midpoint_us / 1_000, Ordering::Relaxed);
         Ok(())
     }
 
     /// Returns the current control plane time.
-    pub(super) fn now_ms(&self) -> Timestamp {
+    pub(super) fn now(&self) -> Timestamp {
         Timestamp::from_millis(self.offset_ms.load(Ordering::Relaxed) + self.elapsed_us() / 1_000)
     }
 

@@ -2,7 +2,7 @@
 
 use super::frames::{Reader, Writer};
 use super::tls;
-use crate::limits::FIRST_FRAME;
+use crate::limits::FIRST_FRAME_TIMEOUT;
 use ed25519_dalek::VerifyingKey;
 use futures_util::FutureExt;
 use hyperverge_tunnel::{Stream, websocket};
@@ -22,13 +22,13 @@ pub(super) struct Connection {
 
 impl Connection {
     /// Waits for the peer to open its stream on a QUIC connection.
-    pub(super) async fn of_quic(connection: quinn::Connection) -> Option<Self> {
+    pub(super) async fn from_quic(connection: quinn::Connection) -> Option<Self> {
         let Some(key) = tls::quic_peer_key(&connection) else {
             connection.close(VarInt::from_u32(0), b"no raw public key was shown");
             return None;
         };
 
-        let accepted = tokio::time::timeout(FIRST_FRAME, connection.accept_bi()).await;
+        let accepted = tokio::time::timeout(FIRST_FRAME_TIMEOUT, connection.accept_bi()).await;
         let Ok(Ok((send, recv))) = accepted else {
             connection.close(VarInt::from_u32(0), b"no stream was opened in time");
             return None;
@@ -45,7 +45,7 @@ impl Connection {
     }
 
     /// Performs the TLS handshake inside a WebSocket.
-    pub(super) async fn of_websocket(
+    pub(super) async fn from_websocket(
         upgraded: impl Stream,
         address: IpAddr,
         tls: &TlsAcceptor,

@@ -6,14 +6,14 @@
 
 use super::clock::ControlClock;
 use super::connection::Connection;
-use super::contact::Contact;
-use super::entrance::{Entrance, Upgrade};
-use super::registry::{Ending, Registry};
-use super::throttle::UnknownTokens;
+use super::contact::DatabaseHealth;
+use super::entrance::{WebSocketAcceptor, PendingUpgrade};
+use super::registry::{EvictionReason, Registry};
+use super::throttle::TokenThrottle;
 use super::tls::{self, TlsSetupError};
-use super::{Submit, arrival, reset, rounds};
+use super::{SubmitFn, arrival, reset, rounds};
 use crate::limits::{
-    FIRST_FRAME, GATEWAY_POLL, LINK_IDLE, PENDING_SESSIONS, RETRY_ABOVE, SHUTDOWN,
+    FIRST_FRAME_TIMEOUT, GATEWAY_POLL_INTERVAL, LINK_IDLE_TIMEOUT, MAX_PENDING_SESSIONS, ADDRESS_VALIDATION_THRESHOLD, SHUTDOWN_TIMEOUT,
 };
 use futures_util::future::BoxFuture;
 use hyper_util::rt::TokioIo;
@@ -34,17 +34,17 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 /// Maximum number of streams per connection. A session needs only one.
-const STREAMS: u32 = 1;
+const MAX_STREAMS: u32 = 1;
 const STREAM_WINDOW: u32 = 256 * 1024;
 const CONNECTION_WINDOW: u32 = 2 * 1024 * 1024;
 const SEND_WINDOW: u64 = 2 * 1024 * 1024;
 /// Maximum number of bytes buffered for a connection that hasn't been accepted yet.
-const INCOMING_BYTES: u64 = 64 * 1024;
+const INCOMING_BUFFER_SIZE: u64 = 64 * 1024;
 /// Maximum number of bytes buffered for all connections that haven't been accepted yet.
-const INCOMING_BYTES_TOTAL: u64 = 16 * 1024 * 1024;
+const INCOMING_BUFFER_SIZE_TOTAL: u64 = 16 * 1024 * 1024;
 /// UDP receive buffer size, large enough for many agents connecting at once. Linux caps this at
 /// `net.core.rmem_max`.
-const SOCKET_BYTES: usize = 4 * 1024 * 1024;
+const RECV_BUFFER_SIZE: usize = 4 * 1024 * 1024;
 
 /// An error that prevents the gateway from starting.
 #[derive(Debug, thiserror::Error)]
@@ -68,14 +68,14 @@ pub struct Gateway {
     pub(super) shared: Arc<Shared>,
     pub(super) registry: Registry,
     pub(super) clock: ControlClock,
-    pub(super) unknown_tokens: UnknownTokens,
-    pub(super) submit: Submit,
-    pub(super) contact: Arc<Contact>,
+    pub(super) token_throttle: TokenThrottle,
+    pub(super) submit: SubmitFn,
+    pub(super) db_health: Arc<DatabaseHealth>,
     endpoint: Endpoint,
     /// Accepts TLS connections tunnelled through WebSockets.
     tls: TlsAcceptor,
-    entrance: Entrance,
-    upgrades: Option<mpsc::Receiver<Upgrade>>,
+    websocket_acceptor: WebSocketAcceptor,
+    upgrades: Option<mpsc::Receiver<PendingUpgrade>>,
 }
 
 impl std::fmt::Debug for Gateway {
@@ -88,32 +88,32 @@ impl std::fmt::Debug for Gateway {
 /// picks a free port.
 pub fn bind(listen: &str, keys: &Keys) -> Result<(Endpoint, SocketAddr), BindError> {
     let address: SocketAddr = listen.parse().map_err(|_| BindError::Address(listen.to_owned()))?;
-    let failed = |source| BindError::Socket { address: listen.to_owned(), source };
-    let socket = UdpSocket::bind(address).map_err(failed)?;
-    let state = UdpSocketState::new((&socket).into()).map_err(failed)?;
-    if let Err(error) = state.set_recv_buffer_size((&socket).into(), SOCKET_BYTES) {
+    let socket_error = |source| BindError::Socket { address: listen.to_owned(), source };
+    let socket = UdpSocket::bind(address).map_err(socket_error)?;
+    let state = UdpSocketState::new((&socket).into()).map_err(socket_error)?;
+    if let Err(error) = state.set_recv_buffer_size((&socket).into(), RECV_BUFFER_SIZE) {
         debug!(%error, "the link keeps the default receive buffer");
     }
 
     let (config, server) = (reset::endpoint_config(&keys.link_key()), server_config(keys)?);
     let endpoint =
-        Endpoint::new(config, Some(server), socket, Arc::new(TokioRuntime)).map_err(failed)?;
-    let bound = endpoint.local_addr().map_err(failed)?;
-    Ok((endpoint, bound))
+        Endpoint::new(config, Some(server), socket, Arc::new(TokioRuntime)).map_err(socket_error)?;
+    let local_addr = endpoint.local_addr().map_err(socket_error)?;
+    Ok((endpoint, local_addr))
 }
 
 fn server_config(keys: &Keys) -> Result<ServerConfig, TlsSetupError> {
     let tls = QuicServerConfig::try_from(tls::server_config(keys)?);
     let mut config = ServerConfig::with_crypto(Arc::new(tls.map_err(|_| TlsSetupError::Quic)?));
     config
-        .max_incoming(PENDING_SESSIONS)
-        .incoming_buffer_size(INCOMING_BYTES)
-        .incoming_buffer_size_total(INCOMING_BYTES_TOTAL);
+        .max_incoming(MAX_PENDING_SESSIONS)
+        .incoming_buffer_size(INCOMING_BUFFER_SIZE)
+        .incoming_buffer_size_total(INCOMING_BUFFER_SIZE_TOTAL);
 
     let mut transport = TransportConfig::default();
     transport
-        .max_idle_timeout(IdleTimeout::try_from(LINK_IDLE).ok())
-        .max_concurrent_bidi_streams(VarInt::from_u32(STREAMS))
+        .max_idle_timeout(IdleTimeout::try_from(LINK_IDLE_TIMEOUT).ok())
+        .max_concurrent_bidi_streams(VarInt::from_u32(MAX_STREAMS))
         .max_concurrent_uni_streams(VarInt::from_u32(0))
         .stream_receive_window(VarInt::from_u32(STREAM_WINDOW))
         .receive_window(VarInt::from_u32(CONNECTION_WINDOW))
@@ -128,32 +128,32 @@ impl Gateway {
     pub async fn new(
         shared: Arc<Shared>,
         endpoint: Endpoint,
-        submit: Submit,
+        submit: SubmitFn,
     ) -> Result<Self, BindError> {
         let clock = ControlClock::new(&shared.store).await?;
-        let (registry, unknown_tokens) = (Registry::default(), UnknownTokens::default());
+        let (registry, token_throttle) = (Registry::default(), TokenThrottle::default());
         let tls = TlsAcceptor::from(Arc::new(tls::server_config(&shared.keys)?));
-        let contact = Arc::new(Contact::new(shared.store.dialect()));
-        let (entrance, upgrades) = Entrance::new(contact.clone());
+        let db_health = Arc::new(DatabaseHealth::new(shared.store.dialect()));
+        let (websocket_acceptor, upgrades) = WebSocketAcceptor::new(db_health.clone());
         let upgrades = Some(upgrades);
 
         Ok(Self {
             shared,
             registry,
             clock,
-            unknown_tokens,
+            token_throttle,
             submit,
-            contact,
+            db_health,
             endpoint,
             tls,
-            entrance,
+            websocket_acceptor,
             upgrades,
         })
     }
 
     /// Returns the handle through which the HTTP server passes WebSockets to this gateway.
-    pub fn entrance(&self) -> Entrance {
-        self.entrance.clone()
+    pub fn websocket_acceptor(&self) -> WebSocketAcceptor {
+        self.websocket_acceptor.clone()
     }
 
     /// Accepts agents until `stop` is cancelled, then waits for all sessions to finish their work.
@@ -162,9 +162,9 @@ impl Gateway {
             let upgrades = self.upgrades.take();
             let gateway = Arc::new(self);
             let sessions = TaskTracker::new();
-            let after_sessions = CancellationToken::new();
-            let rounds = tokio::spawn({
-                let (gateway, stop) = (gateway.clone(), after_sessions.clone());
+            let stop_polling = CancellationToken::new();
+            let poll_task = tokio::spawn({
+                let (gateway, stop) = (gateway.clone(), stop_polling.clone());
                 async move {
                     tokio::join!(
                         rounds::run(&gateway, stop.clone()),
@@ -175,10 +175,10 @@ impl Gateway {
 
             tokio::select! {
                 () = stop.cancelled() => {}
-                () = gateway.accept(&sessions, &stop) => {}
+                () = gateway.accept_quic(&sessions, &stop) => {}
                 () = gateway.accept_websockets(upgrades, &sessions, &stop) => {}
-                () = gateway.contact.probe(&gateway.shared.store) => {}
-                () = gateway.send_away() => {}
+                () = gateway.db_health.probe_loop(&gateway.shared.store) => {}
+                () = gateway.disconnect_on_database_loss() => {}
             }
 
             // Refuse new connections and keep the existing ones.
@@ -186,28 +186,28 @@ impl Gateway {
             sessions.close();
             sessions.wait().await;
 
-            after_sessions.cancel();
-            if let Err(error) = rounds.await {
+            stop_polling.cancel();
+            if let Err(error) = poll_task.await {
                 error!(%error, "the gateway's polling task failed");
             }
 
             gateway.endpoint.close(VarInt::from_u32(0), b"the control plane is stopping");
-            if tokio::time::timeout(SHUTDOWN / 2, gateway.endpoint.wait_idle()).await.is_err() {
+            if tokio::time::timeout(SHUTDOWN_TIMEOUT / 2, gateway.endpoint.wait_idle()).await.is_err() {
                 debug!("some agents did not confirm that the link closed");
             }
         })
     }
 
-    async fn accept(self: &Arc<Self>, sessions: &TaskTracker, stop: &CancellationToken) {
-        let room = Arc::new(Semaphore::new(PENDING_SESSIONS));
+    async fn accept_quic(self: &Arc<Self>, sessions: &TaskTracker, stop: &CancellationToken) {
+        let permits = Arc::new(Semaphore::new(MAX_PENDING_SESSIONS));
         while let Some(incoming) = self.endpoint.accept().await {
-            if self.contact.sends_away() {
+            if self.db_health.should_fail_over() {
                 incoming.refuse();
                 continue;
             }
 
-            let under_way = PENDING_SESSIONS - room.available_permits();
-            if under_way > RETRY_ABOVE && !incoming.remote_address_validated() {
+            let pending_count = MAX_PENDING_SESSIONS - permits.available_permits();
+            if pending_count > ADDRESS_VALIDATION_THRESHOLD && !incoming.remote_address_validated() {
                 self.count_handshake(Handshake::Retry);
                 if let Err(error) = incoming.retry() {
                     debug!(%error, "a retry was not possible");
@@ -215,70 +215,70 @@ impl Gateway {
                 continue;
             }
 
-            let Ok(permit) = room.clone().try_acquire_owned() else {
+            let Ok(permit) = permits.clone().try_acquire_owned() else {
                 self.count_handshake(Handshake::Full);
                 incoming.refuse();
                 continue;
             };
             let (gateway, stop) = (self.clone(), stop.clone());
-            sessions.spawn(async move { gateway.connection(incoming, permit, &stop).await });
+            sessions.spawn(async move { gateway.handle_incoming(incoming, permit, &stop).await });
         }
     }
 
     async fn accept_websockets(
         self: &Arc<Self>,
-        upgrades: Option<mpsc::Receiver<Upgrade>>,
+        upgrades: Option<mpsc::Receiver<PendingUpgrade>>,
         sessions: &TaskTracker,
         stop: &CancellationToken,
     ) {
         let Some(mut upgrades) = upgrades else { return };
-        while let Some(Upgrade { upgraded, address, pending }) = upgrades.recv().await {
+        while let Some(PendingUpgrade { upgraded, address, permit }) = upgrades.recv().await {
             let (gateway, stop) = (self.clone(), stop.clone());
             sessions.spawn(async move {
                 let handshake = async {
                     let upgraded = TokioIo::new(upgraded.await.map_err(std::io::Error::other)?);
-                    Connection::of_websocket(upgraded, address, &gateway.tls).await
+                    Connection::from_websocket(upgraded, address, &gateway.tls).await
                 };
-                if let Some(connection) = gateway.handshake(handshake, &stop).await {
-                    arrival::receive(&gateway, connection, pending, &stop).await;
+                if let Some(connection) = gateway.run_handshake(handshake, &stop).await {
+                    arrival::serve_connection(&gateway, connection, permit, &stop).await;
                 }
             });
         }
     }
 
     /// Closes all sessions whenever the database is unreachable.
-    async fn send_away(&self) {
+    async fn disconnect_on_database_loss(&self) {
         loop {
-            tokio::time::sleep(GATEWAY_POLL / 2).await;
-            let agents = self.contact.sends_away().then(|| self.registry.agent_ids());
+            tokio::time::sleep(GATEWAY_POLL_INTERVAL / 2).await;
+            let agents = self.db_health.should_fail_over().then(|| self.registry.agent_ids());
             let Some(agents) = agents.filter(|agents| !agents.is_empty()) else { continue };
             warn!(agents = agents.len(), "the database is lost, so agents are sent away");
-            agents.iter().for_each(|agent| self.registry.end(agent, None, Ending::CutOff));
+            agents.iter().for_each(|agent| self.registry.evict(agent, None, EvictionReason::DatabaseUnreachable));
         }
     }
 
-    async fn connection(
+    async fn handle_incoming(
         &self,
         incoming: Incoming,
         permit: OwnedSemaphorePermit,
         stop: &CancellationToken,
     ) {
-        let Some(connection) = self.handshake(incoming.into_future(), stop).await else { return };
+        let Some(connection) = self.run_handshake(incoming.into_future(), stop).await else { return };
         if let Some(Some(connection)) =
-            stop.run_until_cancelled(Connection::of_quic(connection)).await
+            stop.run_until_cancelled(Connection::from_quic(connection)).await
         {
-            arrival::receive(self, connection, permit, stop).await;
+            arrival::serve_connection(self, connection, permit, stop).await;
         }
     }
 
     /// Runs a handshake with a timeout and records its outcome in the metrics.
-    async fn handshake<T, E: std::fmt::Display>(
+    async fn run_handshake<T, E: std::fmt::Display>(
         &self,
         handshake: impl Future<Output = Result<T, E>>,
         stop: &CancellationToken,
     ) -> Option<T> {
-        let ended = stop.run_until_cancelled(tokio::time::timeout(FIRST_FRAME, handshake)).await?;
-        self.count_handshake(match &ended {
+        let result = stop.run_until_cancelled(tokio::time::timeout(FIRST_FRAME_TIMEOUT, handshake)).await?;
+        self.count_handshake(match &result {
             Ok(Ok(_)) => Handshake::Ok,
             Ok(Err(error)) => {
                 debug!(%error, "a handshake on the link failed");
@@ -286,15 +286,15 @@ impl Gateway {
             }
             Err(_) => Handshake::Slow,
         });
-        ended.ok()?.ok()
+        result.ok()?.ok()
     }
 
     fn count_handshake(&self, result: Handshake) {
         self.shared.metrics.link_handshakes_total.with_label_values(&[result]).inc();
     }
 
-    pub(super) fn count_refusal(&self, refusal: &Refusal) {
-        let code = labels::rejection_code(refusal.code());
+    pub(super) fn count_rejection(&self, rejection: &Refusal) {
+        let code = labels::rejection_code(rejection.code());
         self.shared.metrics.link_refusals_total.with_label_values(&[&code]).inc();
     }
 }

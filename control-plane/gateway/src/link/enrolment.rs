@@ -5,7 +5,7 @@
 //! because the agent can't know whether its first attempt was received.
 
 use super::{agent_keys, refusal};
-use crate::limits::TRANSACTION_ATTEMPTS;
+use crate::limits::MAX_TRANSACTION_ATTEMPTS;
 use ed25519_dalek::VerifyingKey;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::agents::{self, Agent, NewAgent};
@@ -17,14 +17,14 @@ use hyperverge_protocol::wire::{EnrollRequest, Refusal, RefusalCode};
 
 /// The result of an enrolment request.
 #[derive(Debug)]
-pub(super) enum Outcome {
+pub(super) enum EnrolmentOutcome {
     Enrolled {
         agent_id: String,
         region: String,
         /// False if the agent was already enrolled.
-        new: bool,
+        is_new: bool,
     },
-    Refused(Refusal),
+    Rejected(Refusal),
 }
 
 /// Enrols the agent that owns `key` using the token in `request`. The request must already be
@@ -33,12 +33,12 @@ pub(super) async fn enroll(
     store: &Store,
     key: &VerifyingKey,
     request: &EnrollRequest,
-) -> Result<Outcome, StoreError> {
+) -> Result<EnrolmentOutcome, StoreError> {
     let mut attempt = 1;
     loop {
         match try_enroll(store, key, request).await {
             // A conflict means that the same key enrolled concurrently with a different token.
-            Err(StoreError::Conflict | StoreError::Busy(_)) if attempt < TRANSACTION_ATTEMPTS => {
+            Err(StoreError::Conflict | StoreError::Busy(_)) if attempt < MAX_TRANSACTION_ATTEMPTS => {
                 attempt += 1;
             }
             other => return other,
@@ -50,27 +50,27 @@ async fn try_enroll(
     store: &Store,
     key: &VerifyingKey,
     request: &EnrollRequest,
-) -> Result<Outcome, StoreError> {
+) -> Result<EnrolmentOutcome, StoreError> {
     let key_id = Fingerprint::from_key(key).to_string();
     let mut tx = store.begin().await?;
     let hash = token::secret_hash(&request.token_secret);
     let Some(token) = tokens::lock_by_secret(&mut tx, hash.to_vec()).await? else {
-        return Ok(refused(RefusalCode::TokenUnknown, "token is not known here"));
+        return Ok(reject(RefusalCode::TokenUnknown, "token is not known here"));
     };
 
-    let known = agents::find_by_key(&mut tx, &key_id).await?;
-    let agent_id = known.as_ref().map_or(key_id, |agent| agent.id.clone());
+    let existing = agents::find_by_key(&mut tx, &key_id).await?;
+    let agent_id = existing.as_ref().map_or(key_id, |agent| agent.id.clone());
     let now = tx.now().await?;
-    let barred = known.as_ref().and_then(|agent| agent_keys::judge(agent, key));
-    if let Some(refusal) = barred.or_else(|| judge(&token, known.as_ref(), now)) {
-        return Ok(Outcome::Refused(refusal));
+    let key_rejection = existing.as_ref().and_then(|agent| agent_keys::rejection_for_key(agent, key));
+    if let Some(rejection) = key_rejection.or_else(|| rejection_for_token(&token, existing.as_ref(), now)) {
+        return Ok(EnrolmentOutcome::Rejected(rejection));
     }
 
-    let new = known.is_none();
-    if new {
-        insert(&mut tx, &token, &agent_id, key, request, now).await?;
+    let is_new = existing.is_none();
+    if is_new {
+        insert_agent(&mut tx, &token, &agent_id, key, request, now).await?;
     }
-    if !has_used(&token, known.as_ref()) {
+    if !has_used_token(&token, existing.as_ref()) {
         tokens::record_use(&mut tx, &token, &agent_id, now).await?;
     }
     agents::set_trusted_keys(&mut tx, &agent_id, &token.trusted_keys).await?;
@@ -78,16 +78,16 @@ async fn try_enroll(
     let region = regions::get(&mut tx, token.organisation, token.region_id).await?;
     tx.commit().await?;
     let region = region.map(|region| region.name).unwrap_or_default();
-    Ok(Outcome::Enrolled { agent_id, region, new })
+    Ok(EnrolmentOutcome::Enrolled { agent_id, region, is_new })
 }
 
-fn has_used(token: &LockedToken, known: Option<&Agent>) -> bool {
-    known.is_some_and(|it| it.token_id == Some(token.id) || token.used_by.as_ref() == Some(&it.id))
+fn has_used_token(token: &LockedToken, existing: Option<&Agent>) -> bool {
+    existing.is_some_and(|agent| agent.token_id == Some(token.id) || token.used_by.as_ref() == Some(&agent.id))
 }
 
 /// Returns a rejection if the token can't be used to enrol this agent.
-fn judge(token: &LockedToken, known: Option<&Agent>, now: Timestamp) -> Option<Refusal> {
-    if has_used(token, known) {
+fn rejection_for_token(token: &LockedToken, existing: Option<&Agent>, now: Timestamp) -> Option<Refusal> {
+    if has_used_token(token, existing) {
         return None;
     }
 
@@ -102,18 +102,18 @@ fn judge(token: &LockedToken, known: Option<&Agent>, now: Timestamp) -> Option<R
         return Some(refusal::fatal(RefusalCode::TokenExpired, "token is expired"));
     }
 
-    let elsewhere = known.filter(|agent| {
+    let conflicting_agent = existing.filter(|agent| {
         agent.organisation_id != token.organisation || agent.region_id != token.region_id
     })?;
-    let place = match elsewhere.organisation_id == token.organisation {
-        true => format!("in region {}", elsewhere.region),
+    let location = match conflicting_agent.organisation_id == token.organisation {
+        true => format!("in region {}", conflicting_agent.region),
         false => "in another organisation".to_owned(),
     };
-    let message = format!("key is enrolled {place}; an agent that moves needs a new key");
+    let message = format!("key is enrolled {location}; an agent that moves needs a new key");
     Some(refusal::fatal(RefusalCode::TokenUsed, message))
 }
 
-async fn insert(
+async fn insert_agent(
     tx: &mut Tx,
     token: &LockedToken,
     agent_id: &str,
@@ -121,7 +121,7 @@ async fn insert(
     request: &EnrollRequest,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let new = NewAgent {
+    let agent = NewAgent {
         organisation_id: token.organisation,
         id: agent_id,
         public_key: key.as_bytes(),
@@ -129,9 +129,9 @@ async fn insert(
         host_name: &request.host_name,
         version: &request.version,
     };
-    agents::enroll(tx, &new, now).await
+    agents::enroll(tx, &agent, now).await
 }
 
-fn refused(code: RefusalCode, message: &str) -> Outcome {
-    Outcome::Refused(refusal::fatal(code, message))
+fn reject(code: RefusalCode, message: &str) -> EnrolmentOutcome {
+    EnrolmentOutcome::Rejected(refusal::fatal(code, message))
 }

@@ -1,7 +1,7 @@
 //! Reads and writes length-prefixed frames. A frame's length is validated before memory is
 //! allocated for it.
 
-use crate::limits::{FAREWELL, FRAME_WRITE};
+use crate::limits::{CLOSE_TIMEOUT, FRAME_WRITE_TIMEOUT};
 use bytes::BytesMut;
 use futures_util::future::BoxFuture;
 use hyperverge_logging::trace;
@@ -18,21 +18,21 @@ pub(super) type Reader = Box<dyn AsyncRead + Send + Unpin>;
 pub(super) enum ReadError {
     /// The peer closed the stream or the connection.
     #[error("the peer left: {0}")]
-    Left(String),
+    Closed(String),
     #[error(transparent)]
     Frame(#[from] FrameError),
     /// The frame's type is not known to this version.
     #[error("frame body is missing or of an unknown kind")]
-    Unknown,
+    UnknownFrame,
 }
 
 /// An error from writing a frame.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum WriteError {
     #[error("the peer left: {0}")]
-    Left(String),
+    Closed(String),
     #[error("the peer does not read")]
-    Stuck,
+    Stalled,
     #[error(transparent)]
     Frame(#[from] FrameError),
 }
@@ -44,13 +44,13 @@ pub(super) async fn read(stream: &mut Reader) -> Result<agent_frame::Body, ReadE
     let mut body = BytesMut::zeroed(frame::length(prefix)?);
     read_exact(stream, &mut body).await?;
     let frame: AgentFrame = frame::decode(body.freeze())?;
-    frame.body.ok_or(ReadError::Unknown)
+    frame.body.ok_or(ReadError::UnknownFrame)
 }
 
-async fn read_exact(stream: &mut Reader, into: &mut [u8]) -> Result<(), ReadError> {
-    stream.read_exact(into).await.map(drop).map_err(|error| match error.kind() {
-        io::ErrorKind::UnexpectedEof => ReadError::Left("stream finished".into()),
-        _ => ReadError::Left(hyperverge_control_base::telemetry::error_chain(&error)),
+async fn read_exact(stream: &mut Reader, buf: &mut [u8]) -> Result<(), ReadError> {
+    stream.read_exact(buf).await.map(drop).map_err(|error| match error.kind() {
+        io::ErrorKind::UnexpectedEof => ReadError::Closed("stream finished".into()),
+        _ => ReadError::Closed(hyperverge_control_base::telemetry::error_chain(&error)),
     })
 }
 
@@ -61,7 +61,7 @@ pub(super) struct Writer {
     delivered: BoxFuture<'static, ()>,
     /// Set while a frame is partially written. Nothing else may be sent, because the peer would
     /// parse it as the rest of that frame.
-    torn: bool,
+    has_partial_frame: bool,
 }
 
 impl Writer {
@@ -69,42 +69,42 @@ impl Writer {
         stream: Box<dyn AsyncWrite + Send + Unpin>,
         delivered: BoxFuture<'static, ()>,
     ) -> Self {
-        Self { stream, delivered, torn: false }
+        Self { stream, delivered, has_partial_frame: false }
     }
 
     /// Sends a message, failing if the write doesn't complete within [`FRAME_WRITE_TIMEOUT`].
     ///
     /// Not cancel safe: if this call is cancelled, all later writes fail.
     pub(super) async fn write(&mut self, body: control_frame::Body) -> Result<(), WriteError> {
-        if self.torn {
-            return Err(WriteError::Stuck);
+        if self.has_partial_frame {
+            return Err(WriteError::Stalled);
         }
 
         let bytes = frame::encode(&ControlFrame { body: Some(body) })?;
-        self.torn = true;
-        let writing = async {
+        self.has_partial_frame = true;
+        let write_frame = async {
             self.stream.write_all(&bytes).await?;
             self.stream.flush().await
         };
 
-        match tokio::time::timeout(FRAME_WRITE, writing).await {
+        match tokio::time::timeout(FRAME_WRITE_TIMEOUT, write_frame).await {
             Ok(Ok(())) => {
-                self.torn = false;
+                self.has_partial_frame = false;
                 Ok(())
             }
-            Ok(Err(error)) => Err(WriteError::Left(error.to_string())),
-            Err(_) => Err(WriteError::Stuck),
+            Ok(Err(error)) => Err(WriteError::Closed(error.to_string())),
+            Err(_) => Err(WriteError::Stalled),
         }
     }
 
     /// Finishes the stream and waits up to [`CLOSE_TIMEOUT`] for the peer to receive all data.
     pub(super) async fn finish(mut self) {
-        let finishing = async {
-            if !self.torn && self.stream.shutdown().await.is_ok() {
+        let shutdown = async {
+            if !self.has_partial_frame && self.stream.shutdown().await.is_ok() {
                 self.delivered.await;
             }
         };
-        let received = tokio::time::timeout(FAREWELL, finishing).await;
+        let received = tokio::time::timeout(CLOSE_TIMEOUT, shutdown).await;
         trace!(received = received.is_ok(), "farewell");
     }
 }

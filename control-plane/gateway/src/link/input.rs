@@ -1,6 +1,6 @@
 //! Validates the metadata in an agent's enrolment request and `Hello`.
 
-use crate::limits::HELLO_BATCH_NUMBER;
+use crate::limits::MAX_HELLO_BATCH_NUMBER;
 use hyperverge_protocol::limits::{MAX_CAPABILITIES, MAX_SHORT_TEXT_BYTES};
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::token;
@@ -8,60 +8,60 @@ use hyperverge_protocol::wire::{EnrollRequest, Hello};
 
 const ID_BYTES: usize = 16;
 /// Number of lanes per agent: one for live results and one for the backlog.
-const LANES: usize = 2;
+const LANE_COUNT: usize = 2;
 
-pub(super) fn check_enroll(request: &EnrollRequest) -> Result<(), FieldProblem> {
+pub(super) fn validate_enroll(request: &EnrollRequest) -> Result<(), FieldProblem> {
     if request.token_secret.len() != token::SECRET_BYTES {
-        return problem("enroll.token_secret", "must be 32 bytes");
+        return field_error("enroll.token_secret", "must be 32 bytes");
     }
-    short_text("enroll.host_name", &request.host_name)?;
-    short_text("enroll.version", &request.version)
+    validate_short_text("enroll.host_name", &request.host_name)?;
+    validate_short_text("enroll.version", &request.version)
 }
 
-pub(super) fn check_hello(hello: &Hello) -> Result<(), FieldProblem> {
-    short_text("hello.version", &hello.version)?;
-    short_text("hello.host_name", &hello.host_name)?;
+pub(super) fn validate_hello(hello: &Hello) -> Result<(), FieldProblem> {
+    validate_short_text("hello.version", &hello.version)?;
+    validate_short_text("hello.host_name", &hello.host_name)?;
     if hello.boot_id.len() != ID_BYTES {
-        return problem("hello.boot_id", "must be 16 bytes");
+        return field_error("hello.boot_id", "must be 16 bytes");
     }
     if hello.process_id.len() != ID_BYTES {
-        return problem("hello.process_id", "must be 16 bytes");
+        return field_error("hello.process_id", "must be 16 bytes");
     }
     if i64::try_from(hello.set_version).is_err() {
-        return problem("hello.set_version", "must be below 2^63");
+        return field_error("hello.set_version", "must be below 2^63");
     }
 
-    if hello.lanes.len() > LANES {
-        return problem("hello.lanes", "must hold each lane at most once");
+    if hello.lanes.len() > LANE_COUNT {
+        return field_error("hello.lanes", "must hold each lane at most once");
     }
-    if hello.lanes.iter().any(|lane| lane.next_number > HELLO_BATCH_NUMBER) {
-        return problem("hello.lanes.next_number", "must be at most 2^53");
+    if hello.lanes.iter().any(|lane| lane.next_number > MAX_HELLO_BATCH_NUMBER) {
+        return field_error("hello.lanes.next_number", "must be at most 2^53");
     }
 
     if hello.capabilities.len() > MAX_CAPABILITIES {
-        return problem("hello.capabilities", "must hold at most 64 entries");
+        return field_error("hello.capabilities", "must hold at most 64 entries");
     }
     for capability in &hello.capabilities {
-        short_text("hello.capabilities", capability)?;
+        validate_short_text("hello.capabilities", capability)?;
     }
     if !hello.capabilities.is_sorted_by(|a, b| a < b) {
-        return problem("hello.capabilities", "must be sorted and without duplicates");
+        return field_error("hello.capabilities", "must be sorted and without duplicates");
     }
     Ok(())
 }
 
-fn short_text(field: &'static str, text: &str) -> Result<(), FieldProblem> {
+fn validate_short_text(field: &'static str, text: &str) -> Result<(), FieldProblem> {
     if text.len() > MAX_SHORT_TEXT_BYTES {
-        return problem(field, "must be at most 255 bytes");
+        return field_error(field, "must be at most 255 bytes");
     }
     if text.chars().any(char::is_control) {
-        return problem(field, "must not contain control characters");
+        return field_error(field, "must not contain control characters");
     }
     Ok(())
 }
 
-fn problem(field: &'static str, rule: &'static str) -> Result<(), FieldProblem> {
-    Err(FieldProblem::new(field, rule))
+fn field_error(field: &'static str, message: &'static str) -> Result<(), FieldProblem> {
+    Err(FieldProblem::new(field, message))
 }
 
 #[cfg(test)]
@@ -69,7 +69,7 @@ mod tests {
     use super::*;
     use hyperverge_protocol::wire::LaneState;
 
-    fn hello() -> Hello {
+    fn valid_hello() -> Hello {
         Hello {
             version: "0.1.0".into(),
             host_name: "probe-1".into(),
@@ -81,25 +81,25 @@ mod tests {
     }
 
     #[test]
-    fn each_rule_names_its_field() {
-        assert_eq!(check_hello(&hello()), Ok(()));
-        type Spoil = fn(&mut Hello);
-        let broken: [(&str, Spoil); 8] = [
-            ("hello.version", |h| h.version = "x".repeat(256)),
-            ("hello.host_name", |h| h.host_name = "a\nb".into()),
-            ("hello.boot_id", |h| h.boot_id = vec![1; 15].into()),
-            ("hello.process_id", |h| h.process_id.clear()),
-            ("hello.set_version", |h| h.set_version = u64::MAX),
-            ("hello.lanes", |h| h.lanes = vec![LaneState::default(); 3]),
-            ("hello.lanes.next_number", |h| {
-                h.lanes = vec![LaneState { next_number: (1 << 53) + 1, ..LaneState::default() }];
+    fn validation_errors_identify_invalid_field() {
+        assert_eq!(validate_hello(&valid_hello()), Ok(()));
+        type Mutation = fn(&mut Hello);
+        let cases: [(&str, Mutation); 8] = [
+            ("hello.version", |hello| hello.version = "x".repeat(256)),
+            ("hello.host_name", |hello| hello.host_name = "a\nb".into()),
+            ("hello.boot_id", |hello| hello.boot_id = vec![1; 15].into()),
+            ("hello.process_id", |hello| hello.process_id.clear()),
+            ("hello.set_version", |hello| hello.set_version = u64::MAX),
+            ("hello.lanes", |hello| hello.lanes = vec![LaneState::default(); 3]),
+            ("hello.lanes.next_number", |hello| {
+                hello.lanes = vec![LaneState { next_number: (1 << 53) + 1, ..LaneState::default() }];
             }),
-            ("hello.capabilities", |h| h.capabilities.reverse()),
+            ("hello.capabilities", |hello| hello.capabilities.reverse()),
         ];
-        for (field, spoil) in broken {
-            let mut hello = hello();
-            spoil(&mut hello);
-            let problem = check_hello(&hello).expect_err(field);
+        for (field, mutate) in cases {
+            let mut hello = valid_hello();
+            mutate(&mut hello);
+            let problem = validate_hello(&hello).expect_err(field);
             assert_eq!(problem.field, field);
         }
     }

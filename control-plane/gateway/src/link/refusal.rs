@@ -17,8 +17,8 @@ pub(super) fn fatal(code: RefusalCode, message: impl Into<String>) -> Refusal {
 
 /// Creates a rejection that closes the session and tells the agent to reconnect after
 /// `retry_after`.
-pub(super) fn busy(message: &str, wait: Duration) -> Refusal {
-    let retry_after_ms = u32::try_from(wait.as_millis()).unwrap_or(u32::MAX);
+pub(super) fn busy(message: &str, retry_after: Duration) -> Refusal {
+    let retry_after_ms = u32::try_from(retry_after.as_millis()).unwrap_or(u32::MAX);
     Refusal { retry_after_ms, ..fatal(RefusalCode::Busy, message) }
 }
 
@@ -28,35 +28,35 @@ pub(super) fn malformed(problem: &FieldProblem) -> Refusal {
 }
 
 /// Creates the rejection for a revoked or quarantined agent.
-pub(super) fn barred(state: AgentState, reason: Option<&str>) -> Refusal {
+pub(super) fn for_agent_state(state: AgentState, reason: Option<&str>) -> Refusal {
     let code = match state {
         AgentState::Quarantined => RefusalCode::Quarantined,
         AgentState::Revoked => RefusalCode::Revoked,
         AgentState::Enrolled => RefusalCode::Unspecified,
     };
-    let because = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
-    fatal(code, format!("this agent is {}{because}", state.as_str()))
+    let suffix = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
+    fatal(code, format!("this agent is {}{suffix}", state.as_str()))
 }
 
 /// Logs a database error and creates a rejection that tells the agent to retry, without exposing
 /// the error.
 pub(super) fn internal(error: &StoreError) -> Refusal {
     error!(error = telemetry::error_chain(error), "the link cannot query the database");
-    let wait = Duration::from_secs(5);
+    let retry_after = Duration::from_secs(5);
     Refusal {
         code: RefusalCode::Internal.into(),
-        ..busy("the control plane cannot answer now; try again", wait)
+        ..busy("the control plane cannot answer now; try again", retry_after)
     }
 }
 
 /// Returns the rejection for an invalid frame, or `None` if the peer simply disconnected.
-pub(super) fn unreadable(error: &ReadError) -> Option<Refusal> {
+pub(super) fn for_read_error(error: &ReadError) -> Option<Refusal> {
     match error {
-        ReadError::Left(_) => None,
+        ReadError::Closed(_) => None,
         ReadError::Frame(FrameError::TooLarge { .. }) => {
             Some(fatal(RefusalCode::TooLarge, error.to_string()))
         }
-        ReadError::Frame(_) | ReadError::Unknown => {
+        ReadError::Frame(_) | ReadError::UnknownFrame => {
             Some(fatal(RefusalCode::Malformed, error.to_string()))
         }
     }

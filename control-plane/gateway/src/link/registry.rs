@@ -15,24 +15,24 @@ use tokio::sync::watch;
 
 /// The reason why the gateway closes a session.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Ending {
+pub(super) enum EvictionReason {
     /// The agent has started a newer session, possibly on another replica.
     #[error("this key has a newer session")]
     Superseded,
     #[error("this agent has a new key")]
     KeyReplaced,
     #[error("this agent is {}", .0.as_str())]
-    Barred(AgentState),
+    Blocked(AgentState),
     #[error("this control plane cannot write to its database")]
-    CutOff,
+    DatabaseUnreachable,
 }
 
 /// The channels on which a session receives updates from the gateway.
 #[derive(Debug)]
-pub(super) struct Line {
-    pub(super) ending: watch::Receiver<Option<Ending>>,
+pub(super) struct SessionSignals {
+    pub(super) eviction: watch::Receiver<Option<EvictionReason>>,
     /// The version of the latest stored assignment set.
-    pub(super) newest_set: watch::Receiver<i64>,
+    pub(super) latest_set_version: watch::Receiver<i64>,
     /// All of the agent's open orders, including those already sent.
     pub(super) orders: watch::Receiver<Vec<OpenOrder>>,
 }
@@ -41,7 +41,7 @@ pub(super) struct Line {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Report {
     /// The agent's wall-clock skew as of its latest heartbeat.
-    pub(super) heartbeat_skew_ms: Option<TimeDelta>,
+    pub(super) heartbeat_skew: Option<TimeDelta>,
     pub(super) accepted_set: Option<i64>,
     pub(super) trusted_keys: Option<Fingerprints>,
     /// IDs of the confirmation rounds whose orders have been sent.
@@ -50,7 +50,7 @@ pub(super) struct Report {
 
 impl Report {
     fn is_empty(&self) -> bool {
-        self.heartbeat_skew_ms.is_none()
+        self.heartbeat_skew.is_none()
             && self.accepted_set.is_none()
             && self.trusted_keys.is_none()
             && self.sent_confirmations.is_empty()
@@ -59,7 +59,7 @@ impl Report {
 
 /// A report waiting to be written, together with the session that produced it.
 #[derive(Debug)]
-pub(super) struct Reporter {
+pub(super) struct PendingReport {
     pub(super) agent_id: String,
     pub(super) organisation_id: OrganisationId,
     pub(super) session_id: AgentSessionId,
@@ -72,8 +72,8 @@ struct Entry {
     key_id: String,
     organisation_id: OrganisationId,
     session_id: AgentSessionId,
-    ending: watch::Sender<Option<Ending>>,
-    newest_set: watch::Sender<i64>,
+    eviction: watch::Sender<Option<EvictionReason>>,
+    latest_set_version: watch::Sender<i64>,
     orders: watch::Sender<Vec<OpenOrder>>,
     report: Report,
 }
@@ -83,27 +83,27 @@ pub(super) struct Registry(Mutex<BTreeMap<String, Entry>>);
 
 impl Registry {
     /// Registers a session, evicting the agent's previous session on this gateway.
-    pub(super) fn join(
+    pub(super) fn register(
         &self,
         agent_id: &str,
         key_id: String,
         organisation_id: OrganisationId,
         session_id: AgentSessionId,
-    ) -> Line {
-        let (ending, ending_line) = watch::channel(None);
-        let (newest_set, newest_set_line) = watch::channel(0);
+    ) -> SessionSignals {
+        let (eviction, eviction_rx) = watch::channel(None);
+        let (latest_set_version, set_version_rx) = watch::channel(0);
         let report = Report::default();
-        let (orders, orders_line) = watch::channel(Vec::new());
+        let (orders, orders_rx) = watch::channel(Vec::new());
         let entry =
-            Entry { key_id, organisation_id, session_id, ending, newest_set, orders, report };
-        if let Some(older) = self.entries().insert(agent_id.to_owned(), entry) {
-            older.ending.send_replace(Some(Ending::Superseded));
+            Entry { key_id, organisation_id, session_id, eviction, latest_set_version, orders, report };
+        if let Some(previous) = self.entries().insert(agent_id.to_owned(), entry) {
+            previous.eviction.send_replace(Some(EvictionReason::Superseded));
         }
-        Line { ending: ending_line, newest_set: newest_set_line, orders: orders_line }
+        SessionSignals { eviction: eviction_rx, latest_set_version: set_version_rx, orders: orders_rx }
     }
 
     /// Removes a session, unless it has been superseded.
-    pub(super) fn leave(&self, agent_id: &str, session_id: AgentSessionId) {
+    pub(super) fn unregister(&self, agent_id: &str, session_id: AgentSessionId) {
         let mut entries = self.entries();
         if entries.get(agent_id).is_some_and(|entry| entry.session_id == session_id) {
             entries.remove(agent_id);
@@ -111,25 +111,25 @@ impl Registry {
     }
 
     /// Updates a session's report, unless the session has been superseded.
-    pub(super) fn note(
+    pub(super) fn update_report(
         &self,
         agent_id: &str,
         session_id: AgentSessionId,
         note: impl FnOnce(&mut Report),
     ) {
         let mut entries = self.entries();
-        if let Some(entry) = entries.get_mut(agent_id).filter(|e| e.session_id == session_id) {
+        if let Some(entry) = entries.get_mut(agent_id).filter(|entry| entry.session_id == session_id) {
             note(&mut entry.report);
         }
     }
 
     /// Removes and returns all non-empty reports.
-    pub(super) fn take_reports(&self) -> Vec<Reporter> {
-        let mut reporters = Vec::new();
+    pub(super) fn take_reports(&self) -> Vec<PendingReport> {
+        let mut pending = Vec::new();
         for (agent_id, entry) in self.entries().iter_mut() {
             let report = std::mem::take(&mut entry.report);
             if !report.is_empty() {
-                reporters.push(Reporter {
+                pending.push(PendingReport {
                     agent_id: agent_id.clone(),
                     organisation_id: entry.organisation_id,
                     session_id: entry.session_id,
@@ -137,17 +137,17 @@ impl Registry {
                 });
             }
         }
-        reporters
+        pending
     }
 
     /// Requeues reports after a failed write. Values recorded in the meantime take precedence.
-    pub(super) fn return_reports(&self, reporters: Vec<Reporter>) {
-        for Reporter { agent_id, session_id, report, .. } in reporters {
-            self.note(&agent_id, session_id, |newer| {
-                newer.heartbeat_skew_ms = newer.heartbeat_skew_ms.or(report.heartbeat_skew_ms);
-                newer.accepted_set = newer.accepted_set.or(report.accepted_set);
-                newer.trusted_keys = newer.trusted_keys.take().or(report.trusted_keys);
-                newer.sent_confirmations.extend(report.sent_confirmations);
+    pub(super) fn requeue_reports(&self, pending: Vec<PendingReport>) {
+        for PendingReport { agent_id, session_id, report, .. } in pending {
+            self.update_report(&agent_id, session_id, |current| {
+                current.heartbeat_skew = current.heartbeat_skew.or(report.heartbeat_skew);
+                current.accepted_set = current.accepted_set.or(report.accepted_set);
+                current.trusted_keys = current.trusted_keys.take().or(report.trusted_keys);
+                current.sent_confirmations.extend(report.sent_confirmations);
             });
         }
     }
@@ -163,34 +163,34 @@ impl Registry {
 
     /// Signals the agent's session to close. If `session_id` is given, only that session is
     /// affected.
-    pub(super) fn end(&self, agent_id: &str, session_id: Option<AgentSessionId>, why: Ending) {
+    pub(super) fn evict(&self, agent_id: &str, session_id: Option<AgentSessionId>, reason: EvictionReason) {
         let entries = self.entries();
         let entry = entries.get(agent_id);
-        if let Some(entry) = entry.filter(|e| session_id.is_none_or(|id| id == e.session_id)) {
-            entry.ending.send_if_modified(|ending| {
-                let first = ending.is_none();
-                ending.get_or_insert(why);
-                first
+        if let Some(entry) = entry.filter(|entry| session_id.is_none_or(|id| id == entry.session_id)) {
+            entry.eviction.send_if_modified(|eviction| {
+                let is_first = eviction.is_none();
+                eviction.get_or_insert(reason);
+                is_first
             });
         }
     }
 
     /// Evicts the agent's session if it authenticated with a key other than `key_id`.
-    pub(super) fn require_key(&self, agent_id: &str, key_id: &str) {
-        let other = |entry: &Entry| (entry.key_id != key_id).then_some(entry.session_id);
-        let session_id = self.entries().get(agent_id).and_then(other);
+    pub(super) fn evict_if_key_changed(&self, agent_id: &str, key_id: &str) {
+        let stale_session = |entry: &Entry| (entry.key_id != key_id).then_some(entry.session_id);
+        let session_id = self.entries().get(agent_id).and_then(stale_session);
         if session_id.is_some() {
-            self.end(agent_id, session_id, Ending::KeyReplaced);
+            self.evict(agent_id, session_id, EvictionReason::KeyReplaced);
         }
     }
 
     /// Notifies the agent's session of the latest assignment set version.
     pub(super) fn announce_set(&self, agent_id: &str, version: i64) {
         if let Some(entry) = self.entries().get(agent_id) {
-            entry.newest_set.send_if_modified(|known| {
-                let newer = version > *known;
-                *known = version.max(*known);
-                newer
+            entry.latest_set_version.send_if_modified(|current| {
+                let is_newer = version > *current;
+                *current = version.max(*current);
+                is_newer
             });
         }
     }
@@ -198,10 +198,10 @@ impl Registry {
     /// Replaces each session's open orders. Agents missing from `orders` get an empty list.
     pub(super) fn announce_orders(&self, mut orders: BTreeMap<String, Vec<OpenOrder>>) {
         for (agent_id, entry) in self.entries().iter() {
-            let open = orders.remove(agent_id).unwrap_or_default();
-            entry.orders.send_if_modified(|known| {
-                let changed = *known != open;
-                *known = open;
+            let open_orders = orders.remove(agent_id).unwrap_or_default();
+            entry.orders.send_if_modified(|current| {
+                let changed = *current != open_orders;
+                *current = open_orders;
                 changed
             });
         }
@@ -217,43 +217,43 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_session_of_a_key_stays() {
+    fn new_session_supersedes_previous_session() {
         let registry = Registry::default();
         let organisation = hyperverge_control_base::clock::new_id();
         let [first, second] =
             [hyperverge_control_base::clock::new_id(), hyperverge_control_base::clock::new_id()];
-        let older = registry.join("a", "a".into(), organisation, first);
-        let newer = registry.join("a", "a".into(), organisation, second);
-        assert_eq!(*older.ending.borrow(), Some(Ending::Superseded));
-        assert_eq!(*newer.ending.borrow(), None);
+        let older = registry.register("a", "a".into(), organisation, first);
+        let newer = registry.register("a", "a".into(), organisation, second);
+        assert_eq!(*older.eviction.borrow(), Some(EvictionReason::Superseded));
+        assert_eq!(*newer.eviction.borrow(), None);
 
-        registry.leave("a", first);
-        registry.note("a", first, |report| report.accepted_set = Some(1));
+        registry.unregister("a", first);
+        registry.update_report("a", first, |report| report.accepted_set = Some(1));
         assert_eq!(registry.len(), 1);
         assert!(registry.take_reports().is_empty(), "the older one cannot speak for the newer");
 
-        registry.leave("a", second);
+        registry.unregister("a", second);
         assert_eq!(registry.len(), 0);
     }
 
     #[test]
-    fn what_could_not_be_written_is_kept_unless_newer_came() {
+    fn requeued_reports_do_not_overwrite_newer_values() {
         let registry = Registry::default();
         let session = hyperverge_control_base::clock::new_id();
-        let _line =
-            registry.join("a", "a".into(), hyperverge_control_base::clock::new_id(), session);
-        registry.note("a", session, |report| {
-            report.heartbeat_skew_ms = Some(TimeDelta::from_millis(5))
+        let _signals =
+            registry.register("a", "a".into(), hyperverge_control_base::clock::new_id(), session);
+        registry.update_report("a", session, |report| {
+            report.heartbeat_skew = Some(TimeDelta::from_millis(5))
         });
-        registry.note("a", session, |report| report.accepted_set = Some(7));
+        registry.update_report("a", session, |report| report.accepted_set = Some(7));
 
-        let taken = registry.take_reports();
-        registry.note("a", session, |report| report.accepted_set = Some(8));
-        registry.return_reports(taken);
+        let pending = registry.take_reports();
+        registry.update_report("a", session, |report| report.accepted_set = Some(8));
+        registry.requeue_reports(pending);
 
         let report = registry.take_reports().remove(0).report;
         assert_eq!(
-            (report.heartbeat_skew_ms, report.accepted_set),
+            (report.heartbeat_skew, report.accepted_set),
             (Some(TimeDelta::from_millis(5)), Some(8))
         );
     }

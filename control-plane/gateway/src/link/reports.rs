@@ -4,8 +4,8 @@
 //! agent rows.
 
 use super::endpoint::Gateway;
-use super::registry::{Ending, Reporter};
-use crate::limits::GATEWAY_POLL;
+use super::registry::{EvictionReason, PendingReport};
+use crate::limits::GATEWAY_POLL_INTERVAL;
 use hyperverge_control_base::telemetry;
 use hyperverge_control_core::ids::AgentSessionId;
 use hyperverge_control_store::{Store, StoreError, agents, confirmations};
@@ -17,14 +17,14 @@ use tokio_util::sync::CancellationToken;
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
     let mut is_failing = false;
     loop {
-        let is_last = stop.run_until_cancelled(tokio::time::sleep(GATEWAY_POLL)).await.is_none();
-        let reporters = gateway.registry.take_reports();
-        match write(&gateway.shared.store, &reporters).await {
-            Ok(newest) => {
+        let is_last = stop.run_until_cancelled(tokio::time::sleep(GATEWAY_POLL_INTERVAL)).await.is_none();
+        let pending = gateway.registry.take_reports();
+        match write_reports(&gateway.shared.store, &pending).await {
+            Ok(current_sessions) => {
                 is_failing = false;
-                gateway.contact.note_reports();
-                for old in reporters.iter().filter(|it| !newest.contains(&it.session_id)) {
-                    gateway.registry.end(&old.agent_id, Some(old.session_id), Ending::Superseded);
+                gateway.db_health.record_flush();
+                for superseded in pending.iter().filter(|report| !current_sessions.contains(&report.session_id)) {
+                    gateway.registry.evict(&superseded.agent_id, Some(superseded.session_id), EvictionReason::Superseded);
                 }
             }
             Err(error) => {
@@ -32,7 +32,7 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
                     let error = telemetry::error_chain(&error);
                     warn!(error, "the heartbeats of agents wait for the database");
                 }
-                gateway.registry.return_reports(reporters);
+                gateway.registry.requeue_reports(pending);
             }
         }
 
@@ -43,21 +43,21 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
 }
 
 /// Writes the reports and returns the IDs of the sessions that haven't been superseded.
-async fn write(
+async fn write_reports(
     store: &Store,
-    reporters: &[Reporter],
+    pending: &[PendingReport],
 ) -> Result<BTreeSet<AgentSessionId>, StoreError> {
-    if reporters.is_empty() {
+    if pending.is_empty() {
         return Ok(BTreeSet::new());
     }
 
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
-    let reports: Vec<_> = reporters.iter().map(session_report).collect();
-    let newest = agents::store_reports(&mut tx, &reports, now).await?;
+    let reports: Vec<_> = pending.iter().map(session_report).collect();
+    let current_sessions = agents::store_reports(&mut tx, &reports, now).await?;
 
     // Lock agents before orders, as ingest does, to avoid deadlocks.
-    for Reporter { agent_id, organisation_id, report, .. } in reporters {
+    for PendingReport { agent_id, organisation_id, report, .. } in pending {
         if let Some(trusted) = &report.trusted_keys {
             agents::set_trusted_keys(&mut tx, agent_id, trusted).await?;
         }
@@ -68,14 +68,14 @@ async fn write(
     }
 
     tx.commit().await?;
-    Ok(newest)
+    Ok(current_sessions)
 }
 
-fn session_report(reporter: &Reporter) -> agents::SessionReport<'_> {
+fn session_report(pending: &PendingReport) -> agents::SessionReport<'_> {
     agents::SessionReport {
-        agent_id: &reporter.agent_id,
-        session_id: reporter.session_id,
-        wall_skew: reporter.report.heartbeat_skew_ms,
-        accepted_version: reporter.report.accepted_set,
+        agent_id: &pending.agent_id,
+        session_id: pending.session_id,
+        wall_skew: pending.report.heartbeat_skew,
+        accepted_version: pending.report.accepted_set,
     }
 }

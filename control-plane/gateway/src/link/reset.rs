@@ -17,25 +17,25 @@ use quinn_proto::HashedConnectionIdGenerator;
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 
-const RESET_KEY: &[u8] = b"hyperverge link stateless reset key\0";
-const CONNECTION_IDS: &[u8] = b"hyperverge link connection ids\0";
+const RESET_KEY_LABEL: &[u8] = b"hyperverge link stateless reset key\0";
+const CID_KEY_LABEL: &[u8] = b"hyperverge link connection ids\0";
 
 /// Returns an endpoint configuration that can recognise and reset a previous process's connections.
-pub(super) fn endpoint_config(link: &SigningKey) -> EndpointConfig {
-    let mut config = EndpointConfig::new(Arc::new(ResetKey(derived(link, RESET_KEY))));
-    let link = link.clone();
-    config.cid_generator(move || Box::new(connection_ids(&link)));
+pub(super) fn endpoint_config(link_key: &SigningKey) -> EndpointConfig {
+    let mut config = EndpointConfig::new(Arc::new(ResetKey(derive_key(link_key, RESET_KEY_LABEL))));
+    let link_key = link_key.clone();
+    config.cid_generator(move || Box::new(cid_generator(&link_key)));
     config
 }
 
-fn connection_ids(link: &SigningKey) -> HashedConnectionIdGenerator {
-    let key = derived(link, CONNECTION_IDS);
+fn cid_generator(link_key: &SigningKey) -> HashedConnectionIdGenerator {
+    let key = derive_key(link_key, CID_KEY_LABEL);
     let key = key.first_chunk().copied().map(u64::from_le_bytes).unwrap_or_default();
     HashedConnectionIdGenerator::from_key(key)
 }
 
-fn derived(link: &SigningKey, purpose: &[u8]) -> [u8; 32] {
-    Sha256::new().chain_update(purpose).chain_update(link.as_bytes()).finalize().into()
+fn derive_key(link_key: &SigningKey, label: &[u8]) -> [u8; 32] {
+    Sha256::new().chain_update(label).chain_update(link_key.as_bytes()).finalize().into()
 }
 
 /// The HMAC-SHA256 key used to generate stateless reset tokens.
@@ -70,26 +70,26 @@ mod tests {
     use quinn::ConnectionIdGenerator;
 
     #[test]
-    fn a_later_process_makes_the_same_tokens_and_another_installation_does_not() {
-        let (ours, theirs) = (SigningKey::from_bytes(&[1; 32]), SigningKey::from_bytes(&[2; 32]));
-        let token = |link: &SigningKey| {
+    fn reset_tokens_are_determined_by_link_key() {
+        let (key, other_key) = (SigningKey::from_bytes(&[1; 32]), SigningKey::from_bytes(&[2; 32]));
+        let token = |link_key: &SigningKey| {
             let mut token = [0; 32];
-            ResetKey(derived(link, RESET_KEY)).sign(b"connection", &mut token);
+            ResetKey(derive_key(link_key, RESET_KEY_LABEL)).sign(b"connection", &mut token);
             token
         };
-        assert_eq!(token(&ours), token(&SigningKey::from_bytes(&[1; 32])));
-        assert_ne!(token(&ours), token(&theirs));
-        assert!(ResetKey(derived(&ours, RESET_KEY)).verify(b"connection", &token(&ours)).is_ok());
+        assert_eq!(token(&key), token(&SigningKey::from_bytes(&[1; 32])));
+        assert_ne!(token(&key), token(&other_key));
+        assert!(ResetKey(derive_key(&key, RESET_KEY_LABEL)).verify(b"connection", &token(&key)).is_ok());
         assert!(
-            ResetKey(derived(&ours, RESET_KEY)).verify(b"connection", &token(&theirs)).is_err()
+            ResetKey(derive_key(&key, RESET_KEY_LABEL)).verify(b"connection", &token(&other_key)).is_err()
         );
     }
 
     #[test]
-    fn a_later_process_knows_its_predecessors_connection_ids() {
-        let link = SigningKey::from_bytes(&[1; 32]);
-        let id = connection_ids(&link).generate_cid();
-        assert!(connection_ids(&link).validate(&id).is_ok());
-        assert!(connection_ids(&SigningKey::from_bytes(&[2; 32])).validate(&id).is_err());
+    fn connection_ids_remain_valid_after_restart() {
+        let link_key = SigningKey::from_bytes(&[1; 32]);
+        let id = cid_generator(&link_key).generate_cid();
+        assert!(cid_generator(&link_key).validate(&id).is_ok());
+        assert!(cid_generator(&SigningKey::from_bytes(&[2; 32])).validate(&id).is_err());
     }
 }

@@ -5,8 +5,8 @@
 //! Polling never waits for a lock on an agent. Signalling `wake.gateway` triggers an early poll.
 
 use super::endpoint::Gateway;
-use super::registry::Ending;
-use crate::limits::{ABSENCE_MS, CONFIRMATION_ORDERS_READ, GATEWAY_POLL};
+use super::registry::EvictionReason;
+use crate::limits::{GATEWAY_DOWNTIME_THRESHOLD, MAX_CONFIRMATION_ORDERS_PER_POLL, GATEWAY_POLL_INTERVAL};
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_core::ids::ProcessId;
@@ -19,18 +19,18 @@ use tokio_util::sync::CancellationToken;
 
 /// Minimum delay between polls for each connected session, since polls get more expensive with more
 /// sessions.
-const PAUSE_PER_SESSION: Duration = Duration::from_micros(400);
+const POLL_DELAY_PER_SESSION: Duration = Duration::from_micros(400);
 
 /// Polls until `stop` is cancelled, then polls one final time.
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
-    let mut failing = false;
-    let mut sign = GatewayHeartbeat { run: clock::new_id(), given: None };
+    let mut is_failing = false;
+    let mut heartbeat = GatewayHeartbeat { run_id: clock::new_id(), last_written: None };
     loop {
-        let last = stop.is_cancelled();
-        let outcome = round(gateway, &mut sign).await;
+        let is_last = stop.is_cancelled();
+        let result = poll_once(gateway, &mut heartbeat).await;
 
         // Log only the start and end of a database outage.
-        match (&outcome, failing) {
+        match (&result, is_failing) {
             (Err(error), false) => {
                 let error = telemetry::error_chain(error);
                 error!(error, "the gateway cannot poll the database");
@@ -38,21 +38,21 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
             (Ok(()), true) => info!("the gateway can poll the database again"),
             _ => {}
         }
-        failing = outcome.is_err();
-        if last {
+        is_failing = result.is_err();
+        if is_last {
             return;
         }
 
-        let sessions = u32::try_from(gateway.registry.len()).unwrap_or(u32::MAX);
-        let pause = PAUSE_PER_SESSION.saturating_mul(sessions).min(GATEWAY_POLL);
-        let woken = async {
-            tokio::time::sleep(pause).await;
+        let session_count = u32::try_from(gateway.registry.len()).unwrap_or(u32::MAX);
+        let min_delay = POLL_DELAY_PER_SESSION.saturating_mul(session_count).min(GATEWAY_POLL_INTERVAL);
+        let wakeup = async {
+            tokio::time::sleep(min_delay).await;
             gateway.shared.wake.gateway.notified().await;
         };
         tokio::select! {
             () = stop.cancelled() => {}
-            () = woken => {}
-            () = tokio::time::sleep(GATEWAY_POLL) => {}
+            () = wakeup => {}
+            () = tokio::time::sleep(GATEWAY_POLL_INTERVAL) => {}
         }
     }
 }
@@ -61,48 +61,48 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
 /// offline while a gateway is live.
 struct GatewayHeartbeat {
     /// A unique ID generated each time the gateway starts.
-    run: ProcessId,
+    run_id: ProcessId,
     /// When the heartbeat was last written to the database.
-    given: Option<Instant>,
+    last_written: Option<Instant>,
 }
 
 impl GatewayHeartbeat {
     /// Returns `true` if a full poll interval has passed since the last write. Early polls don't
     /// need to write a heartbeat.
     fn is_due(&self) -> bool {
-        self.given.is_none_or(|given| given.elapsed() >= GATEWAY_POLL)
+        self.last_written.is_none_or(|written_at| written_at.elapsed() >= GATEWAY_POLL_INTERVAL)
     }
 }
 
-async fn round(gateway: &Gateway, sign: &mut GatewayHeartbeat) -> Result<(), StoreError> {
-    gateway.clock.look(&gateway.shared.store).await?;
-    if sign.is_due() {
-        write(gateway, sign).await?;
+async fn poll_once(gateway: &Gateway, heartbeat: &mut GatewayHeartbeat) -> Result<(), StoreError> {
+    gateway.clock.sync(&gateway.shared.store).await?;
+    if heartbeat.is_due() {
+        write_heartbeat(gateway, heartbeat).await?;
     }
-    look(gateway).await
+    refresh_sessions(gateway).await
 }
 
 /// Writes this gateway's heartbeat.
-async fn write(gateway: &Gateway, sign: &mut GatewayHeartbeat) -> Result<(), StoreError> {
+async fn write_heartbeat(gateway: &Gateway, heartbeat: &mut GatewayHeartbeat) -> Result<(), StoreError> {
     let mut tx = gateway.shared.store.begin().await?;
     let now = tx.now().await?;
-    let last_heard = presence::record_alive(&mut tx, Role::Gateway, sign.run, now).await?;
-    if let Some(absent_since) = last_heard.filter(|at| now - *at > ABSENCE_MS) {
-        record::mark_all_outdated(&mut tx, absent_since, now).await?;
+    let last_heartbeat = presence::record_alive(&mut tx, Role::Gateway, heartbeat.run_id, now).await?;
+    if let Some(offline_since) = last_heartbeat.filter(|seen_at| now - *seen_at > GATEWAY_DOWNTIME_THRESHOLD) {
+        record::mark_all_outdated(&mut tx, offline_since, now).await?;
     }
-    if gateway.contact.are_reports_delayed() {
+    if gateway.db_health.are_reports_delayed() {
         presence::record_heartbeat_delay(&mut tx).await?;
     }
     tx.commit().await?;
 
-    sign.given = Some(clock::monotonic());
-    gateway.contact.note();
+    heartbeat.last_written = Some(clock::monotonic());
+    gateway.db_health.record_write();
     Ok(())
 }
 
 /// Loads revocations, quarantines, key changes, set versions and open orders, and forwards them to
 /// the sessions.
-async fn look(gateway: &Gateway) -> Result<(), StoreError> {
+async fn refresh_sessions(gateway: &Gateway) -> Result<(), StoreError> {
     let ids = gateway.registry.agent_ids();
     if ids.is_empty() {
         return Ok(());
@@ -110,10 +110,10 @@ async fn look(gateway: &Gateway) -> Result<(), StoreError> {
 
     let mut tx = gateway.shared.store.read().await?;
     for (agent_id, state) in agents::find_barred(&mut tx, ids.clone()).await? {
-        gateway.registry.end(&agent_id, None, Ending::Barred(state));
+        gateway.registry.evict(&agent_id, None, EvictionReason::Blocked(state));
     }
     for (agent_id, key_id) in agents::rotated_keys(&mut tx, ids.clone()).await? {
-        gateway.registry.require_key(&agent_id, &key_id);
+        gateway.registry.evict_if_key_changed(&agent_id, &key_id);
     }
     for (agent_id, version) in assignments::latest_set_versions(&mut tx, ids.clone()).await? {
         gateway.registry.announce_set(&agent_id, version);
@@ -121,11 +121,11 @@ async fn look(gateway: &Gateway) -> Result<(), StoreError> {
 
     let now = tx.now().await?;
     let mut orders: BTreeMap<String, Vec<OpenOrder>> = BTreeMap::new();
-    let open =
-        confirmations::list_open_orders(&mut tx, ids.clone(), now, CONFIRMATION_ORDERS_READ).await?;
-    let traces = traces::list_open_orders(&mut tx, ids.clone(), now).await?;
-    let trials = trials::list_open_orders(&mut tx, &gateway.shared.keys, ids, now).await?;
-    for order in open.into_iter().chain(trials).chain(traces) {
+    let confirmation_orders =
+        confirmations::list_open_orders(&mut tx, ids.clone(), now, MAX_CONFIRMATION_ORDERS_PER_POLL).await?;
+    let trace_orders = traces::list_open_orders(&mut tx, ids.clone(), now).await?;
+    let trial_orders = trials::list_open_orders(&mut tx, &gateway.shared.keys, ids, now).await?;
+    for order in confirmation_orders.into_iter().chain(trial_orders).chain(trace_orders) {
         orders.entry(order.agent_id.clone()).or_default().push(order);
     }
     gateway.registry.announce_orders(orders);

@@ -9,16 +9,16 @@ mod end;
 mod keys;
 mod work;
 
-pub(super) use end::{End, farewell};
+pub(super) use end::{CloseReason, close_details};
 
-use super::admission::Admitted;
+use super::admission::AdmittedAgent;
 use super::endpoint::Gateway;
 use super::frames::{self, ReadError, Reader, Writer};
 use super::refusal;
-use super::registry::Line;
+use super::registry::SessionSignals;
 use super::set_delivery::SetDelivery;
-use super::{BatchSource, Submit};
-use crate::limits::{BACKLOG_CREDIT, BACKLOG_CREDITS, FAREWELL, SESSION_BATCHES, SESSION_SILENCE};
+use super::{BatchSource, SubmitFn};
+use crate::limits::{BACKLOG_CREDIT_RANGE, TOTAL_BACKLOG_CREDITS, CLOSE_TIMEOUT, MAX_IN_FLIGHT_BATCHES, SESSION_IDLE_TIMEOUT};
 use ed25519_dalek::VerifyingKey;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
@@ -44,14 +44,14 @@ use uuid::Uuid;
 /// An established session with an admitted agent.
 pub(super) struct Session<'g> {
     gateway: &'g Gateway,
-    admitted: &'g Admitted,
+    admitted: &'g AdmittedAgent,
     key: VerifyingKey,
-    line: Line,
+    signals: SessionSignals,
     send: Writer,
-    answers: FuturesOrdered<BoxFuture<'static, Body>>,
-    sets: SetDelivery,
+    in_flight: FuturesOrdered<BoxFuture<'static, Body>>,
+    set_delivery: SetDelivery,
     settings: watch::Receiver<Arc<Settings>>,
-    learns_addresses: bool,
+    supports_address_updates: bool,
     key_changes: KeyChanges,
     trusted_keys: Fingerprints,
     /// IDs of the open orders sent in this session.
@@ -59,42 +59,42 @@ pub(super) struct Session<'g> {
     /// Delivery isn't acknowledged, so the next session resends them. This is safe because the
     /// agent runs each round only once.
     sent_orders: BTreeSet<Uuid>,
-    heard: Instant,
+    last_frame_at: Instant,
 }
 
-type Frame = Result<agent_frame::Body, ReadError>;
+type FrameResult = Result<agent_frame::Body, ReadError>;
 
 impl<'g> Session<'g> {
     pub(super) fn new(
         gateway: &'g Gateway,
-        admitted: &'g Admitted,
+        admitted: &'g AdmittedAgent,
         key: VerifyingKey,
-        line: Line,
+        signals: SessionSignals,
         send: Writer,
         hello: &Hello,
     ) -> Self {
-        let sets = SetDelivery::new(i64::try_from(hello.set_version).unwrap_or(i64::MAX));
-        let learns_addresses = hello.capabilities.iter().any(|it| it == ADDRESSES_CAPABILITY);
+        let set_delivery = SetDelivery::new(i64::try_from(hello.set_version).unwrap_or(i64::MAX));
+        let supports_address_updates = hello.capabilities.iter().any(|capability| capability == ADDRESSES_CAPABILITY);
         let mut settings = gateway.shared.watch_settings();
         settings.mark_changed();
-        let answers = FuturesOrdered::new();
-        let heard = clock::monotonic();
+        let in_flight = FuturesOrdered::new();
+        let last_frame_at = clock::monotonic();
         let sent_orders = BTreeSet::new();
 
         Self {
             gateway,
             admitted,
             key,
-            line,
+            signals,
             send,
-            answers,
-            sets,
+            in_flight,
+            set_delivery,
             settings,
-            learns_addresses,
+            supports_address_updates,
             key_changes: gateway.shared.keys.subscribe(),
             trusted_keys: admitted.agent.trusted_keys.clone(),
             sent_orders,
-            heard,
+            last_frame_at,
         }
     }
 
@@ -102,119 +102,119 @@ impl<'g> Session<'g> {
     ///
     /// After a `Goodbye` or during shutdown, in-flight batches are acknowledged first. Returns the
     /// writer so that the caller can send the close reason.
-    pub(super) async fn run(mut self, recv: Reader, stop: &CancellationToken) -> (End, Writer) {
+    pub(super) async fn run(mut self, recv: Reader, stop: &CancellationToken) -> (CloseReason, Writer) {
         let (sender, mut frames) = mpsc::channel(1);
-        let reader = tokio::spawn(read(recv, sender));
-        let mut ending = self.line.ending.clone();
+        let reader = tokio::spawn(read_frames(recv, sender));
+        let mut eviction = self.signals.eviction.clone();
 
         let end = loop {
             // Eviction must take effect immediately, even if a write is blocked on an agent that
             // has stopped reading.
-            let stepped = tokio::select! {
+            let result = tokio::select! {
                 biased;
-                Ok(ordered) = ending.wait_for(Option::is_some) => match &*ordered {
-                    Some(ending) => Err(End::Ordered(ending.clone())),
+                Ok(signal) = eviction.wait_for(Option::is_some) => match &*signal {
+                    Some(reason) => Err(CloseReason::Evicted(reason.clone())),
                     None => Ok(()),
                 },
-                stepped = self.step(&mut frames, stop) => stepped,
+                result = self.step(&mut frames, stop) => result,
             };
-            if let Err(end) = stepped {
+            if let Err(end) = result {
                 break end;
             }
         };
 
         reader.abort();
-        if matches!(end, End::Stopping | End::Left(_)) {
-            self.finish_answers().await;
+        if matches!(end, CloseReason::Shutdown | CloseReason::Disconnected(_)) {
+            self.drain_in_flight().await;
         }
         (end, self.send)
     }
 
     async fn step(
         &mut self,
-        frames: &mut mpsc::Receiver<Frame>,
+        frames: &mut mpsc::Receiver<FrameResult>,
         stop: &CancellationToken,
-    ) -> Result<(), End> {
-        let silent_at = tokio::time::Instant::from_std(self.heard + SESSION_SILENCE);
+    ) -> Result<(), CloseReason> {
+        let idle_deadline = tokio::time::Instant::from_std(self.last_frame_at + SESSION_IDLE_TIMEOUT);
         tokio::select! {
             biased;
-            () = stop.cancelled() => Err(End::Stopping),
-            Some(answer) = self.answers.next(), if !self.answers.is_empty() => {
-                self.answer(answer).await
+            () = stop.cancelled() => Err(CloseReason::Shutdown),
+            Some(response) = self.in_flight.next(), if !self.in_flight.is_empty() => {
+                self.send_batch_response(response).await
             }
-            Ok(()) = self.line.newest_set.changed() => {
-                let version = *self.line.newest_set.borrow_and_update();
-                let is_due = self.sets.handle_announced(version, clock::monotonic());
-                if is_due { self.send_newest_set().await } else { Ok(()) }
+            Ok(()) = self.signals.latest_set_version.changed() => {
+                let version = *self.signals.latest_set_version.borrow_and_update();
+                let is_due = self.set_delivery.handle_announced(version, clock::monotonic());
+                if is_due { self.send_latest_set().await } else { Ok(()) }
             }
-            () = self.sets.due() => self.send_newest_set().await,
+            () = self.set_delivery.wait_until_due() => self.send_latest_set().await,
             Ok(()) = self.settings.changed() => self.send_addresses().await,
-            () = self.key_changes.changed() => self.follow_keys().await,
+            () = self.key_changes.changed() => self.handle_key_change().await,
             // Send orders after assignment sets, because an order may refer to a monitor in the new
             // set.
-            Ok(()) = self.line.orders.changed() => self.send_orders().await,
-            frame = frames.recv(), if self.answers.len() < SESSION_BATCHES => match frame {
-                Some(Ok(body)) => self.handle(body).await,
-                Some(Err(error)) => Err(unreadable(&error)),
-                None => Err(End::Left("stream finished".into())),
+            Ok(()) = self.signals.orders.changed() => self.send_orders().await,
+            frame = frames.recv(), if self.in_flight.len() < MAX_IN_FLIGHT_BATCHES => match frame {
+                Some(Ok(body)) => self.handle_frame(body).await,
+                Some(Err(error)) => Err(close_reason_for(&error)),
+                None => Err(CloseReason::Disconnected("stream finished".into())),
             },
-            () = tokio::time::sleep_until(silent_at) => Err(End::Silent),
+            () = tokio::time::sleep_until(idle_deadline) => Err(CloseReason::IdleTimeout),
         }
     }
 
-    async fn handle(&mut self, body: agent_frame::Body) -> Result<(), End> {
-        self.heard = clock::monotonic();
+    async fn handle_frame(&mut self, body: agent_frame::Body) -> Result<(), CloseReason> {
+        self.last_frame_at = clock::monotonic();
         match body {
-            agent_frame::Body::Heartbeat(heartbeat) => self.heartbeat(&heartbeat).await,
+            agent_frame::Body::Heartbeat(heartbeat) => self.handle_heartbeat(&heartbeat).await,
             agent_frame::Body::ResultBatch(envelope) => {
-                self.submit(envelope);
+                self.submit_batch(envelope);
                 Ok(())
             }
             agent_frame::Body::SetAccepted(accepted) => {
-                self.accepted(i64::try_from(accepted.version).ok())
+                self.handle_set_accepted(i64::try_from(accepted.version).ok())
             }
-            agent_frame::Body::Trial(answer) => {
-                self.tried(answer).await;
+            agent_frame::Body::Trial(response) => {
+                self.handle_trial_result(response).await;
                 Ok(())
             }
-            agent_frame::Body::Trace(answer) => {
-                self.traced(answer).await;
+            agent_frame::Body::Trace(response) => {
+                self.handle_trace_result(response).await;
                 Ok(())
             }
-            agent_frame::Body::TrustedKeys(keys) => self.trusts(&keys),
+            agent_frame::Body::TrustedKeys(keys) => self.handle_trusted_keys(&keys),
             agent_frame::Body::Leaving(_) => {
-                let has_successor = self.leave().await;
+                let has_successor = self.hand_over().await;
                 Ok(self.send.write(Body::Leaving(LeavingReply { has_successor })).await?)
             }
             agent_frame::Body::Goodbye(goodbye) => {
-                self.leave().await;
-                Err(End::Left(goodbye.reason.chars().take(200).collect()))
+                self.hand_over().await;
+                Err(CloseReason::Disconnected(goodbye.reason.chars().take(200).collect()))
             }
             agent_frame::Body::Hello(_)
             | agent_frame::Body::Enroll(_)
             | agent_frame::Body::NextKey(_)
             | agent_frame::Body::Standing(_) => {
                 let problem = FieldProblem::new("frame", "must not begin a session twice");
-                Err(End::Refused(refusal::malformed(&problem)))
+                Err(CloseReason::Rejected(refusal::malformed(&problem)))
             }
         }
     }
 
-    async fn heartbeat(&mut self, heartbeat: &Heartbeat) -> Result<(), End> {
-        let now = self.gateway.clock.now_ms();
+    async fn handle_heartbeat(&mut self, heartbeat: &Heartbeat) -> Result<(), CloseReason> {
+        let now = self.gateway.clock.now();
         let skew = Timestamp::from_millis(heartbeat.wall_time_ms).saturating_since(now);
-        self.note(|report| report.heartbeat_skew_ms = Some(skew));
+        self.update_report(|report| report.heartbeat_skew = Some(skew));
 
-        let share = BACKLOG_CREDITS / self.gateway.registry.len().max(1);
+        let credit = TOTAL_BACKLOG_CREDITS / self.gateway.registry.len().max(1);
         let reply = HeartbeatReply {
             boot_time_ms: heartbeat.boot_time_ms,
             control_time_ms: now.as_millis(),
-            backlog_credit: share.clamp(BACKLOG_CREDIT.0, BACKLOG_CREDIT.1) as u32,
+            backlog_credit: credit.clamp(BACKLOG_CREDIT_RANGE.0, BACKLOG_CREDIT_RANGE.1) as u32,
         };
         Ok(self.send.write(Body::Heartbeat(reply)).await?)
     }
 
-    fn submit(&mut self, envelope: Envelope) {
+    fn submit_batch(&mut self, envelope: Envelope) {
         let agent = &self.admitted.agent;
         let source = BatchSource {
             organisation_id: agent.organisation_id,
@@ -224,19 +224,19 @@ impl<'g> Session<'g> {
             boot: self.admitted.boot,
             session_id: Some(self.admitted.session_id),
         };
-        let submit: &Submit = &self.gateway.submit;
-        self.answers.push_back(submit(source, envelope));
+        let submit: &SubmitFn = &self.gateway.submit;
+        self.in_flight.push_back(submit(source, envelope));
     }
 
-    async fn answer(&mut self, body: Body) -> Result<(), End> {
-        if let Body::Refusal(refusal) = body {
-            self.gateway.count_refusal(&refusal);
-            if refusal.fatal {
-                return Err(End::Refused(refusal));
+    async fn send_batch_response(&mut self, body: Body) -> Result<(), CloseReason> {
+        if let Body::Refusal(rejection) = body {
+            self.gateway.count_rejection(&rejection);
+            if rejection.fatal {
+                return Err(CloseReason::Rejected(rejection));
             }
-            return Ok(self.send.write(Body::Refusal(refusal)).await?);
+            return Ok(self.send.write(Body::Refusal(rejection)).await?);
         }
-        self.gateway.contact.note();
+        self.gateway.db_health.record_write();
         Ok(self.send.write(body).await?)
     }
 
@@ -244,65 +244,65 @@ impl<'g> Session<'g> {
     /// agent can take over.
     ///
     /// If this fails, the monitors are reassigned once the agent has missed its heartbeats.
-    async fn leave(&mut self) -> bool {
-        let (shared, Admitted { agent, session_id, .. }) = (&self.gateway.shared, self.admitted);
-        let leaving = async {
+    async fn hand_over(&mut self) -> bool {
+        let (shared, AdmittedAgent { agent, session_id, .. }) = (&self.gateway.shared, self.admitted);
+        let mark_leaving = async {
             let mut tx = shared.store.begin().await?;
-            let other =
+            let has_other_agent =
                 agents::record_shutdown(&mut tx, agent.organisation_id, &agent.id, *session_id).await?;
-            tx.commit().await.map(|()| other)
+            tx.commit().await.map(|()| has_other_agent)
         };
-        let has_successor = matches!(tokio::time::timeout(FAREWELL, leaving).await, Ok(Ok(true)));
+        let has_successor = matches!(tokio::time::timeout(CLOSE_TIMEOUT, mark_leaving).await, Ok(Ok(true)));
         shared.wake.planner.notify_one();
         has_successor
     }
 
-    fn accepted(&mut self, version: Option<i64>) -> Result<(), End> {
-        let sent = version.filter(|version| self.sets.handle_accepted(*version));
-        let Some(version) = sent else {
+    fn handle_set_accepted(&mut self, version: Option<i64>) -> Result<(), CloseReason> {
+        let valid_version = version.filter(|version| self.set_delivery.handle_accepted(*version));
+        let Some(version) = valid_version else {
             let problem = FieldProblem::new("set_accepted.version", "must be a set that was sent");
-            return Err(End::Refused(refusal::malformed(&problem)));
+            return Err(CloseReason::Rejected(refusal::malformed(&problem)));
         };
-        self.note(|report| report.accepted_set = Some(version));
+        self.update_report(|report| report.accepted_set = Some(version));
         Ok(())
     }
 
-    fn note(&self, note: impl FnOnce(&mut super::registry::Report)) {
+    fn update_report(&self, note: impl FnOnce(&mut super::registry::Report)) {
         let admitted = self.admitted;
-        self.gateway.registry.note(&admitted.agent.id, admitted.session_id, note);
+        self.gateway.registry.update_report(&admitted.agent.id, admitted.session_id, note);
     }
 
     /// Waits for in-flight batches to commit and acknowledges them if the agent is still reading.
     /// The agent resends any unacknowledged batches.
-    async fn finish_answers(&mut self) {
-        let answers = async {
-            while let Some(body) = self.answers.next().await {
+    async fn drain_in_flight(&mut self) {
+        let drain = async {
+            while let Some(body) = self.in_flight.next().await {
                 if self.send.write(body).await.is_err() {
                     break;
                 }
             }
         };
-        if tokio::time::timeout(FAREWELL, answers).await.is_err() {
+        if tokio::time::timeout(CLOSE_TIMEOUT, drain).await.is_err() {
             debug!("a session ended before all its batches were answered");
         }
     }
 }
 
-fn unreadable(error: &ReadError) -> End {
-    match refusal::unreadable(error) {
-        Some(refusal) => End::Refused(refusal),
-        None => End::Left(error.to_string()),
+fn close_reason_for(error: &ReadError) -> CloseReason {
+    match refusal::for_read_error(error) {
+        Some(rejection) => CloseReason::Rejected(rejection),
+        None => CloseReason::Disconnected(error.to_string()),
     }
 }
 
 /// Forwards frames until the stream or the session closes.
 ///
 /// The channel has a capacity of one, so an agent can make the gateway buffer at most two frames.
-async fn read(mut recv: Reader, frames: mpsc::Sender<Frame>) {
+async fn read_frames(mut recv: Reader, frames: mpsc::Sender<FrameResult>) {
     loop {
         let frame = frames::read(&mut recv).await;
-        let last = frame.is_err();
-        if frames.send(frame).await.is_err() || last {
+        let is_last = frame.is_err();
+        if frames.send(frame).await.is_err() || is_last {
             return;
         }
     }

@@ -35,13 +35,13 @@ pub enum TlsSetupError {
 /// possession of an Ed25519 key.
 pub(super) fn server_config(keys: &Keys) -> Result<rustls::ServerConfig, TlsSetupError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    certified(&keys.link_key())?;
+    certified_key(&keys.link_key())?;
 
     let mut config = rustls::ServerConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(TlsSetupError::Provider)?
-        .with_client_cert_verifier(Arc::new(AnyProvenKey { provider }))
-        .with_cert_resolver(Arc::new(LinkKey(keys.clone())));
+        .with_client_cert_verifier(Arc::new(RawPublicKeyVerifier { provider }))
+        .with_cert_resolver(Arc::new(LinkKeyResolver(keys.clone())));
     config.alpn_protocols = vec![hyperverge_protocol::ALPN.to_vec()];
 
     // Disable 0-RTT, which can be replayed, and session resumption, which skips the proof of key
@@ -57,11 +57,11 @@ pub(super) fn quic_peer_key(connection: &quinn::Connection) -> Option<VerifyingK
 }
 
 /// Extracts the raw public key from the peer's certificate list.
-pub(super) fn peer_key(shown: &[CertificateDer<'_>]) -> Option<VerifyingKey> {
-    identity::from_spki(shown.first()?).ok()
+pub(super) fn peer_key(certs: &[CertificateDer<'_>]) -> Option<VerifyingKey> {
+    identity::from_spki(certs.first()?).ok()
 }
 
-fn certified(key: &SigningKey) -> Result<Arc<CertifiedKey>, TlsSetupError> {
+fn certified_key(key: &SigningKey) -> Result<Arc<CertifiedKey>, TlsSetupError> {
     let der = key.to_pkcs8_der().map_err(|_| TlsSetupError::Key)?;
     let der = PrivatePkcs8KeyDer::from(der.as_bytes());
     let signer =
@@ -71,11 +71,11 @@ fn certified(key: &SigningKey) -> Result<Arc<CertifiedKey>, TlsSetupError> {
 }
 
 #[derive(Debug)]
-struct LinkKey(Keys);
+struct LinkKeyResolver(Keys);
 
-impl ResolvesServerCert for LinkKey {
+impl ResolvesServerCert for LinkKeyResolver {
     fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        certified(&self.0.link_key()).ok()
+        certified_key(&self.0.link_key()).ok()
     }
 
     fn only_raw_public_keys(&self) -> bool {
@@ -84,11 +84,11 @@ impl ResolvesServerCert for LinkKey {
 }
 
 #[derive(Debug)]
-struct AnyProvenKey {
+struct RawPublicKeyVerifier {
     provider: Arc<CryptoProvider>,
 }
 
-impl ClientCertVerifier for AnyProvenKey {
+impl ClientCertVerifier for RawPublicKeyVerifier {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         &[]
     }

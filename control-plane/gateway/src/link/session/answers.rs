@@ -12,42 +12,42 @@ use hyperverge_protocol::wire::{TraceAnswer, TrialAnswer};
 use prost::Message;
 
 impl Session<'_> {
-    pub(super) async fn tried(&mut self, answer: TrialAnswer) {
+    pub(super) async fn handle_trial_result(&mut self, response: TrialAnswer) {
         let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
-        let Ok(id) = TrialId::from_slice(&answer.trial_id) else { return };
-        let row = redacted(&answer.row);
+        let Ok(id) = TrialId::from_slice(&response.trial_id) else { return };
+        let row = redact_encoded_row(&response.row);
 
-        let kept = async {
+        let store_result = async {
             let mut tx = shared.store.begin().await?;
             trials::record_result(&mut tx, agent.organisation_id, &agent.id, id, &row).await?;
-            if let Some(preview) = answer.preview.as_ref().filter(|it| !it.answers.is_empty()) {
+            if let Some(preview) = response.preview.as_ref().filter(|preview| !preview.answers.is_empty()) {
                 let (keys, organisation) = (&shared.keys, agent.organisation_id);
                 trials::previews::save(&mut tx, keys, organisation, id, &agent.id, preview).await?;
             }
             tx.commit().await
         };
-        log_loss(id, kept.await);
+        log_store_error(id, store_result.await);
 
         // The agent now has capacity for another test run.
         shared.wake.trials.notify_one();
     }
 
-    pub(super) async fn traced(&mut self, answer: TraceAnswer) {
+    pub(super) async fn handle_trace_result(&mut self, response: TraceAnswer) {
         let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
-        let Ok(id) = TraceId::from_slice(&answer.trace_id) else { return };
-        let path = NetworkPath::from_wire(&answer);
-        let kept = async {
+        let Ok(id) = TraceId::from_slice(&response.trace_id) else { return };
+        let path = NetworkPath::from_wire(&response);
+        let store_result = async {
             let mut tx = shared.store.begin().await?;
             traces::record_result(&mut tx, agent.organisation_id, &agent.id, id, &path).await?;
             tx.commit().await
         };
-        log_loss(id, kept.await);
+        log_store_error(id, store_result.await);
         shared.wake.traces.notify_one();
     }
 }
 
-fn log_loss(order: impl Id, kept: Result<(), StoreError>) {
-    if let Err(error) = kept {
+fn log_store_error(order: impl Id, result: Result<(), StoreError>) {
+    if let Err(error) = result {
         warn!(%order, error = telemetry::error_chain(&error), "the answer of an agent is lost");
     }
 }
@@ -55,7 +55,7 @@ fn log_loss(order: impl Id, kept: Result<(), StoreError>) {
 /// Redacts the target's secrets, which older agents leave in result rows.
 ///
 /// A malformed row is returned unchanged, and is rejected later when it is read.
-fn redacted(encoded: &[u8]) -> Vec<u8> {
+fn redact_encoded_row(encoded: &[u8]) -> Vec<u8> {
     let Ok(mut row) = ResultRow::decode(encoded) else { return encoded.to_vec() };
     redact_row(&mut row);
     row.encode_to_vec()

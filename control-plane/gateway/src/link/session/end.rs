@@ -2,54 +2,54 @@
 
 use crate::link::frames::WriteError;
 use crate::link::refusal;
-use crate::link::registry::Ending;
+use crate::link::registry::EvictionReason;
 use hyperverge_control_store::StoreError;
 use hyperverge_protocol::wire::{Refusal, RefusalCode};
 
 /// The reason why a session closed.
 #[derive(Debug, thiserror::Error)]
-pub(in crate::link) enum End {
+pub(in crate::link) enum CloseReason {
     /// The agent sent `Goodbye` or its connection closed.
     #[error("the agent left: {0}")]
-    Left(String),
+    Disconnected(String),
     #[error("this process is stopping")]
-    Stopping,
+    Shutdown,
     #[error("the agent sent nothing for too long")]
-    Silent,
+    IdleTimeout,
     #[error("{0}")]
-    Ordered(Ending),
+    Evicted(EvictionReason),
     #[error("refused: {}", .0.message)]
-    Refused(Refusal),
+    Rejected(Refusal),
 }
 
-impl From<WriteError> for End {
+impl From<WriteError> for CloseReason {
     fn from(error: WriteError) -> Self {
-        Self::Left(error.to_string())
+        Self::Disconnected(error.to_string())
     }
 }
 
-impl From<StoreError> for End {
+impl From<StoreError> for CloseReason {
     fn from(error: StoreError) -> Self {
-        Self::Refused(refusal::internal(&error))
+        Self::Rejected(refusal::internal(&error))
     }
 }
 
 /// Returns the final rejection to send, if any, and the error code and reason for closing the
 /// connection.
-pub(in crate::link) fn farewell(end: &End) -> (Option<Refusal>, u32, String) {
-    let refusal = match end {
-        End::Left(_) => return (None, 0, "goodbye".into()),
-        End::Stopping => return (None, 0, "the control plane is stopping".into()),
-        End::Silent => return (None, 0, end.to_string()),
-        End::Ordered(ending @ (Ending::Superseded | Ending::KeyReplaced)) => {
-            refusal::fatal(RefusalCode::Unspecified, ending.to_string())
+pub(in crate::link) fn close_details(close_reason: &CloseReason) -> (Option<Refusal>, u32, String) {
+    let rejection = match close_reason {
+        CloseReason::Disconnected(_) => return (None, 0, "goodbye".into()),
+        CloseReason::Shutdown => return (None, 0, "the control plane is stopping".into()),
+        CloseReason::IdleTimeout => return (None, 0, close_reason.to_string()),
+        CloseReason::Evicted(eviction @ (EvictionReason::Superseded | EvictionReason::KeyReplaced)) => {
+            refusal::fatal(RefusalCode::Unspecified, eviction.to_string())
         }
-        End::Ordered(ending @ Ending::CutOff) => {
-            refusal::fatal(RefusalCode::Internal, ending.to_string())
+        CloseReason::Evicted(eviction @ EvictionReason::DatabaseUnreachable) => {
+            refusal::fatal(RefusalCode::Internal, eviction.to_string())
         }
-        End::Ordered(Ending::Barred(state)) => refusal::barred(*state, None),
-        End::Refused(refusal) => refusal.clone(),
+        CloseReason::Evicted(EvictionReason::Blocked(state)) => refusal::for_agent_state(*state, None),
+        CloseReason::Rejected(rejection) => rejection.clone(),
     };
-    let (code, reason) = (refusal.code as u32, refusal.message.clone());
-    (Some(refusal), code, reason)
+    let (code, reason) = (rejection.code as u32, rejection.message.clone());
+    (Some(rejection), code, reason)
 }

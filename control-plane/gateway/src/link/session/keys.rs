@@ -1,7 +1,7 @@
 //! Sends the control plane's addresses and keys to the agent, and records which keys the agent
 //! trusts.
 
-use super::{End, Session};
+use super::{CloseReason, Session};
 use crate::link::{addresses, agent_keys, refusal};
 use hyperverge_control_base::keys::{Fingerprints, KeyKind};
 use hyperverge_protocol::identity::{Fingerprint, MAX_KEYS_PER_KIND};
@@ -9,10 +9,10 @@ use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::TrustedKeys;
 
 impl Session<'_> {
-    pub(super) async fn send_addresses(&mut self) -> Result<(), End> {
-        if self.learns_addresses {
+    pub(super) async fn send_addresses(&mut self) -> Result<(), CloseReason> {
+        if self.supports_address_updates {
             let (keys, settings) = (&self.gateway.shared.keys, self.settings.borrow().clone());
-            self.send.write(addresses::statement(&settings, keys, &self.admitted.agent.id)).await?;
+            self.send.write(addresses::signed_frame(&settings, keys, &self.admitted.agent.id)).await?;
         }
         Ok(())
     }
@@ -21,28 +21,28 @@ impl Session<'_> {
     ///
     /// An agent that trusts only retired keys is disconnected immediately, so that the operator
     /// sees the problem while still making the change.
-    pub(super) async fn follow_keys(&mut self) -> Result<(), End> {
+    pub(super) async fn handle_key_change(&mut self) -> Result<(), CloseReason> {
         for kind in [KeyKind::Link, KeyKind::Assignment] {
-            let served =
-                agent_keys::require_served(&self.gateway.shared.keys, kind, &self.trusted_keys);
-            served.map_err(End::Refused)?;
+            let key_check =
+                agent_keys::require_active_key(&self.gateway.shared.keys, kind, &self.trusted_keys);
+            key_check.map_err(CloseReason::Rejected)?;
         }
         self.send_addresses().await
     }
 
-    pub(super) fn trusts(&mut self, TrustedKeys { key_ids }: &TrustedKeys) -> Result<(), End> {
+    pub(super) fn handle_trusted_keys(&mut self, TrustedKeys { key_ids }: &TrustedKeys) -> Result<(), CloseReason> {
         let ids =
-            key_ids.iter().map(|id| Fingerprint::from_bytes(id).ok().map(|it| it.to_string()));
+            key_ids.iter().map(|id| Fingerprint::from_bytes(id).ok().map(|fingerprint| fingerprint.to_string()));
         let ids: Option<Fingerprints> = ids.collect();
         let Some(trusted) = ids.filter(|_| (2..=2 * MAX_KEYS_PER_KIND).contains(&key_ids.len()))
         else {
             let problem = FieldProblem::new("trusted_keys", "must be 2 to 8 fingerprints");
-            return Err(End::Refused(refusal::malformed(&problem)));
+            return Err(CloseReason::Rejected(refusal::malformed(&problem)));
         };
 
         if trusted != self.trusted_keys {
             self.trusted_keys = trusted.clone();
-            self.note(|report| report.trusted_keys = Some(trusted));
+            self.update_report(|report| report.trusted_keys = Some(trusted));
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Sends assignment sets and orders to the agent.
 
-use super::{End, Session};
+use super::{CloseReason, Session};
 use crate::link::frames::WriteError;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ConfirmationId;
@@ -12,34 +12,34 @@ use hyperverge_protocol::wire::{Envelope, SetManifest, SetPart, control_frame::B
 use prost::Message;
 
 impl Session<'_> {
-    pub(super) async fn send_newest_set(&mut self) -> Result<(), End> {
-        let (agent, held) = (&self.admitted.agent, self.sets.held);
+    pub(super) async fn send_latest_set(&mut self) -> Result<(), CloseReason> {
+        let (agent, accepted_version) = (&self.admitted.agent, self.set_delivery.accepted_version);
         let keys = &self.gateway.shared.keys;
         let mut tx = self.gateway.shared.store.read().await?;
         let set =
-            assignments::load_set_if_newer(&mut tx, keys, agent.organisation_id, &agent.id, held).await?;
+            assignments::load_set_if_newer(&mut tx, keys, agent.organisation_id, &agent.id, accepted_version).await?;
         drop(tx);
         let Some(set) = set else {
-            self.sets.handle_gone();
+            self.set_delivery.cancel_pending();
             return Ok(());
         };
 
         let (version, bytes) = (set.version, set.parts.iter().map(Vec::len).sum());
-        for body in set_frames(set)? {
+        for body in frames_for_set(set)? {
             self.send.write(body).await?;
         }
 
-        self.sets.handle_sent(version, bytes, clock::monotonic());
+        self.set_delivery.handle_sent(version, bytes, clock::monotonic());
         self.gateway.shared.metrics.link_sets_sent_total.inc();
         debug!(version, bytes, "set sent");
         Ok(())
     }
 
-    pub(super) async fn send_orders(&mut self) -> Result<(), End> {
-        let open = self.line.orders.borrow_and_update().clone();
-        self.sent_orders.retain(|id| open.iter().any(|order| order.id == *id));
+    pub(super) async fn send_orders(&mut self) -> Result<(), CloseReason> {
+        let open_orders = self.signals.orders.borrow_and_update().clone();
+        self.sent_orders.retain(|id| open_orders.iter().any(|order| order.id == *id));
 
-        for order in open {
+        for order in open_orders {
             if self.sent_orders.contains(&order.id) {
                 continue;
             }
@@ -52,7 +52,7 @@ impl Session<'_> {
                 OrderKind::Trace => self.send.write(Body::Trace(envelope)).await?,
                 OrderKind::Confirmation => {
                     self.send.write(Body::Burst(envelope)).await?;
-                    self.note(|report| {
+                    self.update_report(|report| {
                         report.sent_confirmations.push(ConfirmationId::from_uuid(order.id))
                     });
                     self.gateway.shared.metrics.confirmation_orders_sent_total.inc();
@@ -63,7 +63,7 @@ impl Session<'_> {
     }
 }
 
-fn set_frames(set: StoredSet) -> Result<Vec<Body>, WriteError> {
+fn frames_for_set(set: StoredSet) -> Result<Vec<Body>, WriteError> {
     let malformed = |_| WriteError::Frame(FrameError::Malformed);
     let envelope = Envelope::decode(set.envelope.as_slice()).map_err(malformed)?;
     let mut bodies = vec![Body::SetManifest(SetManifest { envelope: Some(envelope) })];

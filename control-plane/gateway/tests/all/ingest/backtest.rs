@@ -11,149 +11,149 @@ use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
 
 /// Number of batches in a random scenario.
-const BATCHES: u64 = 90;
+const SCENARIO_BATCHES: u64 = 90;
 
 /// Waits for the database clock to advance, because transactions within the same millisecond can't
 /// be distinguished in the stored data.
-pub(crate) async fn tick(fleet: &Fleet) {
-    let began = fleet.shared.store.now().await.unwrap();
-    while fleet.shared.store.now().await.unwrap() <= began {
+pub(crate) async fn wait_for_clock_tick(fleet: &Fleet) {
+    let start = fleet.shared.store.now().await.unwrap();
+    while fleet.shared.store.now().await.unwrap() <= start {
         tokio::task::yield_now().await;
     }
 }
 
 /// A deterministic pseudo-random number generator.
-struct Dice(u64);
+struct SeededRng(u64);
 
-impl Dice {
-    fn roll(&mut self, sides: u64) -> u64 {
+impl SeededRng {
+    fn next_below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-        (self.0 >> 33) % sides
+        (self.0 >> 33) % bound
     }
 }
 
 /// Reports random results from three agents, each at its own pace, with occasional runs of
 /// failures.
-pub(crate) async fn story(fleet: &mut Fleet, monitor: MonitorId, seed: u64) {
-    let mut dice = Dice(seed);
-    let mut next = [fleet.slot; 3];
-    let mut trouble = [0u64; 3];
-    let end = fleet.slot + 95;
+pub(crate) async fn run_random_scenario(fleet: &mut Fleet, monitor: MonitorId, seed: u64) {
+    let mut rng = SeededRng(seed);
+    let mut next_slot = [fleet.slot; 3];
+    let mut remaining_failures = [0u64; 3];
+    let end_slot = fleet.slot + 95;
 
-    for _ in 0..BATCHES {
-        let probe = dice.roll(3) as usize;
-        if dice.roll(9) == 0 {
-            trouble = [0; 3].map(|_: u64| dice.roll(6));
+    for _ in 0..SCENARIO_BATCHES {
+        let agent = rng.next_below(3) as usize;
+        if rng.next_below(9) == 0 {
+            remaining_failures = [0; 3].map(|_: u64| rng.next_below(6));
         }
 
-        let rows = 1 + dice.roll(3) as i64;
+        let row_count = 1 + rng.next_below(3) as i64;
         let mut batch = Vec::new();
-        for _ in 0..rows.min(end - next[probe]) {
-            let outcome = match trouble[probe] {
+        for _ in 0..row_count.min(end_slot - next_slot[agent]) {
+            let outcome = match remaining_failures[agent] {
                 0 => Outcome::Ok,
                 1 => Outcome::Degraded,
-                _ if dice.roll(5) == 0 => Outcome::Policy,
+                _ if rng.next_below(5) == 0 => Outcome::Policy,
                 _ => Outcome::Fail,
             };
-            trouble[probe] = trouble[probe].saturating_sub(1);
-            batch.push(row(monitor, next[probe], outcome));
-            next[probe] += 1;
+            remaining_failures[agent] = remaining_failures[agent].saturating_sub(1);
+            batch.push(row(monitor, next_slot[agent], outcome));
+            next_slot[agent] += 1;
         }
 
         if !batch.is_empty() {
-            fleet.report(probe, batch).await;
-            tick(fleet).await;
+            fleet.report(agent, batch).await;
+            wait_for_clock_tick(fleet).await;
         }
     }
 }
 
-async fn question(fleet: &Fleet, monitor: MonitorId) -> BacktestParams {
+async fn backtest_request(fleet: &Fleet, monitor: MonitorId) -> BacktestParams {
     let mut tx = fleet.shared.store.read().await.unwrap();
-    let present = monitors::get(&mut tx, fleet.organisation, monitor).await.unwrap().unwrap().spec;
+    let current = monitors::get(&mut tx, fleet.organisation, monitor).await.unwrap().unwrap().spec;
     let until = tx.now().await.unwrap();
-    let (proposed, from) = (present.clone(), until - TimeDelta::from_mins(10));
-    BacktestParams { proposed, current: present, from, until, group_wait: TimeDelta::ZERO }
+    let (proposed, from) = (current.clone(), until - TimeDelta::from_mins(10));
+    BacktestParams { proposed, current, from, until, group_wait: TimeDelta::ZERO }
 }
 
-async fn ask(fleet: &Fleet, monitor: MonitorId, question: BacktestParams) -> Report {
+async fn run_backtest(fleet: &Fleet, monitor: MonitorId, request: BacktestParams) -> Report {
     let tx = fleet.shared.store.read().await.unwrap();
-    backtest(tx, fleet.organisation, monitor, question).await.unwrap()
+    backtest(tx, fleet.organisation, monitor, request).await.unwrap()
 }
 
 #[tokio::test]
-async fn the_present_policy_finds_the_incidents_that_were_opened() {
+async fn current_policy_reproduces_stored_incidents() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let mut monitors = Vec::new();
         for seed in 0..2 {
-            let monitor = fleet.monitor(&format!("shop-{seed}")).await;
-            story(&mut fleet, monitor, seed).await;
+            let monitor = fleet.add_monitor(&format!("shop-{seed}")).await;
+            run_random_scenario(&mut fleet, monitor, seed).await;
             monitors.push(monitor);
         }
 
-        let mut found = 0;
+        let mut incident_count = 0;
         for monitor in monitors {
-            let report = ask(&fleet, monitor, question(&fleet, monitor).await).await;
-            let opened = incidents_of(&fleet, monitor).await;
+            let report = run_backtest(&fleet, monitor, backtest_request(&fleet, monitor).await).await;
+            let stored_incidents = monitor_incidents(&fleet, monitor).await;
             assert_eq!(report.current, report.proposed);
 
             // Compare verdicts only once resolved: an outage always reports its worst verdict, but
             // an open incident doesn't.
-            let stood = |incident: &Incident| {
-                let worst = incident.resolved_at.map(|_| incident.verdict);
-                (incident.opened_at, incident.resolved_at, worst, incident.cause.clone())
+            let summarise = |incident: &Incident| {
+                let worst_verdict = incident.resolved_at.map(|_| incident.verdict);
+                (incident.opened_at, incident.resolved_at, worst_verdict, incident.cause.clone())
             };
-            let again: Vec<_> = report
+            let replayed: Vec<_> = report
                 .current
                 .iter()
                 .map(|outage| {
-                    let worst = outage.resolved_at.map(|_| outage.verdict);
-                    (outage.opened_at, outage.resolved_at, worst, outage.cause.clone())
+                    let worst_verdict = outage.resolved_at.map(|_| outage.verdict);
+                    (outage.opened_at, outage.resolved_at, worst_verdict, outage.cause.clone())
                 })
                 .collect();
-            assert_eq!(again, opened.iter().map(stood).collect::<Vec<_>>());
+            assert_eq!(replayed, stored_incidents.iter().map(summarise).collect::<Vec<_>>());
 
             // The stored incidents yield the same outages, except that this test sends no
             // notifications.
-            for (sent, present) in report.actual.iter().zip(&report.current) {
-                assert_eq!(sent.first_failed_at, present.first_failed_at);
-                assert_eq!((sent.scope, &sent.regions), (present.scope, &present.regions));
+            for (sent, current) in report.actual.iter().zip(&report.current) {
+                assert_eq!(sent.first_failed_at, current.first_failed_at);
+                assert_eq!((sent.scope, &sent.regions), (current.scope, &current.regions));
                 assert!(sent.notifications.is_empty());
             }
             let paged = report.current.iter().filter(|outage| outage.first_notified_at().is_some()).count();
             assert_eq!(count_differences(&report.compared_to_actual, Difference::New), paged);
-            found += opened.len();
+            incident_count += stored_incidents.len();
         }
-        assert!(found >= 2, "the stories hold only {found} incidents");
+        assert!(incident_count >= 2, "the stories hold only {incident_count} incidents");
     })
     .await;
 }
 
 #[tokio::test]
-async fn another_policy_is_answered_from_the_same_rows() {
+async fn proposed_policy_is_replayed_against_stored_results() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let monitor = fleet.monitor("shop").await;
-        let first = fleet.slot;
+        let monitor = fleet.add_monitor("shop").await;
+        let first_slot = fleet.slot;
         for (slots, outcome) in [(4, Outcome::Ok), (3, Outcome::Fail), (4, Outcome::Ok)] {
             let from = fleet.slot;
-            for probe in 0..3 {
+            for agent in 0..3 {
                 let rows = (from..from + slots).map(|slot| row(monitor, slot, outcome)).collect();
-                fleet.report(probe, rows).await;
-                tick(&fleet).await;
+                fleet.report(agent, rows).await;
+                wait_for_clock_tick(&fleet).await;
             }
             fleet.slot += slots;
         }
 
-        let mut question = question(&fleet, monitor).await;
-        question.proposed.policy.fail_after = 4;
-        let report = ask(&fleet, monitor, question).await;
+        let mut request = backtest_request(&fleet, monitor).await;
+        request.proposed.policy.fail_after = 4;
+        let report = run_backtest(&fleet, monitor, request).await;
 
         assert_eq!(report.input_stats.results, 33);
         assert!(report.proposed.is_empty(), "{report:?}");
         assert_eq!(
             report.current[0].first_failed_at,
-            Timestamp::from_millis((first + 4) * 1_000 + 1)
+            Timestamp::from_millis((first_slot + 4) * 1_000 + 1)
         );
         assert_eq!(count_differences(&report.compared_to_current, Difference::Missed), 1);
     })
@@ -161,7 +161,7 @@ async fn another_policy_is_answered_from_the_same_rows() {
 }
 
 /// Returns the monitor's incidents, oldest first.
-async fn incidents_of(fleet: &Fleet, monitor: MonitorId) -> Vec<Incident> {
+async fn monitor_incidents(fleet: &Fleet, monitor: MonitorId) -> Vec<Incident> {
     let mut incidents = fleet.incidents().await;
     incidents.retain(|incident| incident.subject_id == monitor.to_string());
     incidents.reverse();

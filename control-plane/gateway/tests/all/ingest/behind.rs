@@ -12,63 +12,63 @@ use hyperverge_test_servers::back_ends::on_both;
 use std::time::Duration;
 
 #[tokio::test]
-async fn unknown_monitor_is_up_when_the_backlog_ends_or_stalls() {
+async fn unknown_monitor_becomes_up_once_backlog_drains_or_stalls() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let (stalled, ended) = (fleet.monitor("stalled").await, fleet.monitor("ended").await);
+        let (stalled, drained) = (fleet.add_monitor("stalled").await, fleet.add_monitor("ended").await);
         let verdict_after = async |fleet: &mut Fleet, lane: Lane, number, monitor, slot| {
-            let batch = fleet.batch(0, vec![row(monitor, slot, Outcome::Ok)]);
+            let batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
             let batch = ResultBatch { lane: lane.into(), number, ..batch };
-            fleet.send(0, &fleet.seal(0, &batch)).await.unwrap();
+            fleet.send(0, &fleet.sign(0, &batch)).await.unwrap();
             fleet.state(monitor).await.verdict
         };
 
-        let old = fleet.slot;
-        assert_eq!(verdict_after(&mut fleet, Lane::Backlog, 1, ended, old).await, Verdict::Unknown);
-        assert_eq!(verdict_after(&mut fleet, Lane::Live, 1, stalled, old).await, Verdict::Unknown);
+        let old_slot = fleet.slot;
+        assert_eq!(verdict_after(&mut fleet, Lane::Backlog, 1, drained, old_slot).await, Verdict::Unknown);
+        assert_eq!(verdict_after(&mut fleet, Lane::Live, 1, stalled, old_slot).await, Verdict::Unknown);
 
         fleet.execute("UPDATE agent_batches SET received_at = received_at - 31000").await;
-        assert_eq!(verdict_after(&mut fleet, Lane::Live, 2, stalled, old + 1).await, Verdict::Up);
-        let new = clock::wall().as_secs() - 1;
-        assert_eq!(verdict_after(&mut fleet, Lane::Backlog, 2, ended, new).await, Verdict::Up);
+        assert_eq!(verdict_after(&mut fleet, Lane::Live, 2, stalled, old_slot + 1).await, Verdict::Up);
+        let recent_slot = clock::wall().as_secs() - 1;
+        assert_eq!(verdict_after(&mut fleet, Lane::Backlog, 2, drained, recent_slot).await, Verdict::Up);
     })
     .await;
 }
 
 #[tokio::test]
-async fn healthy_monitor_is_due_when_its_agent_is_two_intervals_late() {
+async fn healthy_monitor_is_reevaluated_when_agent_lags_two_intervals() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let monitor = fleet.monitor("shop").await;
+        let monitor = fleet.add_monitor("shop").await;
         fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Ok)]).await;
 
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         // The agent's results lag by 100 seconds.
-        for (interval_ms, assigned_at, due) in
+        for (interval_ms, assigned_at, expected_count) in
             [(120_000i64, 1, 0), (49_000, 1, 1), (120_000, now.as_millis(), 1)]
         {
             let sql = "UPDATE assignments SET interval_ms = $1, assigned_at = $2";
             tx.execute(sql, params![interval_ms, assigned_at]).await.unwrap();
-            let (fresh, all) =
+            let (fresh_range, id_range) =
                 (now - TimeDelta::from_secs(15)..=now, (MonitorId::nil(), MonitorId::max()));
-            let found = states::due_for_evaluation(&mut tx, fleet.organisation, fresh, all, 9);
-            assert_eq!(found.await.unwrap().len(), due, "{interval_ms} {assigned_at}");
+            let due_monitors = states::due_for_evaluation(&mut tx, fleet.organisation, fresh_range, id_range, 9);
+            assert_eq!(due_monitors.await.unwrap().len(), expected_count, "{interval_ms} {assigned_at}");
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn correlator_keeps_its_lease_during_a_pause() {
+async fn correlator_keeps_lease_while_paused() {
     on_both(async |store| {
         let fleet = Fleet::new(store, 1).await;
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let (organisation, holder) = (fleet.organisation, clock::new_id());
-        for (late_ms, seconds) in [(0, 2), (60_000, 8)] {
+        for (lag_ms, seconds) in [(0, 2), (60_000, 8)] {
             let now = tx.now().await.unwrap();
             let sql = "UPDATE agents SET last_heartbeat_at = $1, complete_through = $2";
-            tx.execute(sql, params![now, now - TimeDelta::from_millis(late_ms)]).await.unwrap();
+            tx.execute(sql, params![now, now - TimeDelta::from_millis(lag_ms)]).await.unwrap();
             let expired =
                 leases::acquire(&mut tx, organisation, "correlator", holder, TimeDelta::ZERO).await;
             let expired = expired.unwrap().unwrap();
@@ -76,37 +76,37 @@ async fn correlator_keeps_its_lease_during_a_pause() {
             assert_eq!(pause, Duration::from_secs(seconds));
 
             let sql = "SELECT fence FROM leases WHERE holder = $1 AND held_until > $2";
-            let held = tx
+            let active_leases = tx
                 .fetch_all(sql, params![holder, now + TimeDelta::from_secs(seconds as i64)])
                 .await;
-            assert_eq!(held.unwrap().len(), 1);
+            assert_eq!(active_leases.unwrap().len(), 1);
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn record_task_skips_a_mark_that_is_being_renewed() {
+async fn history_task_skips_monitor_being_invalidated_again() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store.clone(), 1).await;
-        let monitor = fleet.monitor("shop").await;
+        let monitor = fleet.add_monitor("shop").await;
         fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Ok)]).await;
         fleet.execute("UPDATE outdated_records SET is_claimed = TRUE").await;
-        let claimed = async || {
+        let claimed_count = async || {
             let mut tx = store.begin().await.unwrap();
-            let found =
+            let claims =
                 record::lock_valid_claims(&mut tx, fleet.organisation, false, vec![monitor]).await;
             tx.commit().await.unwrap();
-            found.unwrap().len()
+            claims.unwrap().len()
         };
 
-        assert_eq!(claimed().await, 1);
-        let mut renewal = store.begin().await.unwrap();
-        record::mark_all_outdated(&mut renewal, Timestamp::UNIX_EPOCH, clock::wall()).await.unwrap();
-        if renewal.dialect() == Dialect::Sqlite {
-            renewal.commit().await.unwrap();
+        assert_eq!(claimed_count().await, 1);
+        let mut renewal_tx = store.begin().await.unwrap();
+        record::mark_all_outdated(&mut renewal_tx, Timestamp::UNIX_EPOCH, clock::wall()).await.unwrap();
+        if renewal_tx.dialect() == Dialect::Sqlite {
+            renewal_tx.commit().await.unwrap();
         }
-        assert_eq!(claimed().await, 0);
+        assert_eq!(claimed_count().await, 0);
     })
     .await;
 }

@@ -1,6 +1,6 @@
 //! Tests for the explain endpoints, using results that went through ingest.
 
-use crate::ingest::backtest::{story, tick};
+use crate::ingest::backtest::{run_random_scenario, wait_for_clock_tick};
 use crate::ingest::confirmations;
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_api::Timestamp as ApiTimestamp;
@@ -17,41 +17,41 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::Value;
 
 /// Returns an API backed by the fleet's database, and a viewer's token.
-async fn reader(fleet: &Fleet) -> (App, String) {
+async fn app_with_viewer(fleet: &Fleet) -> (App, String) {
     let app = App::over(fleet.shared.store.clone());
     let token = app.member(fleet.organisation, Role::Viewer).await;
     (app, token)
 }
 
-async fn get(app: &App, token: &str, path: &str) -> Value {
+async fn get_json(app: &App, token: &str, path: &str) -> Value {
     app.get(&format!("/api/v1/{path}"), token).await.expect(200).json()
 }
 
 /// Reports `outcome` for the next `slots` slots from each agent in turn.
-async fn all_see(fleet: &mut Fleet, monitor: MonitorId, slots: i64, outcome: Outcome) {
+async fn report_from_all(fleet: &mut Fleet, monitor: MonitorId, slots: i64, outcome: Outcome) {
     let from = fleet.slot;
-    for probe in 0..fleet.probes.len() {
+    for agent in 0..fleet.agents.len() {
         let rows = (from..from + slots).map(|slot| row(monitor, slot, outcome)).collect();
-        fleet.report(probe, rows).await;
-        tick(fleet).await;
+        fleet.report(agent, rows).await;
+        wait_for_clock_tick(fleet).await;
     }
     fleet.slot += slots;
 }
 
 #[tokio::test]
-async fn an_incident_shows_each_decision_and_that_it_would_be_made_again() {
+async fn incident_explanation_lists_reproducible_decisions() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let monitor = fleet.monitor("shop").await;
-        all_see(&mut fleet, monitor, 3, Outcome::Ok).await;
-        all_see(&mut fleet, monitor, 2, Outcome::Fail).await;
-        all_see(&mut fleet, monitor, 2, Outcome::Ok).await;
+        let monitor = fleet.add_monitor("shop").await;
+        report_from_all(&mut fleet, monitor, 3, Outcome::Ok).await;
+        report_from_all(&mut fleet, monitor, 2, Outcome::Fail).await;
+        report_from_all(&mut fleet, monitor, 2, Outcome::Ok).await;
         let id = fleet.incidents().await[0].id;
-        let (app, token) = reader(&fleet).await;
-        let explained = get(&app, &token, &format!("incidents/{id}/explain")).await;
+        let (app, token) = app_with_viewer(&fleet).await;
+        let explanation = get_json(&app, &token, &format!("incidents/{id}/explain")).await;
 
-        let decisions = explained["decisions"].as_array().unwrap();
-        let kinds: Vec<_> = decisions.iter().map(|one| one["kind"].as_str().unwrap()).collect();
+        let decisions = explanation["decisions"].as_array().unwrap();
+        let kinds: Vec<_> = decisions.iter().map(|decision| decision["kind"].as_str().unwrap()).collect();
         assert_eq!(kinds.first(), Some(&"opened"));
         assert_eq!(kinds.last(), Some(&"resolved"));
         for decision in decisions {
@@ -65,61 +65,61 @@ async fn an_incident_shows_each_decision_and_that_it_would_be_made_again() {
         );
         assert_eq!(vote["votes"][0]["why"], "it sees the target down: connection refused");
 
-        let checks = explained["checks"].as_array().unwrap();
+        let checks = explanation["checks"].as_array().unwrap();
         assert_eq!(checks.iter().filter(|check| check["outcome"] == "fail").count(), 6);
         assert!(checks.iter().any(|check| check["outcome"] == "ok"), "what was before and after");
-        assert_eq!(explained["intents"][0]["kind"], "opened");
-        assert_eq!(explained["intents"][0]["settled_at"], Value::Null);
-        let summary = explained["summary"].as_str().unwrap();
-        for words in
+        assert_eq!(explanation["intents"][0]["kind"], "opened");
+        assert_eq!(explanation["intents"][0]["settled_at"], Value::Null);
+        let summary = explanation["summary"].as_str().unwrap();
+        for phrase in
             ["shop is up again", "it began at", "3 of 3 regions down", "nobody was notified"]
         {
-            assert!(summary.contains(words), "{words}: {summary}");
+            assert!(summary.contains(phrase), "{phrase}: {summary}");
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn any_time_is_explained_from_the_decision_or_rebuilt() {
+async fn monitor_explanation_uses_stored_or_rebuilt_decision() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let monitor = fleet.monitor("shop").await;
-        all_see(&mut fleet, monitor, 3, Outcome::Ok).await;
-        let (app, token) = reader(&fleet).await;
+        let monitor = fleet.add_monitor("shop").await;
+        report_from_all(&mut fleet, monitor, 3, Outcome::Ok).await;
+        let (app, token) = app_with_viewer(&fleet).await;
         let path = format!("monitors/{monitor}/explain");
-        let well = get(&app, &token, &path).await;
-        assert_eq!(well["source"], "rebuilt");
-        assert_eq!(well["summary"], "No notification: shop was up in 3 of 3 regions.");
-        assert_eq!(well["checks"].as_array().unwrap().len(), 9);
+        let healthy = get_json(&app, &token, &path).await;
+        assert_eq!(healthy["source"], "rebuilt");
+        assert_eq!(healthy["summary"], "No notification: shop was up in 3 of 3 regions.");
+        assert_eq!(healthy["checks"].as_array().unwrap().len(), 9);
 
         let slot = fleet.slot;
         fleet.report(0, vec![row(monitor, slot, Outcome::Fail)]).await;
-        let once = get(&app, &token, &path).await["summary"].as_str().unwrap().to_owned();
+        let first_summary = get_json(&app, &token, &path).await["summary"].as_str().unwrap().to_owned();
         let streak = "region region-0 had 1 of the 2 failures that make it down";
-        assert!(once.contains(streak), "{once}");
-        tick(&fleet).await;
+        assert!(first_summary.contains(streak), "{first_summary}");
+        wait_for_clock_tick(&fleet).await;
 
         fleet.report(0, vec![row(monitor, slot + 1, Outcome::Fail)]).await;
-        let quiet = get(&app, &token, &path).await;
-        assert_eq!(quiet["source"], "stored");
-        assert_eq!(quiet["vote"]["down"], 1);
-        let said = quiet["summary"].as_str().unwrap();
-        assert!(said.contains("shop was down in 1 of 3 regions, and its quorum is 2"), "{said}");
-        assert_eq!(quiet["seats"][0]["failures"], 2);
+        let below_quorum = get_json(&app, &token, &path).await;
+        assert_eq!(below_quorum["source"], "stored");
+        assert_eq!(below_quorum["vote"]["down"], 1);
+        let summary = below_quorum["summary"].as_str().unwrap();
+        assert!(summary.contains("shop was down in 1 of 3 regions, and its quorum is 2"), "{summary}");
+        assert_eq!(below_quorum["seats"][0]["failures"], 2);
 
-        tick(&fleet).await;
+        wait_for_clock_tick(&fleet).await;
         let rows = (slot..slot + 2).map(|slot| row(monitor, slot, Outcome::Fail)).collect();
         fleet.report(1, rows).await;
-        let down = get(&app, &token, &path).await;
-        let said = down["summary"].as_str().unwrap();
-        assert!(said.starts_with("No notification yet: shop was down"), "{said}");
+        let down = get_json(&app, &token, &path).await;
+        let summary = down["summary"].as_str().unwrap();
+        assert!(summary.starts_with("No notification yet: shop was down"), "{summary}");
 
         // Later results don't affect the explanation for an earlier time.
-        let at = well["at"].as_str().unwrap();
-        let before = get(&app, &token, &format!("{path}?at={at}")).await;
-        assert_eq!(before["summary"], well["summary"]);
-        assert_eq!(before["vote"], well["vote"]);
+        let at = healthy["at"].as_str().unwrap();
+        let before = get_json(&app, &token, &format!("{path}?at={at}")).await;
+        assert_eq!(before["summary"], healthy["summary"]);
+        assert_eq!(before["vote"], healthy["vote"]);
         app.get(&format!("/api/v1/{path}?at=2099-01-01T00:00:00Z"), &token)
             .await
             .expect(422)
@@ -130,16 +130,16 @@ async fn any_time_is_explained_from_the_decision_or_rebuilt() {
 
 /// Rebuilding the state at the time of any stored decision must produce the same vote.
 #[tokio::test]
-async fn what_is_rebuilt_is_what_was_decided() {
+async fn rebuilt_evaluation_matches_stored_decision() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let mut compared = 0;
         for seed in 10..12 {
-            let monitor = fleet.monitor(&format!("shop-{seed}")).await;
-            story(&mut fleet, monitor, seed).await;
-            let opened = fleet.incidents().await;
+            let monitor = fleet.add_monitor(&format!("shop-{seed}")).await;
+            run_random_scenario(&mut fleet, monitor, seed).await;
+            let all_incidents = fleet.incidents().await;
             let mut tx = fleet.shared.store.read().await.unwrap();
-            for incident in opened.iter().filter(|one| one.subject_id == monitor.to_string()) {
+            for incident in all_incidents.iter().filter(|incident| incident.subject_id == monitor.to_string()) {
                 let organisation_id = fleet.organisation;
                 let events = incidents::timeline(&mut tx, organisation_id, incident.id, 0, 500)
                     .await
@@ -147,11 +147,11 @@ async fn what_is_rebuilt_is_what_was_decided() {
                 for event in events {
                     let input = stored_planner_input(&event.evidence).unwrap();
                     let depth = LoadOptions { max_results: 10_000, max_missed_ranges: 1_000, include_messages: true };
-                    let (_, past, _) =
+                    let (_, monitor_history, _) =
                         history::load_as_of(&mut tx, organisation_id, monitor, event.at, depth)
                             .await
                             .unwrap();
-                    let mut replay = Replay::new(&past, ReplayPolicy::Historical);
+                    let mut replay = Replay::new(&monitor_history, ReplayPolicy::Historical);
                     replay.run_until(event.at);
                     assert_eq!(replay.evaluation().unwrap(), input.evaluation, "{}", event.summary);
                     compared += 1;
@@ -164,45 +164,45 @@ async fn what_is_rebuilt_is_what_was_decided() {
 }
 
 #[tokio::test]
-async fn confirmation_is_explained_for_an_incident_and_for_any_time() {
+async fn explanations_include_confirmation_rounds() {
     on_both(async |store| {
-        let mut fleet = confirmations::fleet(store, 3).await;
-        let monitor = fleet.monitor("shop").await;
-        all_see(&mut fleet, monitor, 2, Outcome::Ok).await;
+        let mut fleet = confirmations::fleet_with_confirmations(store, 3).await;
+        let monitor = fleet.add_monitor("shop").await;
+        report_from_all(&mut fleet, monitor, 2, Outcome::Ok).await;
         let slot = fleet.slot;
         fleet.report(0, vec![row(monitor, slot, Outcome::Fail)]).await;
-        tick(&fleet).await;
+        wait_for_clock_tick(&fleet).await;
 
         // Backdate the round to before the second region's failure, so that it can't confirm that
         // failure.
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 50000").await;
         fleet.report(1, vec![row(monitor, slot + 60, Outcome::Fail)]).await;
 
-        let (app, token) = reader(&fleet).await;
-        let tells = |explained: &Value| {
-            let confirmation = &explained["bursts"][0];
+        let (app, token) = app_with_viewer(&fleet).await;
+        let assert_confirmation = |explanation: &Value| {
+            let confirmation = &explanation["bursts"][0];
             assert_eq!(
                 (&confirmation["region"], &confirmation["failures"]),
                 (&"region-0".into(), &2.into())
             );
             assert_eq!(confirmation["orders"].as_array().unwrap().len(), 3);
-            let kept = explained["not_asked"].as_array().unwrap();
-            assert_eq!(kept.len(), 1, "{kept:?}");
+            let skipped = explanation["not_asked"].as_array().unwrap();
+            assert_eq!(skipped.len(), 1, "{skipped:?}");
             assert_eq!(
-                (&kept[0]["region"], &kept[0]["reason"]),
+                (&skipped[0]["region"], &skipped[0]["reason"]),
                 (&"region-1".into(), &"active".into())
             );
-            assert_eq!(kept[0]["why"], "the last confirmation checks were still running");
+            assert_eq!(skipped[0]["why"], "the last confirmation checks were still running");
         };
 
-        tells(&get(&app, &token, &format!("monitors/{monitor}/explain")).await);
+        assert_confirmation(&get_json(&app, &token, &format!("monitors/{monitor}/explain")).await);
         fleet.report(0, vec![row(monitor, slot + 1, Outcome::Fail)]).await;
         let id = fleet.incidents().await[0].id;
-        tells(&get(&app, &token, &format!("incidents/{id}/explain")).await);
+        assert_confirmation(&get_json(&app, &token, &format!("incidents/{id}/explain")).await);
 
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 700000").await;
         fleet.execute("UPDATE bursts_kept_back SET kept_at = kept_at - 700000").await;
-        let later = get(&app, &token, &format!("monitors/{monitor}/explain")).await;
+        let later = get_json(&app, &token, &format!("monitors/{monitor}/explain")).await;
         assert_eq!(
             (&later["bursts"], &later["not_asked"]),
             (&serde_json::json!([]), &serde_json::json!([]))
@@ -212,54 +212,54 @@ async fn confirmation_is_explained_for_an_incident_and_for_any_time() {
 }
 
 #[tokio::test]
-async fn a_time_whose_results_are_gone_is_not_made_up() {
+async fn explanation_is_not_rebuilt_after_results_expire() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let monitor = fleet.monitor("shop").await;
-        all_see(&mut fleet, monitor, 3, Outcome::Ok).await;
-        let (app, token) = reader(&fleet).await;
+        let monitor = fleet.add_monitor("shop").await;
+        report_from_all(&mut fleet, monitor, 3, Outcome::Ok).await;
+        let (app, token) = app_with_viewer(&fleet).await;
         let now = fleet.shared.store.now().await.unwrap();
-        let ago = serde_json::to_value(ApiTimestamp::from(now - TimeDelta::from_days(91))).unwrap();
-        let path = format!("monitors/{monitor}/explain?at={}", ago.as_str().unwrap());
-        let explained = get(&app, &token, &path).await;
+        let expired_time = serde_json::to_value(ApiTimestamp::from(now - TimeDelta::from_days(91))).unwrap();
+        let path = format!("monitors/{monitor}/explain?at={}", expired_time.as_str().unwrap());
+        let explanation = get_json(&app, &token, &path).await;
 
-        let said = "No notification: no incident of shop was open. The results of that time are \
+        let expected = "No notification: no incident of shop was open. The results of that time are \
             deleted.";
-        assert_eq!(explained["summary"], said);
-        assert_eq!((&explained["source"], &explained["vote"]), (&"forgotten".into(), &Value::Null));
-        assert_eq!(explained["seats"], serde_json::json!([]));
-        assert_eq!(explained["rebuilt_from"], serde_json::json!([]));
+        assert_eq!(explanation["summary"], expected);
+        assert_eq!((&explanation["source"], &explanation["vote"]), (&"forgotten".into(), &Value::Null));
+        assert_eq!(explanation["seats"], serde_json::json!([]));
+        assert_eq!(explanation["rebuilt_from"], serde_json::json!([]));
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_long_timeline_shows_its_beginning_and_its_end() {
+async fn long_timeline_omits_middle_decisions() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let monitor = fleet.monitor("shop").await;
-        all_see(&mut fleet, monitor, 2, Outcome::Ok).await;
-        all_see(&mut fleet, monitor, 2, Outcome::Fail).await;
+        let monitor = fleet.add_monitor("shop").await;
+        report_from_all(&mut fleet, monitor, 2, Outcome::Ok).await;
+        report_from_all(&mut fleet, monitor, 2, Outcome::Fail).await;
         let id = fleet.incidents().await[0].id;
 
         let mut tx = fleet.shared.store.begin().await.unwrap();
-        const LINE: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
+        const INSERT_EVENT: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
                 kind, verdict, scope, summary, evidence)
             SELECT organisation_id, id, $2, opened_at + $2, 'comment', 'down', 'global', 'x', '{}'
             FROM incidents WHERE id = $1";
         for number in 2i64..=250 {
-            tx.execute(LINE, params![id, number]).await.unwrap();
+            tx.execute(INSERT_EVENT, params![id, number]).await.unwrap();
         }
         tx.commit().await.unwrap();
-        all_see(&mut fleet, monitor, 1, Outcome::Ok).await;
+        report_from_all(&mut fleet, monitor, 1, Outcome::Ok).await;
 
-        let (app, token) = reader(&fleet).await;
-        let explained = get(&app, &token, &format!("incidents/{id}/explain")).await;
-        let decisions = explained["decisions"].as_array().unwrap();
-        let numbers: Vec<_> = decisions.iter().map(|one| one["number"].as_i64().unwrap()).collect();
+        let (app, token) = app_with_viewer(&fleet).await;
+        let explanation = get_json(&app, &token, &format!("incidents/{id}/explain")).await;
+        let decisions = explanation["decisions"].as_array().unwrap();
+        let numbers: Vec<_> = decisions.iter().map(|decision| decision["number"].as_i64().unwrap()).collect();
         assert_eq!((numbers[0], numbers[1], numbers.last()), (1, 52, Some(&250)));
-        let said = explained["left_out"][0].as_str().unwrap();
-        assert!(said.starts_with("decisions 2 to 51: see GET /api/v1/incidents/"), "{said}");
+        let omitted = explanation["left_out"][0].as_str().unwrap();
+        assert!(omitted.starts_with("decisions 2 to 51: see GET /api/v1/incidents/"), "{omitted}");
     })
     .await;
 }

@@ -1,7 +1,7 @@
 //! Tests that intermittent failures open a single incident, and that the verdict history agrees.
 
 use crate::ingest::fleet::{Fleet, row};
-use crate::ingest::record::{compute, spent};
+use crate::ingest::record::{recalculate_history, time_by_verdict};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
@@ -18,31 +18,31 @@ async fn report(
     fails: fn(i64) -> bool,
 ) {
     for first in seconds.step_by(5) {
-        for probe in 0..3 {
-            let outcome = |turn| if fails(turn) { Outcome::Fail } else { Outcome::Ok };
-            let check = |second| row(monitor, fleet.slot + second, outcome(second + probe));
-            fleet.report(probe as usize, (first..first + 5).map(check).collect()).await;
+        for agent in 0..3 {
+            let outcome = |index| if fails(index) { Outcome::Fail } else { Outcome::Ok };
+            let check = |second| row(monitor, fleet.slot + second, outcome(second + agent));
+            fleet.report(agent as usize, (first..first + 5).map(check).collect()).await;
         }
     }
 }
 
 #[tokio::test]
-async fn every_third_failure_is_one_warning_until_it_ends() {
+async fn intermittent_failures_open_one_warning_until_recovery() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let monitor = fleet.monitor("shop").await;
+        let monitor = fleet.add_monitor("shop").await;
         report(&mut fleet, monitor, 0..10, |_| false).await;
-        report(&mut fleet, monitor, 10..70, |turn| turn % 3 == 0).await;
+        report(&mut fleet, monitor, 10..70, |index| index % 3 == 0).await;
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Degraded);
         let [open] = &fleet.incidents().await[..] else { panic!("one incident") };
         assert!(open.summary.contains(" % of checks fail since "), "{open:?}");
         assert!(open.summary.ends_with("(connection refused), in 3 of 3 regions"), "{open:?}");
 
         report(&mut fleet, monitor, 70..100, |_| false).await;
-        let [over] = &fleet.incidents().await[..] else { panic!("one incident") };
-        assert_eq!(over.recovered_at, Some(Timestamp::from_millis((fleet.slot + 70) * 1_000 + 1)));
-        compute(&fleet).await;
-        let time = spent(&fleet, monitor).await;
+        let [resolved] = &fleet.incidents().await[..] else { panic!("one incident") };
+        assert_eq!(resolved.recovered_at, Some(Timestamp::from_millis((fleet.slot + 70) * 1_000 + 1)));
+        recalculate_history(&fleet).await;
+        let time = time_by_verdict(&fleet, monitor).await;
         assert_eq!((time.degraded, time.down), (TimeDelta::from_mins(1), TimeDelta::ZERO));
 
         let mut tx = fleet.shared.store.read().await.unwrap();
@@ -55,21 +55,21 @@ async fn every_third_failure_is_one_warning_until_it_ends() {
 }
 
 #[tokio::test]
-async fn whole_outage_during_a_rate_has_its_own_incident() {
+async fn full_outage_during_intermittent_failures_opens_separate_incident() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let monitor = fleet.monitor("shop").await;
-        report(&mut fleet, monitor, 35..75, |turn| turn % 3 == 0).await;
+        let monitor = fleet.add_monitor("shop").await;
+        report(&mut fleet, monitor, 35..75, |index| index % 3 == 0).await;
         fleet.execute("UPDATE page_intents SET settled_at = 1").await;
         fleet.execute("UPDATE incidents SET told_quietly = TRUE").await;
         report(&mut fleet, monitor, 75..90, |_| true).await;
         let [outage, _] = &fleet.incidents().await[..] else { panic!("two incidents") };
         assert_eq!(outage.summary, "shop is down in 3 of 3 regions: connection refused");
 
-        report(&mut fleet, monitor, 90..100, |turn| turn % 3 == 0).await;
-        let [outage, rate] = &fleet.incidents().await[..] else { panic!("two incidents") };
+        report(&mut fleet, monitor, 90..100, |index| index % 3 == 0).await;
+        let [outage, rate_incident] = &fleet.incidents().await[..] else { panic!("two incidents") };
         assert!(outage.summary.contains(". It is still degraded: "), "{outage:?}");
-        assert_eq!(rate.resolved_at, None);
+        assert_eq!(rate_incident.resolved_at, None);
     })
     .await;
 }

@@ -8,7 +8,7 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_gateway::ingest::{
-    BatchOutcome, IngestHandle, IngestRefusal, Source, ingest,
+    BatchOutcome, IngestHandle, IngestRejection, Source, ingest_task,
 };
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::agents::{self, NewAgent};
@@ -24,16 +24,16 @@ use prost::Message;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) struct Probe {
+pub(crate) struct TestAgent {
     pub(crate) key: SigningKey,
     pub(crate) source: Source,
-    pub(crate) number: u64,
+    pub(crate) last_batch_number: u64,
 }
 
 pub(crate) struct Fleet {
     pub(crate) shared: Arc<Shared>,
     pub(crate) organisation: OrganisationId,
-    pub(crate) probes: Vec<Probe>,
+    pub(crate) agents: Vec<TestAgent>,
     pub(crate) ingest: IngestHandle,
     /// The slot that tests report from, in seconds since the Unix epoch. It is in the past, so it
     /// is already due for every monitor.
@@ -58,10 +58,10 @@ impl Fleet {
         tx.commit().await.unwrap();
 
         let stop = CancellationToken::new();
-        let (ingest, running) = ingest(shared.clone(), stop.clone());
-        tokio::spawn(running);
+        let (ingest, ingest_future) = ingest_task(shared.clone(), stop.clone());
+        tokio::spawn(ingest_future);
         let slot = now.as_secs() - 100;
-        let mut fleet = Self { shared, organisation, probes: Vec::new(), ingest, slot, stop };
+        let mut fleet = Self { shared, organisation, agents: Vec::new(), ingest, slot, stop };
         for index in 0..regions {
             fleet.enrol(index as u8).await;
         }
@@ -76,21 +76,21 @@ impl Fleet {
             .await
             .unwrap();
         tx.commit().await.unwrap();
-        self.enrol_in(region, index).await;
+        self.enrol_in_region(region, index).await;
     }
 
     /// Enrols another agent in the same region as `agent`.
-    pub(crate) async fn enrol_beside(&mut self, probe: usize, index: u8) {
-        self.enrol_in(self.probes[probe].source.region_id, index).await;
+    pub(crate) async fn enrol_in_same_region(&mut self, agent: usize, index: u8) {
+        self.enrol_in_region(self.agents[agent].source.region_id, index).await;
     }
 
-    async fn enrol_in(&mut self, region: RegionId, index: u8) {
+    async fn enrol_in_region(&mut self, region: RegionId, index: u8) {
         let key = SigningKey::from_bytes(&[index + 1; 32]);
         let public_key = key.verifying_key();
         let agent_id = Fingerprint::from_key(&public_key).to_string();
 
         let mut tx = self.shared.store.begin().await.unwrap();
-        let new = NewAgent {
+        let agent = NewAgent {
             organisation_id: self.organisation,
             id: &agent_id,
             public_key: public_key.as_bytes(),
@@ -98,7 +98,7 @@ impl Fleet {
             host_name: "probe",
             version: "0.1.0",
         };
-        agents::enroll(&mut tx, &new, Timestamp::from_millis(1)).await.unwrap();
+        agents::enroll(&mut tx, &agent, Timestamp::from_millis(1)).await.unwrap();
         tx.commit().await.unwrap();
 
         let source = Source {
@@ -109,17 +109,17 @@ impl Fleet {
             boot: None,
             session_id: None,
         };
-        self.probes.push(Probe { key, source, number: 0 });
+        self.agents.push(TestAgent { key, source, last_batch_number: 0 });
     }
 
     /// Creates a monitor that runs every second in all regions, starting at the fleet's current
     /// slot.
-    pub(crate) async fn monitor(&self, name: &str) -> MonitorId {
-        self.monitor_of(name, "https://example.com/").await
+    pub(crate) async fn add_monitor(&self, name: &str) -> MonitorId {
+        self.add_monitor_with_target(name, "https://example.com/").await
     }
 
     /// Like `add_monitor`, but with a custom target.
-    pub(crate) async fn monitor_of(&self, name: &str, target: &str) -> MonitorId {
+    pub(crate) async fn add_monitor_with_target(&self, name: &str, target: &str) -> MonitorId {
         let json = format!(
             r#"{{"name": "{name}", "target": "{target}", "interval": "1s",
                 "timeout": "1s", "policy": {{"stale_after": "1h"}}}}"#
@@ -138,11 +138,11 @@ impl Fleet {
         .await
         .unwrap();
 
-        for probe in &self.probes {
+        for agent in &self.agents {
             let assignment = Assignment {
                 monitor_id: id,
-                region_id: probe.source.region_id,
-                agent_id: probe.source.agent_id.clone(),
+                region_id: agent.source.region_id,
+                agent_id: agent.source.agent_id.clone(),
                 revision: 1,
                 first_slot: self.slot,
                 anchor_ms: Timestamp::UNIX_EPOCH,
@@ -162,38 +162,38 @@ impl Fleet {
     }
 
     /// Builds the next batch for the agent's live lane, without sending it.
-    pub(crate) fn batch(&mut self, probe: usize, rows: Vec<ResultRow>) -> ResultBatch {
-        let through = rows.iter().map(|row| row.slot).max().map(|slot| slot * 1_000);
-        let probe = &mut self.probes[probe];
-        probe.number += 1;
+    pub(crate) fn next_batch(&mut self, agent: usize, rows: Vec<ResultRow>) -> ResultBatch {
+        let complete_through = rows.iter().map(|row| row.slot).max().map(|slot| slot * 1_000);
+        let agent = &mut self.agents[agent];
+        agent.last_batch_number += 1;
         ResultBatch {
-            agent_id: agent_bytes(&probe.key),
+            agent_id: agent_id_bytes(&agent.key),
             boot_id: vec![1; 16].into(),
             lane: Lane::Live.into(),
-            number: probe.number,
-            complete_through_ms: through,
+            number: agent.last_batch_number,
+            complete_through_ms: complete_through,
             rows,
             ..ResultBatch::default()
         }
     }
 
-    pub(crate) fn seal(&self, probe: usize, batch: &ResultBatch) -> Envelope {
-        seal(Purpose::ResultBatch, batch.encode_to_vec().into(), &self.probes[probe].key)
+    pub(crate) fn sign(&self, agent: usize, batch: &ResultBatch) -> Envelope {
+        seal(Purpose::ResultBatch, batch.encode_to_vec().into(), &self.agents[agent].key)
     }
 
     pub(crate) async fn send(
         &self,
-        probe: usize,
+        agent: usize,
         envelope: &Envelope,
-    ) -> Result<BatchOutcome, IngestRefusal> {
-        self.ingest.submit(&self.probes[probe].source, envelope).await
+    ) -> Result<BatchOutcome, IngestRejection> {
+        self.ingest.submit(&self.agents[agent].source, envelope).await
     }
 
     /// Signs and submits `rows`. Returns the numbers of stored, duplicate and rejected rows.
-    pub(crate) async fn report(&mut self, probe: usize, rows: Vec<ResultRow>) -> (u32, u32, u32) {
-        let batch = self.batch(probe, rows);
-        let outcome = self.send(probe, &self.seal(probe, &batch)).await.unwrap();
-        (outcome.stored, outcome.duplicates, outcome.refused)
+    pub(crate) async fn report(&mut self, agent: usize, rows: Vec<ResultRow>) -> (u32, u32, u32) {
+        let batch = self.next_batch(agent, rows);
+        let outcome = self.send(agent, &self.sign(agent, &batch)).await.unwrap();
+        (outcome.stored, outcome.duplicates, outcome.rejected)
     }
 
     pub(crate) async fn count(&self, sql: &'static str) -> i64 {
@@ -219,12 +219,12 @@ impl Fleet {
     }
 }
 
-pub(crate) fn agent_bytes(key: &SigningKey) -> bytes::Bytes {
+pub(crate) fn agent_id_bytes(key: &SigningKey) -> bytes::Bytes {
     bytes::Bytes::copy_from_slice(Fingerprint::from_key(&key.verifying_key()).as_bytes())
 }
 
-pub(crate) fn code(refused: &Result<BatchOutcome, IngestRefusal>) -> RefusalCode {
-    refused.as_ref().expect_err("a refusal").0.code()
+pub(crate) fn rejection_code(result: &Result<BatchOutcome, IngestRejection>) -> RefusalCode {
+    result.as_ref().expect_err("a refusal").0.code()
 }
 
 pub(crate) fn row(monitor: MonitorId, slot: i64, outcome: Outcome) -> ResultRow {

@@ -11,22 +11,22 @@ use hyperverge_control_store::{Dialect, monitors};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
 
-const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
+const HOUR: TimeDelta = TimeDelta::from_hours(1);
 
-async fn see(fleet: &mut Fleet, monitors: &[MonitorId], outcome: Outcome) {
+async fn report_next_slot(fleet: &mut Fleet, monitors: &[MonitorId], outcome: Outcome) {
     let rows = monitors.iter().map(|id| row(*id, fleet.slot, outcome)).collect();
     fleet.report(0, rows).await;
     fleet.slot += 1;
 }
 
 /// Evaluates and returns the monitors that are due, allowing agents to lag by up to `lag_ms`.
-async fn sweep(fleet: &Fleet, lag_ms: TimeDelta) -> Vec<MonitorId> {
+async fn sweep(fleet: &Fleet, lag: TimeDelta) -> Vec<MonitorId> {
     let mut tx = fleet.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let due = states::due_for_evaluation(
         &mut tx,
         fleet.organisation,
-        now - lag_ms..=now,
+        now - lag..=now,
         (MonitorId::nil(), MonitorId::max()),
         99,
     )
@@ -40,32 +40,32 @@ async fn sweep(fleet: &Fleet, lag_ms: TimeDelta) -> Vec<MonitorId> {
 }
 
 #[tokio::test]
-async fn lasting_outage_is_evaluated_only_when_it_can_change() {
+async fn ongoing_outage_is_evaluated_only_when_change_is_possible() {
     on_both(async |store| {
-        let (mut fleet, mut all) = (Fleet::new(store, 1).await, Vec::new());
+        let (mut fleet, mut monitor_ids) = (Fleet::new(store, 1).await, Vec::new());
         for number in 0..60 {
-            all.push(fleet.monitor(&format!("shop-{number}")).await);
+            monitor_ids.push(fleet.add_monitor(&format!("shop-{number}")).await);
         }
-        all.sort();
+        monitor_ids.sort();
 
         for _ in 0..2 {
-            see(&mut fleet, &all, Outcome::Fail).await;
+            report_next_slot(&mut fleet, &monitor_ids, Outcome::Fail).await;
         }
-        assert!(sweep(&fleet, HOUR_MS).await.is_empty(), "the change has looked ahead");
-        see(&mut fleet, &all, Outcome::Fail).await;
-        assert!(sweep(&fleet, HOUR_MS).await.is_empty(), "another failure is no change");
-        assert_eq!(sweep(&fleet, TimeDelta::ZERO).await, all, "their agent is late");
+        assert!(sweep(&fleet, HOUR).await.is_empty(), "the change has looked ahead");
+        report_next_slot(&mut fleet, &monitor_ids, Outcome::Fail).await;
+        assert!(sweep(&fleet, HOUR).await.is_empty(), "another failure is no change");
+        assert_eq!(sweep(&fleet, TimeDelta::ZERO).await, monitor_ids, "their agent is late");
 
         fleet.execute("UPDATE monitor_states SET unchanged_until = unchanged_until + 3600000").await;
-        assert_eq!(sweep(&fleet, HOUR_MS).await, all, "the clock was set back");
+        assert_eq!(sweep(&fleet, HOUR).await, monitor_ids, "the clock was set back");
 
-        see(&mut fleet, &all[..1], Outcome::Ok).await;
-        assert_eq!(fleet.state(all[0]).await.verdict, Verdict::Down);
+        report_next_slot(&mut fleet, &monitor_ids[..1], Outcome::Ok).await;
+        assert_eq!(fleet.state(monitor_ids[0]).await.verdict, Verdict::Down);
         let (mut tx, keys) = (fleet.shared.store.begin().await.unwrap(), &fleet.shared.keys);
-        let spec = monitors::get(&mut tx, fleet.organisation, all[1]).await.unwrap().unwrap().spec;
-        monitors::replace(&mut tx, keys, fleet.organisation, all[1], 2, &spec, Timestamp::from_millis(2)).await.unwrap();
+        let spec = monitors::get(&mut tx, fleet.organisation, monitor_ids[1]).await.unwrap().unwrap().spec;
+        monitors::replace(&mut tx, keys, fleet.organisation, monitor_ids[1], 2, &spec, Timestamp::from_millis(2)).await.unwrap();
         tx.commit().await.unwrap();
-        assert_eq!(sweep(&fleet, HOUR_MS).await, all[..2], "one recovers, and one was edited");
+        assert_eq!(sweep(&fleet, HOUR).await, monitor_ids[..2], "one recovers, and one was edited");
 
         // Age the results so that less than a minute of their one-hour validity remains.
         fleet.execute("UPDATE region_states SET observed_at = observed_at - 3450000").await;
@@ -79,24 +79,24 @@ async fn lasting_outage_is_evaluated_only_when_it_can_change() {
 }
 
 #[tokio::test]
-async fn warning_and_record_wait_only_for_regions_that_have_begun_to_fail() {
-    const WAITING: &str =
+async fn warning_and_history_wait_only_for_failing_regions() {
+    const COUNT_DELAYED_INTENTS: &str =
         "SELECT COUNT(*) AS n FROM page_intents WHERE due_at >= created_at + 60000";
-    const MARKS: &str =
+    const COUNT_DELAYED_RECALCULATIONS: &str =
         "SELECT COUNT(*) AS n FROM outdated_records WHERE due_at >= marked_at + 60000";
     on_both(async |store| {
-        let (mut fleet, mut all) = (Fleet::new(store, 3).await, Vec::new());
+        let (mut fleet, mut monitor_ids) = (Fleet::new(store, 3).await, Vec::new());
         for number in 0..60 {
-            all.push(fleet.monitor(&format!("shop-{number}")).await);
+            monitor_ids.push(fleet.add_monitor(&format!("shop-{number}")).await);
         }
         fleet.execute(r#"UPDATE monitors SET open_spec = replace(open_spec, '"interval":"1s"', '"interval":"2m"')"#).await;
 
         // Only 55 of the 60 monitors fail in the second region.
         let mut report = async |region, failing, slot| {
-            let outcome = |place| if place < failing { Outcome::Fail } else { Outcome::Ok };
-            let rows = all.iter().enumerate().map(|(place, id)| row(*id, fleet.slot + slot, outcome(place)));
+            let outcome = |index| if index < failing { Outcome::Fail } else { Outcome::Ok };
+            let rows = monitor_ids.iter().enumerate().map(|(index, id)| row(*id, fleet.slot + slot, outcome(index)));
             fleet.report(region, rows.collect()).await;
-            (fleet.count(WAITING).await, fleet.count(MARKS).await)
+            (fleet.count(COUNT_DELAYED_INTENTS).await, fleet.count(COUNT_DELAYED_RECALCULATIONS).await)
         };
 
         for (region, failing) in [(0, 0), (1, 0), (2, 0)] {
@@ -114,11 +114,11 @@ async fn warning_and_record_wait_only_for_regions_that_have_begun_to_fail() {
 
 /// Two monitors get identical results, but only the first is allowed to skip full evaluation.
 #[tokio::test]
-async fn repeated_failures_count_as_in_an_evaluation() {
+async fn fast_path_matches_full_evaluation() {
     use Outcome::{Degraded, Fail, Ok, Policy};
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let pair = vec![fleet.monitor("marked").await, fleet.monitor("evaluated").await];
+        let monitor_ids = vec![fleet.add_monitor("marked").await, fleet.add_monitor("evaluated").await];
         let (regional, global) = ([Fail, Fail, Ok], [Fail; 3]);
         let rounds = [
             (regional, 7),
@@ -129,15 +129,15 @@ async fn repeated_failures_count_as_in_an_evaluation() {
             ([Degraded, Ok, Ok], 3),
         ];
 
-        for (outcomes, times) in rounds {
-            for time in 0..times {
+        for (outcomes, repeats) in rounds {
+            for iteration in 0..repeats {
                 let mut tx = fleet.shared.store.begin().await.unwrap();
                 let until = tx.now().await.unwrap() + TimeDelta::from_secs(50);
-                if time > 2 {
+                if iteration > 2 {
                     states::save_evaluation_hints(
                         &mut tx,
                         fleet.organisation,
-                        &[EvaluationHints::unchanged(pair[0], until)],
+                        &[EvaluationHints::unchanged(monitor_ids[0], until)],
                     )
                     .await
                     .unwrap();
@@ -145,16 +145,16 @@ async fn repeated_failures_count_as_in_an_evaluation() {
                 tx.commit().await.unwrap();
 
                 for (region, outcome) in outcomes.into_iter().enumerate() {
-                    let rows = pair.iter().map(|id| row(*id, fleet.slot, outcome)).collect();
+                    let rows = monitor_ids.iter().map(|id| row(*id, fleet.slot, outcome)).collect();
                     fleet.report(region, rows).await;
                 }
                 fleet.slot += 1;
 
                 let mut tx = fleet.shared.store.read().await.unwrap();
-                let both = states::load_monitors(&mut tx, fleet.organisation, &pair).await.unwrap();
-                assert_eq!((&both[0].regions, &both[0].recent_checks), (&both[1].regions, &both[1].recent_checks));
-                let (marked, evaluated) = (fleet.state(pair[0]).await, fleet.state(pair[1]).await);
-                assert_eq!((marked.verdict, marked.scope), (evaluated.verdict, evaluated.scope));
+                let loaded = states::load_monitors(&mut tx, fleet.organisation, &monitor_ids).await.unwrap();
+                assert_eq!((&loaded[0].regions, &loaded[0].recent_checks), (&loaded[1].regions, &loaded[1].recent_checks));
+                let (fast_path, evaluated) = (fleet.state(monitor_ids[0]).await, fleet.state(monitor_ids[1]).await);
+                assert_eq!((fast_path.verdict, fast_path.scope), (evaluated.verdict, evaluated.scope));
             }
         }
     })
@@ -162,12 +162,12 @@ async fn repeated_failures_count_as_in_an_evaluation() {
 }
 
 #[tokio::test]
-async fn repeated_failure_does_not_read_its_monitor() {
+async fn repeated_failure_does_not_load_monitor() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let shop = [fleet.monitor("shop").await];
+        let shop = [fleet.add_monitor("shop").await];
         for _ in 0..5 {
-            see(&mut fleet, &shop, Outcome::Fail).await;
+            report_next_slot(&mut fleet, &shop, Outcome::Fail).await;
         }
 
         fleet.execute("UPDATE monitors SET open_spec = '{}'").await;
@@ -178,28 +178,28 @@ async fn repeated_failure_does_not_read_its_monitor() {
             .unwrap();
         tx.commit().await.unwrap();
 
-        see(&mut fleet, &shop, Outcome::Fail).await;
+        report_next_slot(&mut fleet, &shop, Outcome::Fail).await;
         assert_eq!(fleet.count("SELECT failures AS n FROM region_states").await, 6);
     })
     .await;
 }
 
 #[tokio::test]
-async fn sweep_leaves_out_a_monitor_that_results_have_locked() {
+async fn sweep_skips_monitors_locked_by_ingest() {
     on_both(async |store| {
         let fleet = Fleet::new(store, 1).await;
-        let both = vec![fleet.monitor("locked").await, fleet.monitor("free").await];
+        let monitor_ids = vec![fleet.add_monitor("locked").await, fleet.add_monitor("free").await];
         let store = &fleet.shared.store;
-        let mut ingest = store.begin().await.unwrap();
-        states::lock(&mut ingest, fleet.organisation, both[..1].to_vec()).await.unwrap();
+        let mut ingest_tx = store.begin().await.unwrap();
+        states::lock(&mut ingest_tx, fleet.organisation, monitor_ids[..1].to_vec()).await.unwrap();
         // Keep the transaction open only on PostgreSQL, because SQLite allows a single writer.
-        let held = (store.dialect() == Dialect::Postgres).then_some(ingest);
+        let open_tx = (store.dialect() == Dialect::Postgres).then_some(ingest_tx);
 
         let mut tx = store.begin().await.unwrap();
         let locked =
-            states::lock_available(&mut tx, fleet.organisation, both.clone()).await.unwrap();
+            states::lock_available(&mut tx, fleet.organisation, monitor_ids.clone()).await.unwrap();
         let locked: Vec<MonitorId> = locked.iter().map(|state| state.monitor_id).collect();
-        assert_eq!(locked, both[usize::from(held.is_some())..]);
+        assert_eq!(locked, monitor_ids[usize::from(open_tx.is_some())..]);
     })
     .await;
 }

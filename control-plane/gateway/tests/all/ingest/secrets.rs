@@ -5,30 +5,30 @@ use hyperverge_protocol::wire::{Outcome, ResultRow};
 use hyperverge_test_servers::back_ends::on_both;
 
 #[tokio::test]
-async fn cut_value_is_stored_only_from_an_agent_that_redacts_it() {
-    const CHECKS: &str = "SELECT COUNT(*) AS n FROM checks WHERE message LIKE '%7f3a%'";
-    const STATES: &str = "SELECT COUNT(*) AS n FROM region_states WHERE message LIKE '%7f3a%'";
+async fn truncated_value_is_stored_only_from_redacting_agents() {
+    const COUNT_CHECKS_WITH_VALUE: &str = "SELECT COUNT(*) AS n FROM checks WHERE message LIKE '%7f3a%'";
+    const COUNT_STATES_WITH_VALUE: &str = "SELECT COUNT(*) AS n FROM region_states WHERE message LIKE '%7f3a%'";
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let (monitor, slot) = (fleet.monitor("shop").await, fleet.slot);
+        let (monitor, slot) = (fleet.add_monitor("shop").await, fleet.slot);
         let message = "step 2, out: `a == b` is false: a is \"7f3a9c1e\u{2026}\"";
-        let failed =
+        let failed_row =
             |slot| ResultRow { message: message.into(), ..row(monitor, slot, Outcome::Fail) };
-        assert_eq!(fleet.report(0, vec![failed(slot)]).await, (1, 0, 0));
-        assert_eq!((fleet.count(CHECKS).await, fleet.count(STATES).await), (0, 0));
+        assert_eq!(fleet.report(0, vec![failed_row(slot)]).await, (1, 0, 0));
+        assert_eq!((fleet.count(COUNT_CHECKS_WITH_VALUE).await, fleet.count(COUNT_STATES_WITH_VALUE).await), (0, 0));
 
         fleet.execute("UPDATE agents SET capabilities = '[\"redaction:1\"]'").await;
-        fleet.report(0, vec![failed(slot + 1)]).await;
-        assert_eq!((fleet.count(CHECKS).await, fleet.count(STATES).await), (1, 1));
+        fleet.report(0, vec![failed_row(slot + 1)]).await;
+        assert_eq!((fleet.count(COUNT_CHECKS_WITH_VALUE).await, fleet.count(COUNT_STATES_WITH_VALUE).await), (1, 1));
     })
     .await;
 }
 
 #[tokio::test]
-async fn cookie_and_token_of_a_target_are_not_stored() {
+async fn target_cookies_and_tokens_are_redacted() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let (monitor, slot) = (fleet.monitor("shop").await, fleet.slot);
+        let (monitor, slot) = (fleet.add_monitor("shop").await, fleet.slot);
         let message = r#"`a` is false: response.headers["set-cookie"] is "sid=7f3a; Path=/""#;
         let (message, sample) = (message.into(), r#"{"access_token":"7f3a"}"#.into());
         fleet

@@ -8,12 +8,12 @@ use hyperverge_control_store::traces;
 use hyperverge_protocol::wire::{Outcome, ResultRow};
 use hyperverge_test_servers::back_ends::on_both;
 
-const TRACES: &str = "SELECT COUNT(*) AS n FROM traces";
-const LINKS: &str = "SELECT COUNT(*) AS n FROM incident_traces";
-const ANSWERS: &str = "SELECT COUNT(*) AS n FROM traces WHERE answer IS NOT NULL";
+const COUNT_TRACES: &str = "SELECT COUNT(*) AS n FROM traces";
+const COUNT_INCIDENT_LINKS: &str = "SELECT COUNT(*) AS n FROM incident_traces";
+const COUNT_COMPLETED: &str = "SELECT COUNT(*) AS n FROM traces WHERE answer IS NOT NULL";
 
 #[tokio::test]
-async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() {
+async fn traces_are_shared_per_address_and_skip_old_agents() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         fleet.execute("UPDATE agents SET last_heartbeat_at = 1").await;
@@ -21,21 +21,21 @@ async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() 
             WHERE region_id IN (SELECT id FROM regions WHERE name <> 'region-2')"#;
         fleet.execute(upgrade).await;
 
-        let (monitors, slot) = ([fleet.monitor("a").await, fleet.monitor("b").await], fleet.slot);
-        for (probe, outcome) in [(2, Outcome::Ok), (1, Outcome::Ok), (0, Outcome::Fail)] {
+        let (monitors, slot) = ([fleet.add_monitor("a").await, fleet.add_monitor("b").await], fleet.slot);
+        for (agent, outcome) in [(2, Outcome::Ok), (1, Outcome::Ok), (0, Outcome::Fail)] {
             let rows =
-                monitors.iter().flat_map(|id| [slot, slot + 1].map(|at| row(*id, at, outcome)));
+                monitors.iter().flat_map(|id| [slot, slot + 1].map(|check_slot| row(*id, check_slot, outcome)));
             let rows = rows.map(|row| ResultRow { address: "192.0.2.7:443".into(), ..row });
-            fleet.report(probe, rows.collect()).await;
+            fleet.report(agent, rows.collect()).await;
         }
 
         // Run twice with fresh state, as two schedulers would.
         for _ in 0..2 {
             round(&fleet.shared, &mut Examined::new()).await.unwrap();
         }
-        assert_eq!((fleet.count(TRACES).await, fleet.count(LINKS).await), (3, 6));
+        assert_eq!((fleet.count(COUNT_TRACES).await, fleet.count(COUNT_INCIDENT_LINKS).await), (3, 6));
 
-        let agents: Vec<_> = fleet.probes.iter().map(|it| it.source.agent_id.clone()).collect();
+        let agents: Vec<_> = fleet.agents.iter().map(|agent| agent.source.agent_id.clone()).collect();
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let orders = traces::list_open_orders(&mut tx, agents.clone(), now).await.unwrap();
@@ -51,7 +51,7 @@ async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() 
                 .unwrap();
         }
         tx.commit().await.unwrap();
-        assert_eq!(fleet.count(ANSWERS).await, 2, "that one, and the old agent's");
+        assert_eq!(fleet.count(COUNT_COMPLETED).await, 2, "that one, and the old agent's");
     })
     .await;
 }

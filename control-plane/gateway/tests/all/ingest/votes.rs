@@ -1,7 +1,7 @@
 //! Tests for which regions count towards the quorum.
 
 use crate::ingest::fleet::{Fleet, row};
-use crate::ingest::record::{compute, report, spent};
+use crate::ingest::record::{recalculate_history, report, time_by_verdict};
 use hyperverge_control_core::correlation::{VoteExclusion, Verdict};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::TimeDelta;
@@ -10,63 +10,63 @@ use hyperverge_control_store::states;
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
 
-async fn no_votes(fleet: &Fleet, monitor: MonitorId) -> Vec<Option<VoteExclusion>> {
+async fn no_vote_reasons(fleet: &Fleet, monitor: MonitorId) -> Vec<Option<VoteExclusion>> {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
-    let seen = states::load_overview(&mut tx, fleet.organisation, monitor, now).await.unwrap();
-    seen.unwrap().items.iter().map(|item| item.no_vote_reason).collect()
+    let regions = states::load_overview(&mut tx, fleet.organisation, monitor, now).await.unwrap();
+    regions.unwrap().items.iter().map(|item| item.no_vote_reason).collect()
 }
 
-async fn refuse(fleet: &mut Fleet, monitor: MonitorId, seconds: std::ops::Range<i64>) {
+async fn report_policy_denials(fleet: &mut Fleet, monitor: MonitorId, seconds: std::ops::Range<i64>) {
     let rows = seconds.map(|second| row(monitor, fleet.slot + second, Outcome::Policy)).collect();
     fleet.report(1, rows).await;
 }
 
 #[tokio::test]
-async fn region_that_never_could_check_has_no_vote() {
+async fn region_that_never_ran_check_has_no_vote() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
-        let monitor = fleet.monitor("shop").await;
+        let monitor = fleet.add_monitor("shop").await;
         report(&mut fleet, (0, monitor), 0..30, &(20..65)).await;
-        assert_eq!(no_votes(&fleet, monitor).await, [None, None], "its first check is awaited");
+        assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, None], "its first check is awaited");
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
 
-        refuse(&mut fleet, monitor, 0..99).await;
-        assert_eq!(no_votes(&fleet, monitor).await, [None, Some(VoteExclusion::NeverAble)]);
+        report_policy_denials(&mut fleet, monitor, 0..99).await;
+        assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, Some(VoteExclusion::NeverAble)]);
         assert_eq!(
             fleet.incidents().await[0].summary,
             "shop is down in 1 of 1 regions: connection refused"
         );
         report(&mut fleet, (0, monitor), 30..99, &(20..65)).await;
-        compute(&fleet).await;
-        assert_eq!(spent(&fleet, monitor).await.down, TimeDelta::from_secs(45));
+        recalculate_history(&fleet).await;
+        assert_eq!(time_by_verdict(&fleet, monitor).await.down, TimeDelta::from_secs(45));
     })
     .await;
 }
 
 #[tokio::test]
-async fn region_that_loses_its_ability_keeps_its_vote_until_it_is_revoked() {
+async fn previously_capable_region_keeps_vote_until_revoked() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
-        let monitor = fleet.monitor("shop").await;
+        let monitor = fleet.add_monitor("shop").await;
         report(&mut fleet, (1, monitor), 0..5, &(0..0)).await;
-        refuse(&mut fleet, monitor, 5..30).await;
+        report_policy_denials(&mut fleet, monitor, 5..30).await;
         report(&mut fleet, (0, monitor), 0..30, &(20..99)).await;
-        assert_eq!(no_votes(&fleet, monitor).await, [None, None]);
+        assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, None]);
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
 
         let mut tx = fleet.shared.store.begin().await.unwrap();
-        let agent = &fleet.probes[1].source.agent_id;
+        let agent = &fleet.agents[1].source.agent_id;
         agents::set_state(&mut tx, fleet.organisation, agent, AgentState::Revoked, "")
             .await
             .unwrap();
         tx.commit().await.unwrap();
         report(&mut fleet, (0, monitor), 30..31, &(20..99)).await;
-        assert_eq!(no_votes(&fleet, monitor).await, [None, Some(VoteExclusion::Revoked)]);
+        assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, Some(VoteExclusion::Revoked)]);
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down);
 
-        fleet.enrol_beside(1, 9).await;
-        assert_eq!(no_votes(&fleet, monitor).await, [None, None]);
+        fleet.enrol_in_same_region(1, 9).await;
+        assert_eq!(no_vote_reasons(&fleet, monitor).await, [None, None]);
     })
     .await;
 }

@@ -2,7 +2,7 @@
 //! connections.
 
 use crate::link::fake_agent::FakeAgent;
-use crate::link::site::Site;
+use crate::link::site::TestGateway;
 use hyperverge_protocol::limits::MAX_FRAME_BYTES;
 use hyperverge_protocol::wire::{Heartbeat, RefusalCode, agent_frame, control_frame::Body};
 use rand::RngExt;
@@ -10,62 +10,62 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 #[tokio::test]
-async fn a_frame_over_the_limit_is_refused_before_it_is_read() {
-    let site = Site::start().await;
-    let agent = site.enrolled_agent("eu-west").await;
-    for mut link in [agent.connect().await, agent.session().await.0] {
+async fn oversized_frame_is_rejected_before_reading_body() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    for mut link in [agent.connect().await, agent.start_session().await.0] {
         let length = u32::try_from(MAX_FRAME_BYTES + 1).unwrap();
         link.send_bytes(&length.to_be_bytes()).await;
-        let refusal = link.refused(RefusalCode::TooLarge).await;
-        assert_eq!(refusal.message, "frame of 1048577 bytes exceeds the limit of 1048576");
+        let rejection = link.expect_rejection(RefusalCode::TooLarge).await;
+        assert_eq!(rejection.message, "frame of 1048577 bytes exceeds the limit of 1048576");
     }
 }
 
 #[tokio::test]
-async fn what_is_no_message_is_named() {
-    let site = Site::start().await;
-    let agent = site.enrolled_agent("eu-west").await;
+async fn undecodable_frames_get_specific_errors() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
     let empty = 0u32.to_be_bytes().to_vec();
     let unknown_field = [0, 0, 0, 3, 0xfa, 0x01, 0x00].to_vec();
-    let damaged = [0, 0, 0, 2, 0xff, 0xff].to_vec();
+    let corrupt = [0, 0, 0, 2, 0xff, 0xff].to_vec();
     for (bytes, message) in [
         (empty, "frame is empty"),
         (unknown_field, "frame body is missing or of an unknown kind"),
-        (damaged, "frame is not a message of this protocol"),
+        (corrupt, "frame is not a message of this protocol"),
     ] {
-        let mut link = agent.session().await.0;
+        let mut link = agent.start_session().await.0;
         link.send_bytes(&bytes).await;
-        assert_eq!(link.refused(RefusalCode::Malformed).await.message, message);
+        assert_eq!(link.expect_rejection(RefusalCode::Malformed).await.message, message);
     }
 }
 
 #[tokio::test]
-async fn a_session_begins_with_enroll_or_hello_and_only_once() {
-    let site = Site::start().await;
-    let agent = site.enrolled_agent("eu-west").await;
-    let mut early = agent.connect().await;
-    early.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
-    let refusal = early.refused(RefusalCode::Malformed).await;
-    assert_eq!(refusal.message, "frame must be enroll or hello at first");
+async fn session_requires_exactly_one_valid_hello() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let mut without_hello = agent.connect().await;
+    without_hello.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
+    let rejection = without_hello.expect_rejection(RefusalCode::Malformed).await;
+    assert_eq!(rejection.message, "frame must be enroll or hello at first");
 
-    let (mut twice, _) = agent.session().await;
-    twice.send(agent_frame::Body::Hello(agent.hello())).await;
-    let refusal = twice.refused(RefusalCode::Malformed).await;
-    assert_eq!(refusal.message, "frame must not begin a session twice");
+    let (mut established, _) = agent.start_session().await;
+    established.send(agent_frame::Body::Hello(agent.hello())).await;
+    let rejection = established.expect_rejection(RefusalCode::Malformed).await;
+    assert_eq!(rejection.message, "frame must not begin a session twice");
 
-    let mut bad = agent.hello();
-    bad.capabilities = vec!["b".into(), "a".into()];
+    let mut invalid_hello = agent.hello();
+    invalid_hello.capabilities = vec!["b".into(), "a".into()];
     let mut link = agent.connect().await;
-    link.send(agent_frame::Body::Hello(bad)).await;
-    let refusal = link.refused(RefusalCode::Malformed).await;
-    assert_eq!(refusal.message, "hello.capabilities must be sorted and without duplicates");
+    link.send(agent_frame::Body::Hello(invalid_hello)).await;
+    let rejection = link.expect_rejection(RefusalCode::Malformed).await;
+    assert_eq!(rejection.message, "hello.capabilities must be sorted and without duplicates");
 }
 
 #[tokio::test]
-async fn random_bytes_end_a_connection_and_nothing_else() {
-    let site = Site::start().await;
-    let agent = site.enrolled_agent("eu-west").await;
-    let (mut bystander, _) = site.enrolled_agent("us-east").await.session().await;
+async fn random_bytes_close_only_offending_connection() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let (mut other_session, _) = gateway.enrolled_agent("us-east").await.start_session().await;
     let mut rng = StdRng::seed_from_u64(1);
 
     for round in 0..60 {
@@ -77,7 +77,7 @@ async fn random_bytes_end_a_connection_and_nothing_else() {
         }
 
         let mut link = match round % 3 {
-            0 => agent.session().await.0,
+            0 => agent.start_session().await.0,
             _ => agent.connect().await,
         };
         if link.try_send_bytes(&noise).await && round % 5 == 0 {
@@ -87,42 +87,42 @@ async fn random_bytes_end_a_connection_and_nothing_else() {
 
         link.finish();
         while let Some(body) = link.receive().await {
-            let known = matches!(&body, Body::Refusal(refusal) if refusal.fatal);
-            assert!(known || matches!(body, Body::Heartbeat(_) | Body::SetManifest(_)), "{body:?}");
+            let is_fatal_rejection = matches!(&body, Body::Refusal(refusal) if refusal.fatal);
+            assert!(is_fatal_rejection || matches!(body, Body::Heartbeat(_) | Body::SetManifest(_)), "{body:?}");
         }
     }
 
-    bystander.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
-    assert!(matches!(bystander.receive().await, Some(Body::Heartbeat(_))));
+    other_session.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
+    assert!(matches!(other_session.receive().await, Some(Body::Heartbeat(_))));
 }
 
 #[tokio::test]
-async fn when_many_are_under_way_a_client_proves_its_address_and_gets_in() {
-    let site = Site::start().await;
-    let agent = site.enrolled_agent("eu-west").await;
+async fn client_connects_after_address_validation_under_load() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
 
     // Freeze time so that, on a slow machine, the first idle connections don't time out before the
     // last are opened. A running blocking task stops Tokio's paused clock from auto-advancing.
-    let (_clock_stands, test_ends) = std::sync::mpsc::channel::<()>();
-    tokio::task::spawn_blocking(move || test_ends.recv());
+    let (_freeze_guard, test_finished) = std::sync::mpsc::channel::<()>();
+    tokio::task::spawn_blocking(move || test_finished.recv());
     tokio::time::pause();
 
-    let mut silent = Vec::new();
-    let handshakes = &site.shared.metrics.link_handshakes_total;
+    let mut idle_connections = Vec::new();
+    let handshakes = &gateway.shared.metrics.link_handshakes_total;
     while handshakes.with_label_values(&["retry"]).get() == 0 {
-        assert!(silent.len() < 1_000, "nobody was asked to prove an address");
-        silent.push(agent.handshake(hyperverge_protocol::ALPN).await.unwrap());
+        assert!(idle_connections.len() < 1_000, "nobody was asked to prove an address");
+        idle_connections.push(agent.handshake(hyperverge_protocol::ALPN).await.unwrap());
     }
 
-    let (_link, welcome) = agent.session().await;
+    let (_link, welcome) = agent.start_session().await;
     assert_eq!(welcome.region, "eu-west");
     assert!(handshakes.with_label_values(&["retry"]).get() >= 2);
 }
 
 #[tokio::test]
-async fn another_protocol_is_refused_in_the_handshake() {
-    let site = Site::start().await;
-    let agent = FakeAgent::new(site.address, site.pin());
+async fn unsupported_alpn_fails_handshake() {
+    let gateway = TestGateway::start().await;
+    let agent = FakeAgent::new(gateway.address, gateway.public_key());
     assert!(agent.handshake(b"hyperverge/9").await.is_err());
     assert!(agent.handshake(hyperverge_protocol::ALPN).await.is_ok());
 }

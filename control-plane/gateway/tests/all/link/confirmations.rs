@@ -1,7 +1,7 @@
 //! Tests that confirmation orders reach the right agents, whichever replica signed them.
 
 use crate::link::fake_agent::FakeAgent;
-use crate::link::site::{Site, eventually};
+use crate::link::site::{TestGateway, eventually};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ConfirmationId;
 use hyperverge_control_core::time::TimeDelta;
@@ -12,11 +12,11 @@ use hyperverge_protocol::wire::{BurstOrder, control_frame::Body};
 use prost::Message;
 
 /// Creates and signs a confirmation round for `agents`, each in a separate region.
-async fn order(site: &Site, agents: &[&FakeAgent]) -> ConfirmationId {
-    let mut tx = site.shared.store.begin().await.unwrap();
+async fn request_confirmation(gateway: &TestGateway, agents: &[&FakeAgent]) -> ConfirmationId {
+    let mut tx = gateway.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let id = clock::new_id();
-    let new = NewConfirmation {
+    let confirmation = NewConfirmation {
         id,
         monitor_id: clock::new_id(),
         revision: 1,
@@ -28,61 +28,61 @@ async fn order(site: &Site, agents: &[&FakeAgent]) -> ConfirmationId {
         expires_at: now + TimeDelta::from_mins(1),
     };
     let regions: Vec<_> = agents.iter().map(|agent| (clock::new_id(), agent.id())).collect();
-    confirmations::start_round(&mut tx, site.organisation, &new, &regions).await.unwrap();
+    confirmations::start_round(&mut tx, gateway.organisation, &confirmation, &regions).await.unwrap();
     tx.commit().await.unwrap();
 
-    tasks::confirmations::round(&site.shared).await.unwrap();
+    tasks::confirmations::round(&gateway.shared).await.unwrap();
     id
 }
 
-fn opened(site: &Site, agent: &FakeAgent, body: Option<Body>) -> ConfirmationId {
-    let Some(Body::Burst(sealed)) = body else { panic!("an order: {body:?}") };
-    let key = &site.shared.keys.enrolment_keys().assignment;
-    let payload = envelope::open(Purpose::BurstOrder, &sealed, key).unwrap();
+fn verify_order(gateway: &TestGateway, agent: &FakeAgent, body: Option<Body>) -> ConfirmationId {
+    let Some(Body::Burst(signed)) = body else { panic!("an order: {body:?}") };
+    let key = &gateway.shared.keys.enrolment_keys().assignment;
+    let payload = envelope::open(Purpose::BurstOrder, &signed, key).unwrap();
     let order = BurstOrder::decode(payload.clone()).unwrap();
     assert_eq!(hex::encode(&order.agent_id), agent.id());
     ConfirmationId::from_slice(&order.burst_id).unwrap()
 }
 
 #[tokio::test]
-async fn each_session_gets_its_own_orders_once() {
-    let site = Site::start().await;
-    let replica = site.beside().await;
-    let near = site.enrolled_agent("eu-west").await;
-    let far = replica.enrolled_agent("us-east").await;
-    let (mut near_link, _) = near.session().await;
-    let (mut far_link, _) = far.session().await;
+async fn each_session_receives_own_orders_once() {
+    let gateway = TestGateway::start().await;
+    let replica = gateway.start_replica().await;
+    let local_agent = gateway.enrolled_agent("eu-west").await;
+    let remote_agent = replica.enrolled_agent("us-east").await;
+    let (mut local_link, _) = local_agent.start_session().await;
+    let (mut remote_link, _) = remote_agent.start_session().await;
 
-    let first = order(&site, &[&near, &far]).await;
-    assert_eq!(opened(&site, &near, near_link.receive().await), first);
-    assert_eq!(opened(&site, &far, far_link.receive().await), first, "signed by the other replica");
+    let first = request_confirmation(&gateway, &[&local_agent, &remote_agent]).await;
+    assert_eq!(verify_order(&gateway, &local_agent, local_link.receive().await), first);
+    assert_eq!(verify_order(&gateway, &remote_agent, remote_link.receive().await), first, "signed by the other replica");
 
     // The next frame must be the second order, not a repeat of the first.
-    let second = order(&site, &[&near]).await;
-    assert_eq!(opened(&site, &near, near_link.receive().await), second);
+    let second = request_confirmation(&gateway, &[&local_agent]).await;
+    assert_eq!(verify_order(&gateway, &local_agent, local_link.receive().await), second);
 
-    let sent = "SELECT COUNT(*) AS n FROM burst_orders WHERE sent_at IS NOT NULL";
-    eventually("that is noted", async || site.number(sent).await == Some(3)).await;
-    assert_eq!(site.shared.metrics.confirmation_orders_sent_total.get(), 2);
+    let count_sent = "SELECT COUNT(*) AS n FROM burst_orders WHERE sent_at IS NOT NULL";
+    eventually("that is noted", async || gateway.query_i64(count_sent).await == Some(3)).await;
+    assert_eq!(gateway.shared.metrics.confirmation_orders_sent_total.get(), 2);
     assert_eq!(replica.shared.metrics.confirmation_orders_sent_total.get(), 1);
 }
 
 #[tokio::test]
-async fn a_new_session_gets_what_is_open_and_nothing_that_is_over() {
-    let site = Site::start().await;
-    let agent = site.enrolled_agent("eu-west").await;
-    let answered = order(&site, &[&agent]).await;
-    let waits = order(&site, &[&agent]).await;
-    let (mut link, _) = agent.session().await;
-    for id in [answered, waits] {
-        assert_eq!(opened(&site, &agent, link.receive().await), id);
+async fn new_session_receives_only_open_orders() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let completed = request_confirmation(&gateway, &[&agent]).await;
+    let pending = request_confirmation(&gateway, &[&agent]).await;
+    let (mut link, _) = agent.start_session().await;
+    for id in [completed, pending] {
+        assert_eq!(verify_order(&gateway, &agent, link.receive().await), id);
     }
 
-    site.execute(
+    gateway.execute(
         "UPDATE burst_orders SET answered_at = 1 WHERE burst_id = (SELECT MIN(id) FROM bursts)",
     )
     .await;
     drop(link);
-    let (mut link, _) = agent.session().await;
-    assert_eq!(opened(&site, &agent, link.receive().await), waits, "it may not have arrived");
+    let (mut link, _) = agent.start_session().await;
+    assert_eq!(verify_order(&gateway, &agent, link.receive().await), pending, "it may not have arrived");
 }

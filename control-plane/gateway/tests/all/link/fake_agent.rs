@@ -1,6 +1,6 @@
 //! A fake agent that lets tests send arbitrary frames.
 
-use crate::link::site::soon;
+use crate::link::site::with_timeout;
 use bytes::{Bytes, BytesMut};
 use ed25519_dalek::pkcs8::EncodePrivateKey;
 use ed25519_dalek::{SigningKey, VerifyingKey};
@@ -30,7 +30,7 @@ use std::sync::Arc;
 pub(crate) struct FakeAgent {
     pub(crate) key: SigningKey,
     pub(crate) address: SocketAddr,
-    pub(crate) pin: VerifyingKey,
+    pub(crate) pinned_key: VerifyingKey,
     pub(crate) process_id: [u8; 16],
 }
 
@@ -43,8 +43,8 @@ pub(crate) struct FakeLink {
 }
 
 impl FakeAgent {
-    pub(crate) fn new(address: SocketAddr, pin: VerifyingKey) -> Self {
-        Self { key: SigningKey::generate(&mut clock::rng()), address, pin, process_id: [2; 16] }
+    pub(crate) fn new(address: SocketAddr, pinned_key: VerifyingKey) -> Self {
+        Self { key: SigningKey::generate(&mut clock::rng()), address, pinned_key, process_id: [2; 16] }
     }
 
     pub(crate) fn id(&self) -> String {
@@ -73,7 +73,7 @@ impl FakeAgent {
     }
 
     /// Returns an empty signed batch.
-    pub(crate) fn batch(&self, lane: Lane, number: u64) -> Envelope {
+    pub(crate) fn signed_batch(&self, lane: Lane, number: u64) -> Envelope {
         let batch = ResultBatch {
             agent_id: identity::fingerprint(&self.key).as_bytes().to_vec().into(),
             lane: lane.into(),
@@ -89,9 +89,9 @@ impl FakeAgent {
         alpn: &[u8],
     ) -> Result<(Connection, Endpoint), ConnectionError> {
         let endpoint = Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
-        let config = client_config(&self.key, &self.pin, alpn);
+        let config = client_config(&self.key, &self.pinned_key, alpn);
         let connecting = endpoint.connect_with(config, self.address, "test.invalid").unwrap();
-        Ok((soon("the handshake", connecting).await?, endpoint))
+        Ok((with_timeout("the handshake", connecting).await?, endpoint))
     }
 
     /// Connects and opens a stream without sending anything.
@@ -102,7 +102,7 @@ impl FakeAgent {
     }
 
     /// Connects, sends a `Hello` and waits for the `Welcome`.
-    pub(crate) async fn session(&self) -> (FakeLink, Welcome) {
+    pub(crate) async fn start_session(&self) -> (FakeLink, Welcome) {
         let mut link = self.connect().await;
         link.send(agent_frame::Body::Hello(self.hello())).await;
         match link.receive().await {
@@ -119,12 +119,12 @@ impl FakeLink {
     }
 
     pub(crate) async fn send_bytes(&mut self, bytes: &[u8]) {
-        soon("sending", self.send.write_all(bytes)).await.unwrap();
+        with_timeout("sending", self.send.write_all(bytes)).await.unwrap();
     }
 
     /// Sends `bytes`, returning `false` if the gateway closes the stream first.
     pub(crate) async fn try_send_bytes(&mut self, bytes: &[u8]) -> bool {
-        soon("sending", self.send.write_all(bytes)).await.is_ok()
+        with_timeout("sending", self.send.write_all(bytes)).await.is_ok()
     }
 
     /// Closes the sending half of the stream.
@@ -134,7 +134,7 @@ impl FakeLink {
 
     /// Returns the next frame, or `None` once the gateway has closed the stream.
     pub(crate) async fn receive(&mut self) -> Option<Body> {
-        soon("a frame", self.read()).await
+        with_timeout("a frame", self.read()).await
     }
 
     async fn read(&mut self) -> Option<Body> {
@@ -148,19 +148,19 @@ impl FakeLink {
 
     /// Asserts that the gateway sends a fatal rejection and then closes the connection with the
     /// same reason.
-    pub(crate) async fn refused(&mut self, code: RefusalCode) -> Refusal {
-        let Some(Body::Refusal(refusal)) = self.receive().await else { panic!("no refusal") };
-        assert_eq!(refusal.code(), code, "{refusal:?}");
-        assert!(refusal.fatal && !refusal.message.is_empty(), "{refusal:?}");
+    pub(crate) async fn expect_rejection(&mut self, code: RefusalCode) -> Refusal {
+        let Some(Body::Refusal(rejection)) = self.receive().await else { panic!("no refusal") };
+        assert_eq!(rejection.code(), code, "{rejection:?}");
+        assert!(rejection.fatal && !rejection.message.is_empty(), "{rejection:?}");
         assert_eq!(self.receive().await, None);
         let (_, reason) = self.closed().await;
-        assert_eq!(reason, refusal.message);
-        refusal
+        assert_eq!(reason, rejection.message);
+        rejection
     }
 
     /// Waits for the gateway to close the connection, and returns the error code and reason.
     pub(crate) async fn closed(&self) -> (u64, String) {
-        match soon("the close", self.connection.closed()).await {
+        match with_timeout("the close", self.connection.closed()).await {
             ConnectionError::ApplicationClosed(close) => {
                 let reason = String::from_utf8(close.reason.to_vec()).unwrap();
                 (close.error_code.into_inner(), reason)
@@ -170,28 +170,28 @@ impl FakeLink {
     }
 }
 
-fn client_config(key: &SigningKey, pin: &VerifyingKey, alpn: &[u8]) -> ClientConfig {
+fn client_config(key: &SigningKey, pinned_key: &VerifyingKey, alpn: &[u8]) -> ClientConfig {
     let der = key.to_pkcs8_der().unwrap();
     let der = PrivatePkcs8KeyDer::from(der.as_bytes());
     let signer = rustls::crypto::ring::sign::any_eddsa_type(&der).unwrap();
     let spki = CertificateDer::from(identity::to_spki(&key.verifying_key()));
-    let certified = Arc::new(CertifiedKey::new(vec![spki], signer));
+    let certified_key = Arc::new(CertifiedKey::new(vec![spki], signer));
 
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .unwrap()
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Pinned(identity::to_spki(pin))))
-        .with_client_cert_resolver(Arc::new(AlwaysResolvesClientRawPublicKeys::new(certified)));
+        .with_custom_certificate_verifier(Arc::new(PinnedKeyVerifier(identity::to_spki(pinned_key))))
+        .with_client_cert_resolver(Arc::new(AlwaysResolvesClientRawPublicKeys::new(certified_key)));
     config.alpn_protocols = vec![alpn.to_vec()];
     ClientConfig::new(Arc::new(QuicClientConfig::try_from(config).unwrap()))
 }
 
 #[derive(Debug)]
-struct Pinned(Vec<u8>);
+struct PinnedKeyVerifier(Vec<u8>);
 
-impl ServerCertVerifier for Pinned {
+impl ServerCertVerifier for PinnedKeyVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,

@@ -1,26 +1,26 @@
 //! Tests the gateway's behaviour while its writes are blocked by database locks.
 
-use crate::link::site::{Site, acknowledge_all, eventually};
+use crate::link::site::{TestGateway, acknowledge_all, eventually};
 use hyperverge_control_base::clock;
-use hyperverge_control_gateway::limits::{GATEWAY_CUT_OFF, GATEWAY_POLL};
+use hyperverge_control_gateway::limits::{DATABASE_UNREACHABLE_TIMEOUT, GATEWAY_POLL_INTERVAL};
 use hyperverge_control_store::Dialect;
 use hyperverge_control_store::agents::lock_lanes;
 use hyperverge_protocol::wire::{Heartbeat, agent_frame, control_frame::Body};
 use hyperverge_test_servers::back_ends::on_both;
 
 #[tokio::test]
-async fn locked_agent_keeps_its_session() {
+async fn session_survives_long_lock_on_agent_row() {
     on_both(async |store| {
-        let site = Site::over(store.clone(), acknowledge_all()).await;
-        let agent = site.enrolled_agent("eu-west").await;
-        let (mut link, _) = agent.session().await;
+        let gateway = TestGateway::with_store(store.clone(), acknowledge_all()).await;
+        let agent = gateway.enrolled_agent("eu-west").await;
+        let (mut link, _) = agent.start_session().await;
 
         let mut tx = store.begin().await.unwrap();
         lock_lanes(&mut tx, vec![agent.id()]).await.unwrap();
 
-        let (began, mut beats) = (clock::monotonic(), tokio::time::interval(GATEWAY_POLL));
-        while began.elapsed() < GATEWAY_CUT_OFF + 2 * GATEWAY_POLL {
-            beats.tick().await;
+        let (started, mut interval) = (clock::monotonic(), tokio::time::interval(GATEWAY_POLL_INTERVAL));
+        while started.elapsed() < DATABASE_UNREACHABLE_TIMEOUT + 2 * GATEWAY_POLL_INTERVAL {
+            interval.tick().await;
             link.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
             let reply = link.receive().await;
             assert!(matches!(reply, Some(Body::Heartbeat(_))), "{reply:?}");
@@ -28,9 +28,9 @@ async fn locked_agent_keeps_its_session() {
 
         // Skip this check on SQLite, where the single writer lock blocks the whole gateway.
         if tx.dialect() == Dialect::Postgres {
-            let noted = "SELECT COUNT(*) AS n FROM presence, leases
+            let count_delays = "SELECT COUNT(*) AS n FROM presence, leases
                 WHERE heard_at - since > 7000 AND name = 'delayed_heartbeats'";
-            eventually("the delay is noted", async || site.number(noted).await == Some(1)).await;
+            eventually("the delay is noted", async || gateway.query_i64(count_delays).await == Some(1)).await;
         }
     })
     .await;

@@ -1,7 +1,7 @@
 //! Tests that batches are submitted and acknowledged in order.
 
-use crate::link::site::{Site, soon};
-use hyperverge_control_gateway::link::Submit;
+use crate::link::site::{TestGateway, with_timeout};
+use hyperverge_control_gateway::link::SubmitFn;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{
     BatchAcknowledged, Envelope, Heartbeat, Lane, Refusal, RefusalCode, ResultBatch, agent_frame,
@@ -13,9 +13,9 @@ use tokio::sync::{Semaphore, mpsc};
 
 /// Returns a mock ingest that verifies signatures, then waits for a permit from `gate` before
 /// acknowledging each batch.
-fn gated(gate: Arc<Semaphore>, seen: mpsc::UnboundedSender<u64>) -> Submit {
+fn gated_ingest(gate: Arc<Semaphore>, submitted: mpsc::UnboundedSender<u64>) -> SubmitFn {
     Arc::new(move |source, envelope| {
-        let (gate, seen) = (gate.clone(), seen.clone());
+        let (gate, submitted) = (gate.clone(), submitted.clone());
         Box::pin(async move {
             let payload = envelope::open(Purpose::ResultBatch, &envelope, &source.public_key);
             let Ok(payload) = payload else {
@@ -27,7 +27,7 @@ fn gated(gate: Arc<Semaphore>, seen: mpsc::UnboundedSender<u64>) -> Submit {
             };
 
             let batch = ResultBatch::decode(payload.clone()).unwrap();
-            seen.send(batch.number).unwrap();
+            submitted.send(batch.number).unwrap();
             gate.acquire().await.unwrap().forget();
             Body::Acknowledged(BatchAcknowledged {
                 lane: batch.lane,
@@ -39,17 +39,17 @@ fn gated(gate: Arc<Semaphore>, seen: mpsc::UnboundedSender<u64>) -> Submit {
 }
 
 #[tokio::test]
-async fn answers_come_in_order_and_heartbeats_do_not_wait_for_commits() {
-    let (sender, mut seen) = mpsc::unbounded_channel();
+async fn acks_are_ordered_and_do_not_block_heartbeats() {
+    let (sender, mut submitted) = mpsc::unbounded_channel();
     let gate = Arc::new(Semaphore::new(0));
-    let site = Site::with_submit(gated(gate.clone(), sender)).await;
-    let agent = site.enrolled_agent("eu-west").await;
-    let (mut link, _) = agent.session().await;
+    let gateway = TestGateway::with_submit(gated_ingest(gate.clone(), sender)).await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let (mut link, _) = agent.start_session().await;
 
     for number in 1..=12 {
-        let batch = agent.batch(Lane::Live, number);
+        let batch = agent.signed_batch(Lane::Live, number);
         link.send(agent_frame::Body::ResultBatch(batch)).await;
-        assert_eq!(soon("the batch", seen.recv()).await, Some(number));
+        assert_eq!(with_timeout("the batch", submitted.recv()).await, Some(number));
     }
 
     link.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
@@ -57,66 +57,66 @@ async fn answers_come_in_order_and_heartbeats_do_not_wait_for_commits() {
 
     gate.add_permits(12);
     for number in 1..=12 {
-        let Some(Body::Acknowledged(answer)) = link.receive().await else { panic!() };
-        assert_eq!((answer.lane(), answer.number), (Lane::Live, number));
+        let Some(Body::Acknowledged(ack)) = link.receive().await else { panic!() };
+        assert_eq!((ack.lane(), ack.number), (Lane::Live, number));
     }
 }
 
 #[tokio::test]
-async fn an_agent_that_sends_too_much_is_held_back_and_loses_nothing() {
-    let (sender, mut seen) = mpsc::unbounded_channel();
+async fn backpressure_slows_agent_without_losing_batches() {
+    let (sender, mut submitted) = mpsc::unbounded_channel();
     let gate = Arc::new(Semaphore::new(0));
-    let site = Site::with_submit(gated(gate.clone(), sender)).await;
-    let agent = site.enrolled_agent("eu-west").await;
-    let (mut link, _) = agent.session().await;
+    let gateway = TestGateway::with_submit(gated_ingest(gate.clone(), sender)).await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let (mut link, _) = agent.start_session().await;
 
     for number in 1..=40 {
-        link.send(agent_frame::Body::ResultBatch(agent.batch(Lane::Live, number))).await;
+        link.send(agent_frame::Body::ResultBatch(agent.signed_batch(Lane::Live, number))).await;
     }
-    assert_eq!(soon("the first batch", seen.recv()).await, Some(1));
+    assert_eq!(with_timeout("the first batch", submitted.recv()).await, Some(1));
     gate.add_permits(1);
-    assert!(matches!(link.receive().await, Some(Body::Acknowledged(a)) if a.number == 1));
-    assert!(seen.len() < 39, "everything was taken although nothing was committed");
+    assert!(matches!(link.receive().await, Some(Body::Acknowledged(ack)) if ack.number == 1));
+    assert!(submitted.len() < 39, "everything was taken although nothing was committed");
 
     gate.add_permits(39);
     for number in 2..=40 {
-        assert!(matches!(link.receive().await, Some(Body::Acknowledged(a)) if a.number == number));
+        assert!(matches!(link.receive().await, Some(Body::Acknowledged(ack)) if ack.number == number));
     }
 }
 
 #[tokio::test]
-async fn a_refused_batch_does_not_end_the_session() {
-    let (sender, _seen) = mpsc::unbounded_channel();
-    let site = Site::with_submit(gated(Arc::new(Semaphore::new(9)), sender)).await;
-    let agent = site.enrolled_agent("eu-west").await;
-    let (mut link, _) = agent.session().await;
+async fn rejected_batch_does_not_close_session() {
+    let (sender, _submitted) = mpsc::unbounded_channel();
+    let gateway = TestGateway::with_submit(gated_ingest(Arc::new(Semaphore::new(9)), sender)).await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let (mut link, _) = agent.start_session().await;
 
-    let good = agent.batch(Lane::Live, 1);
-    let mut payload = good.payload.to_vec();
+    let valid = agent.signed_batch(Lane::Live, 1);
+    let mut payload = valid.payload.to_vec();
     payload[0] ^= 1;
-    let tampered = Envelope { payload: payload.into(), ..good.clone() };
+    let tampered = Envelope { payload: payload.into(), ..valid.clone() };
     link.send(agent_frame::Body::ResultBatch(tampered)).await;
-    let Some(Body::Refusal(refusal)) = link.receive().await else { panic!() };
-    assert_eq!(refusal.code(), RefusalCode::BadSignature);
+    let Some(Body::Refusal(rejection)) = link.receive().await else { panic!() };
+    assert_eq!(rejection.code(), RefusalCode::BadSignature);
 
-    link.send(agent_frame::Body::ResultBatch(good)).await;
-    assert!(matches!(link.receive().await, Some(Body::Acknowledged(a)) if a.number == 1));
+    link.send(agent_frame::Body::ResultBatch(valid)).await;
+    assert!(matches!(link.receive().await, Some(Body::Acknowledged(ack)) if ack.number == 1));
 }
 
 #[tokio::test]
-async fn a_stop_lets_commits_finish_and_acknowledges_them() {
-    let (sender, mut seen) = mpsc::unbounded_channel();
+async fn shutdown_acknowledges_in_flight_batches() {
+    let (sender, mut submitted) = mpsc::unbounded_channel();
     let gate = Arc::new(Semaphore::new(0));
-    let site = Site::with_submit(gated(gate.clone(), sender)).await;
-    let agent = site.enrolled_agent("eu-west").await;
-    let (mut link, _) = agent.session().await;
-    link.send(agent_frame::Body::ResultBatch(agent.batch(Lane::Live, 1))).await;
-    assert_eq!(soon("the batch", seen.recv()).await, Some(1));
+    let gateway = TestGateway::with_submit(gated_ingest(gate.clone(), sender)).await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let (mut link, _) = agent.start_session().await;
+    link.send(agent_frame::Body::ResultBatch(agent.signed_batch(Lane::Live, 1))).await;
+    assert_eq!(with_timeout("the batch", submitted.recv()).await, Some(1));
 
-    site.stop.cancel();
+    gateway.stop.cancel();
     tokio::task::yield_now().await;
     gate.add_permits(1);
-    assert!(matches!(link.receive().await, Some(Body::Acknowledged(a)) if a.number == 1));
+    assert!(matches!(link.receive().await, Some(Body::Acknowledged(ack)) if ack.number == 1));
     assert_eq!(link.closed().await.1, "the control plane is stopping");
-    soon("the gateway's end", site.running).await.unwrap();
+    with_timeout("the gateway's end", gateway.task).await.unwrap();
 }

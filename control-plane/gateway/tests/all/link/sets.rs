@@ -1,6 +1,6 @@
 //! Tests that signed assignment sets reach the right agents, whichever replica stored them.
 
-use crate::link::site::{Site, eventually};
+use crate::link::site::{TestGateway, eventually};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::assignments::{self, StoredSet};
 use hyperverge_protocol::envelope::{self, Purpose};
@@ -9,9 +9,9 @@ use hyperverge_protocol::wire::{
 };
 use prost::Message;
 
-async fn store_set(site: &Site, agent_id: &str, version: i64, parts: &[&[u8]]) {
+async fn store_set(gateway: &TestGateway, agent_id: &str, version: i64, parts: &[&[u8]]) {
     let set = AssignmentSet { version: version as u64, ..AssignmentSet::default() };
-    let key = &site.shared.keys.assignment_key(&site.shared.keys.all_fingerprints()).unwrap();
+    let key = &gateway.shared.keys.assignment_key(&gateway.shared.keys.all_fingerprints()).unwrap();
     let envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
     let stored = StoredSet {
         version,
@@ -21,9 +21,9 @@ async fn store_set(site: &Site, agent_id: &str, version: i64, parts: &[&[u8]]) {
         issued_at: Timestamp::from_millis(version),
     };
 
-    let mut tx = site.shared.store.begin().await.unwrap();
+    let mut tx = gateway.shared.store.begin().await.unwrap();
     assert!(
-        assignments::replace_set(&mut tx, &site.shared.keys, site.organisation, agent_id, &stored)
+        assignments::replace_set(&mut tx, &gateway.shared.keys, gateway.organisation, agent_id, &stored)
             .await
             .unwrap()
     );
@@ -31,16 +31,16 @@ async fn store_set(site: &Site, agent_id: &str, version: i64, parts: &[&[u8]]) {
 }
 
 #[tokio::test]
-async fn a_new_set_is_sent_whole_and_its_acceptance_noted() {
-    let site = Site::start().await;
-    let agent = site.enrolled_agent("eu-west").await;
-    let (mut link, _) = agent.session().await;
+async fn new_set_is_delivered_and_acceptance_recorded() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let (mut link, _) = agent.start_session().await;
 
     for version in [5, 9] {
-        store_set(&site, &agent.id(), version, &[b"first", b"second"]).await;
-        site.shared.wake.gateway.notify_one();
+        store_set(&gateway, &agent.id(), version, &[b"first", b"second"]).await;
+        gateway.shared.wake.gateway.notify_one();
         let Some(Body::SetManifest(manifest)) = link.receive().await else { panic!() };
-        let key = &site.shared.keys.enrolment_keys().assignment;
+        let key = &gateway.shared.keys.enrolment_keys().assignment;
         let envelope = manifest.envelope.unwrap();
         let payload = envelope::open(Purpose::AssignmentSet, &envelope, key).unwrap();
         let set = AssignmentSet::decode(payload.clone()).unwrap();
@@ -53,54 +53,54 @@ async fn a_new_set_is_sent_whole_and_its_acceptance_noted() {
     }
 
     link.send(agent_frame::Body::SetAccepted(SetAccepted { version: 9 })).await;
-    let accepted = "SELECT COUNT(*) AS n FROM agents WHERE accepted_version = 9";
-    eventually("the acceptance is noted", async || site.number(accepted).await == Some(1)).await;
+    let count_accepted = "SELECT COUNT(*) AS n FROM agents WHERE accepted_version = 9";
+    eventually("the acceptance is noted", async || gateway.query_i64(count_accepted).await == Some(1)).await;
 }
 
 #[tokio::test]
-async fn an_agent_that_holds_the_newest_set_is_not_sent_it_again() {
-    let site = Site::start().await;
-    let agent = site.enrolled_agent("eu-west").await;
-    store_set(&site, &agent.id(), 7, &[b"part"]).await;
+async fn current_set_is_not_resent() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    store_set(&gateway, &agent.id(), 7, &[b"part"]).await;
     let mut link = agent.connect().await;
     let hello = Hello { set_version: 7, ..agent.hello() };
     link.send(agent_frame::Body::Hello(hello)).await;
     assert!(matches!(link.receive().await, Some(Body::Welcome(_))));
-    let accepted = "SELECT COUNT(*) AS n FROM agents WHERE accepted_version = 7";
-    eventually("the held set is noted", async || site.number(accepted).await == Some(1)).await;
+    let count_accepted = "SELECT COUNT(*) AS n FROM agents WHERE accepted_version = 7";
+    eventually("the held set is noted", async || gateway.query_i64(count_accepted).await == Some(1)).await;
 
-    store_set(&site, &agent.id(), 8, &[b"newer"]).await;
+    store_set(&gateway, &agent.id(), 8, &[b"newer"]).await;
     assert!(matches!(link.receive().await, Some(Body::SetManifest(_))));
     assert!(matches!(link.receive().await, Some(Body::SetPart(part)) if part.version == 8));
 }
 
 #[tokio::test]
-async fn an_agent_that_does_not_read_is_still_cut_off_when_it_is_revoked() {
-    let site = Site::start().await;
-    let agent = site.enrolled_agent("eu-west").await;
-    let (link, _) = agent.session().await;
+async fn revocation_closes_session_blocked_on_write() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let (link, _) = agent.start_session().await;
     let part = vec![7; 500 * 1024];
-    store_set(&site, &agent.id(), 5, &[part.as_slice(); 16]).await;
-    let sent = &site.shared.metrics;
-    site.shared.wake.gateway.notify_one();
+    store_set(&gateway, &agent.id(), 5, &[part.as_slice(); 16]).await;
+    let metrics = &gateway.shared.metrics;
+    gateway.shared.wake.gateway.notify_one();
 
     // The set exceeds the flow control window, so the gateway blocks partway through sending it.
     eventually("bytes are on the way", async || link.connection.stats().udp_rx.bytes > 128 * 1024)
         .await;
-    assert_eq!(sent.link_sets_sent_total.get(), 0);
+    assert_eq!(metrics.link_sets_sent_total.get(), 0);
 
-    let began = hyperverge_control_base::clock::monotonic();
-    site.execute("UPDATE agents SET state = 'revoked'").await;
+    let started = hyperverge_control_base::clock::monotonic();
+    gateway.execute("UPDATE agents SET state = 'revoked'").await;
     assert_eq!(link.closed().await.1, "this agent is revoked");
-    assert!(began.elapsed().as_secs() < 5);
+    assert!(started.elapsed().as_secs() < 5);
 }
 
 #[tokio::test]
-async fn a_set_that_was_never_sent_cannot_be_accepted() {
-    let site = Site::start().await;
-    let agent = site.enrolled_agent("eu-west").await;
-    let (mut link, _) = agent.session().await;
+async fn accepting_unsent_set_is_rejected() {
+    let gateway = TestGateway::start().await;
+    let agent = gateway.enrolled_agent("eu-west").await;
+    let (mut link, _) = agent.start_session().await;
     link.send(agent_frame::Body::SetAccepted(SetAccepted { version: 3 })).await;
-    let refusal = link.refused(RefusalCode::Malformed).await;
-    assert_eq!(refusal.message, "set_accepted.version must be a set that was sent");
+    let rejection = link.expect_rejection(RefusalCode::Malformed).await;
+    assert_eq!(rejection.message, "set_accepted.version must be a set that was sent");
 }

@@ -8,7 +8,7 @@ use hyperverge_control_base::keys::Keys;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::ids::{EnrollmentTokenId, OrganisationId, UserId};
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_gateway::link::{self, Gateway, Submit};
+use hyperverge_control_gateway::link::{self, Gateway, SubmitFn};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::tokens::{self, NewToken};
 use hyperverge_control_store::{Store, organisations, params, regions};
@@ -24,90 +24,90 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 /// Timeout for every wait in these tests.
-const PATIENCE: Duration = Duration::from_secs(15);
+const TEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A running gateway.
-pub(crate) struct Site {
+pub(crate) struct TestGateway {
     pub(crate) shared: Arc<Shared>,
     pub(crate) address: SocketAddr,
     pub(crate) organisation: OrganisationId,
     pub(crate) stop: CancellationToken,
-    pub(crate) running: JoinHandle<()>,
+    pub(crate) task: JoinHandle<()>,
     _dir: Option<TempDir>,
 }
 
-impl Site {
+impl TestGateway {
     /// Starts a gateway on SQLite that acknowledges every batch.
     pub(crate) async fn start() -> Self {
         Self::with_submit(acknowledge_all()).await
     }
 
     /// Starts a gateway on SQLite that passes batches to `submit`.
-    pub(crate) async fn with_submit(submit: Submit) -> Self {
+    pub(crate) async fn with_submit(submit: SubmitFn) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let store = sqlite_store(dir.path()).await;
-        let mut site = Self::over(store, submit).await;
-        site._dir = Some(dir);
-        site
+        let mut gateway = Self::with_store(store, submit).await;
+        gateway._dir = Some(dir);
+        gateway
     }
 
     /// Starts a gateway on an existing, empty store.
-    pub(crate) async fn over(store: Store, submit: Submit) -> Self {
+    pub(crate) async fn with_store(store: Store, submit: SubmitFn) -> Self {
         let organisation = clock::new_id();
         let mut tx = store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         organisations::insert(&mut tx, organisation, "acme", now).await.unwrap();
         tx.commit().await.unwrap();
         let keys = Keys::generate(&mut clock::rng());
-        Self::replica(store, keys, organisation, submit).await
+        Self::spawn(store, keys, organisation, submit).await
     }
 
     /// Starts another gateway on the same database.
-    pub(crate) async fn beside(&self) -> Self {
+    pub(crate) async fn start_replica(&self) -> Self {
         let shared = &self.shared;
         let (store, keys) = (shared.store.clone(), shared.keys.clone());
-        Self::replica(store, keys, self.organisation, acknowledge_all()).await
+        Self::spawn(store, keys, self.organisation, acknowledge_all()).await
     }
 
-    async fn replica(
+    async fn spawn(
         store: Store,
         keys: Keys,
         organisation: OrganisationId,
-        submit: Submit,
+        submit: SubmitFn,
     ) -> Self {
         let (endpoint, address) = link::bind("127.0.0.1:0", &keys).unwrap();
         let shared = Arc::new(Shared::new(store, keys, Settings::default()));
         let gateway = Gateway::new(shared.clone(), endpoint, submit).await.unwrap();
         let stop = CancellationToken::new();
-        let running = tokio::spawn(gateway.run(stop.clone()));
-        Self { shared, address, organisation, stop, running, _dir: None }
+        let task = tokio::spawn(gateway.run(stop.clone()));
+        Self { shared, address, organisation, stop, task, _dir: None }
     }
 
     /// Returns the public key that agents must pin.
-    pub(crate) fn pin(&self) -> VerifyingKey {
+    pub(crate) fn public_key(&self) -> VerifyingKey {
         self.shared.keys.link_key().verifying_key()
     }
 
     /// Creates an enrolment token and returns its secret.
-    pub(crate) async fn token(&self, region: &str, lifetime_ms: TimeDelta) -> Vec<u8> {
+    pub(crate) async fn create_token(&self, region: &str, lifetime: TimeDelta) -> Vec<u8> {
         let id: EnrollmentTokenId = clock::new_id();
         let secret = [id.as_bytes().as_slice(), id.as_bytes().as_slice()].concat();
 
         let mut tx = self.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let region_id = clock::new_id();
-        let ensured = regions::get_or_insert(&mut tx, self.organisation, region_id, region, now);
-        ensured.await.unwrap();
-        let known = regions::find_by_name(&mut tx, self.organisation, region).await.unwrap().unwrap();
+        let ensure_region = regions::get_or_insert(&mut tx, self.organisation, region_id, region, now);
+        ensure_region.await.unwrap();
+        let stored_region = regions::find_by_name(&mut tx, self.organisation, region).await.unwrap().unwrap();
 
         let token = NewToken {
             trusted_keys: Default::default(),
             id,
             secret_hash: secret_hash(&secret).to_vec(),
-            region_id: known.id,
+            region_id: stored_region.id,
             created_by: UserId::from_uuid(id.as_uuid()),
             created_at: now,
-            expires_at: now + lifetime_ms,
+            expires_at: now + lifetime,
             is_ephemeral: false,
             max_uses: 1,
         };
@@ -118,8 +118,8 @@ impl Site {
 
     /// Enrols a new agent in `region`.
     pub(crate) async fn enrolled_agent(&self, region: &str) -> FakeAgent {
-        let agent = FakeAgent::new(self.address, self.pin());
-        let secret = self.token(region, TimeDelta::from_hours(1)).await;
+        let agent = FakeAgent::new(self.address, self.public_key());
+        let secret = self.create_token(region, TimeDelta::from_hours(1)).await;
         let mut link = agent.connect().await;
         link.send(agent_frame::Body::Enroll(agent.enroll_request(secret))).await;
         assert!(matches!(link.receive().await, Some(Body::Enrolled(_))));
@@ -127,7 +127,7 @@ impl Site {
     }
 
     /// Returns column `n` of a query that yields a single row.
-    pub(crate) async fn number(&self, sql: &'static str) -> Option<i64> {
+    pub(crate) async fn query_i64(&self, sql: &'static str) -> Option<i64> {
         let mut tx = self.shared.store.read().await.unwrap();
         let row = tx.fetch_optional(sql, params![]).await.unwrap().unwrap();
         row.get("n").unwrap()
@@ -142,23 +142,23 @@ impl Site {
 }
 
 /// Waits until `condition` holds.
-pub(crate) async fn eventually<F: Future<Output = bool>>(what: &str, condition: impl Fn() -> F) {
+pub(crate) async fn eventually<F: Future<Output = bool>>(description: &str, condition: impl Fn() -> F) {
     let wait = async {
         while !condition().await {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    assert!(tokio::time::timeout(PATIENCE, wait).await.is_ok(), "never came true: {what}");
+    assert!(tokio::time::timeout(TEST_TIMEOUT, wait).await.is_ok(), "never came true: {description}");
 }
 
 /// Awaits `future`, panicking if it takes longer than `TEST_TIMEOUT`.
-pub(crate) async fn soon<F: Future>(what: &str, future: F) -> F::Output {
-    let waited = tokio::time::timeout(PATIENCE, future).await;
-    waited.unwrap_or_else(|_| panic!("took too long: {what}"))
+pub(crate) async fn with_timeout<F: Future>(description: &str, future: F) -> F::Output {
+    let result = tokio::time::timeout(TEST_TIMEOUT, future).await;
+    result.unwrap_or_else(|_| panic!("took too long: {description}"))
 }
 
 /// Returns a mock ingest that acknowledges every batch.
-pub(crate) fn acknowledge_all() -> Submit {
+pub(crate) fn acknowledge_all() -> SubmitFn {
     Arc::new(|_source, envelope| {
         Box::pin(async move {
             let batch = ResultBatch::decode(envelope.payload).unwrap();
