@@ -28,7 +28,7 @@ use hyperverge_control_base::roles::{Role, Roles};
 use hyperverge_control_base::settings::{BoundAddresses, with_port};
 use hyperverge_control_gateway::ingest::{self, IngestHandle};
 use hyperverge_control_gateway::link::{Gateway, SubmitFn, bind};
-use hyperverge_control_scheduler::{Process, presence, upkeep};
+use hyperverge_control_scheduler::{TaskContext, presence, upkeep};
 use hyperverge_control_services::notify;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{Store, StoreError, leases, sealing};
@@ -127,7 +127,7 @@ impl App {
 
         let has_upkeep = store.can_overwrite_unused().await?;
         if has_upkeep {
-            upkeep::begin(&store).await;
+            upkeep::scrub_at_startup(&store).await;
         }
         let lacks_console = roles.contains(Role::Api) && CONSOLE.is_empty();
         if let Some(advice) = startup::advice_on_build(lacks_console, !has_upkeep) {
@@ -172,13 +172,13 @@ impl App {
     async fn spawn(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
         let shared = &self.shared;
         let (has_upkeep, stop) = (self.has_upkeep, tasks.stop.clone());
-        let process = Process { shared: shared.clone(), roles: roles.clone(), has_upkeep, stop };
+        let process = TaskContext { shared: shared.clone(), roles: roles.clone(), can_scrub_database: has_upkeep, stop };
         tasks.spawn_periodic(&process, None);
 
         if roles.contains(Role::Api) {
             // Record the API's downtime before any heartbeat monitor is evaluated. Errors are
             // ignored here because the periodic task logs them.
-            presence::round(shared, shared.instance_id).await.ok();
+            presence::run_once(shared, shared.instance_id).await.ok();
         }
         tasks.spawn_periodic(&process, Some(Role::Api));
         if let Some(host) = SingleHostSetup::detect(&shared.settings()).filter(|_| roles.contains(Role::Api)) {

@@ -14,22 +14,22 @@ use hyperverge_control_store::status_pages::{
 use hyperverge_control_store::{Record, StoreError, Tx, monitors, status_subscribers};
 
 /// Reconciles each status page's announcements with its maintenance windows.
-pub async fn round(shared: &Shared) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let pages = announcements::list_pages(&mut shared.store.read().await?).await?;
-    for (organisation_id, stored) in pages {
-        let key = PageKey { organisation_id, page_id: stored.id };
-        if due(&mut shared.store.read().await?, key, &stored).await?.is_empty() {
+    for (organisation_id, page) in pages {
+        let key = PageKey { organisation_id, page_id: page.id };
+        if plan_steps(&mut shared.store.read().await?, key, &page).await?.is_empty() {
             continue;
         }
 
         // Plan again while holding the page's lock, because the page may have been changed or
         // deleted.
         let mut tx = shared.store.begin().await?;
-        let Some(stored) = STATUS_PAGES.lock(&mut tx, organisation_id, stored.id).await? else {
+        let Some(page) = STATUS_PAGES.lock(&mut tx, organisation_id, page.id).await? else {
             continue;
         };
-        for step in due(&mut tx, key, &stored).await? {
-            apply(&mut tx, key, step).await?;
+        for step in plan_steps(&mut tx, key, &page).await? {
+            apply_step(&mut tx, key, step).await?;
         }
         tx.commit().await?;
 
@@ -39,12 +39,12 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     Ok(())
 }
 
-async fn due(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Vec<AnnouncementChange>, StoreError> {
+async fn plan_steps(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Vec<AnnouncementChange>, StoreError> {
     let (organisation, now) = (key.organisation_id, tx.now().await?);
-    let ahead = now..now + MAX_LEAD_TIME;
+    let lookahead = now..now + MAX_LEAD_TIME;
     let windows = announcements::list_recurring_windows(tx, organisation, now).await?.into_iter();
     let windows: Vec<RecurringWindow> =
-        windows.map(|it| RecurringWindow { occurrence_times: it.occurrences(&ahead), suppression: it.suppression }).collect();
+        windows.map(|window| RecurringWindow { occurrence_times: window.occurrences(&lookahead), suppression: window.suppression }).collect();
 
     let ids = monitors::ids_by_name(tx, organisation, Vec::from_iter(stored.page.monitor_names())).await?;
     let specs = monitors::latest_specs(tx, organisation, ids.into_values().collect()).await?;
@@ -54,36 +54,36 @@ async fn due(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Vec<Annou
     Ok(plan_changes(&stored.page, &labels, &windows, &announced, now))
 }
 
-async fn apply(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Result<(), StoreError> {
+async fn apply_step(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Result<(), StoreError> {
     let (organisation, now) = (key.organisation_id, tx.now().await?);
     match step {
-        AnnouncementChange::Announce(one) => announce(tx, key, &one, now).await,
-        AnnouncementChange::Revise(one) => {
-            let id = announcements::update(tx, key, &one).await?;
-            let Some(mut row) = post(tx, key, id).await? else { return Ok(()) };
-            row.post.title = one.title; row.post.components = one.components;
+        AnnouncementChange::Announce(occurrence) => announce(tx, key, &occurrence, now).await,
+        AnnouncementChange::Revise(occurrence) => {
+            let id = announcements::update(tx, key, &occurrence).await?;
+            let Some(mut row) = lock_post(tx, key, id).await? else { return Ok(()) };
+            row.post.title = occurrence.title; row.post.components = occurrence.components;
             row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
-        AnnouncementChange::Reschedule(time, one) => {
+        AnnouncementChange::Reschedule(time, occurrence) => {
             let id = announcements::remove(tx, key, &time).await?;
             let is_open = |row: &StoredPost| row.post.ended_at(now).is_none();
             // If the post is no longer open, the next run announces the new time in a new post.
-            let Some(mut row) = post(tx, key, id).await?.filter(is_open) else { return Ok(()) };
-            announcements::insert(tx, key, &one, row.post.id).await?;
-            if let Some(at) = one.reschedule(&mut row.post, now) {
-                let about = (key.page_id, row.post.id);
-                status_subscribers::enqueue_update(tx, organisation, about, at, now).await?;
+            let Some(mut row) = lock_post(tx, key, id).await?.filter(is_open) else { return Ok(()) };
+            announcements::insert(tx, key, &occurrence, row.post.id).await?;
+            if let Some(updated_at) = occurrence.reschedule(&mut row.post, now) {
+                let post_key = (key.page_id, row.post.id);
+                status_subscribers::enqueue_update(tx, organisation, post_key, updated_at, now).await?;
             }
             row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await
         }
         AnnouncementChange::Withdraw(time) => {
             let id = announcements::remove(tx, key, &time).await?;
-            let Some(mut row) = post(tx, key, id).await? else { return Ok(()) };
+            let Some(mut row) = lock_post(tx, key, id).await? else { return Ok(()) };
             let Some(update) = withdrawal_update(&row.post, now) else { return Ok(()) };
-            let about = (key.page_id, row.post.id);
-            status_subscribers::enqueue_update(tx, organisation, about, update.at, now).await?;
+            let post_key = (key.page_id, row.post.id);
+            status_subscribers::enqueue_update(tx, organisation, post_key, update.at, now).await?;
             row.post.updates.push(update);
             row.bump_revision(now);
             STATUS_POSTS.update(tx, organisation, &row).await
@@ -95,7 +95,7 @@ async fn apply(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Result<()
             let is_routine = |row: &StoredPost| {
                 row.post.updates.len() <= 1 && row.post.ends_at == Some(time.end)
             };
-            let Some(row) = post(tx, key, id).await?.filter(is_routine) else { return Ok(()) };
+            let Some(row) = lock_post(tx, key, id).await?.filter(is_routine) else { return Ok(()) };
             status_pages::delete_post(tx, organisation, row.post.id).await
         }
     }
@@ -104,12 +104,12 @@ async fn apply(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Result<()
 async fn announce(
     tx: &mut Tx,
     key: PageKey,
-    one: &Occurrence,
+    occurrence: &Occurrence,
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let (PageKey { organisation_id, page_id }, id) = (key, clock::new_id());
-    announcements::insert(tx, key, one, id).await?;
-    let post = one.to_post(id, now);
+    announcements::insert(tx, key, occurrence, id).await?;
+    let post = occurrence.to_post(id, now);
     let row = StoredPost {
         page_id,
         incident_id: None,
@@ -123,7 +123,7 @@ async fn announce(
 }
 
 /// Locks and returns an announcement's post, or `None` if it has been deleted.
-async fn post(
+async fn lock_post(
     tx: &mut Tx,
     key: PageKey,
     id: Option<StatusPostId>,

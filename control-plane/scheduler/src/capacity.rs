@@ -12,10 +12,10 @@ use hyperverge_logging::warn;
 use serde_json::json;
 
 /// Name and ID of the subject used for disk space incidents.
-const NAME: &str = "control-plane";
+const SUBJECT_NAME: &str = "control-plane";
 
 /// Measures the database size, and updates the disk space incident if this process holds the lease.
-pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.read().await?;
     let size = size::measure(&mut tx, settings.sqlite_file().as_deref()).await?;
@@ -23,28 +23,28 @@ pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError>
     shared.metrics.database_bytes.set(size.database_bytes);
 
     let retention = &settings.retention;
-    let (results, uptime) = (retention.results_days.into(), retention.uptime_days.into());
-    let days = size.usage.forecast(results, uptime).days_until_full;
-    notify(shared, holder, &size.usage, days).await
+    let (results_days, uptime_days) = (retention.results_days.into(), retention.uptime_days.into());
+    let days_until_full = size.usage.forecast(results_days, uptime_days).days_until_full;
+    update_incident(shared, holder, &size.usage, days_until_full).await
 }
 
-async fn notify(
+async fn update_incident(
     shared: &Shared,
     holder: ProcessId,
-    measured: &StorageUsage,
-    days: Option<i64>,
+    usage: &StorageUsage,
+    days_until_full: Option<i64>,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    if CAPACITY.lease(&mut tx, holder).await?.is_none() {
+    if CAPACITY.acquire_lease(&mut tx, holder).await?.is_none() {
         return Ok(());
     }
     let Some(organisation) = organisations::primary_id(&mut tx).await? else { return Ok(()) };
 
     let (kind, now) = (SubjectKind::Database, tx.now().await?);
-    let subject = Subject { kind, id: NAME.to_owned(), name: NAME.to_owned() };
-    let condition = |open: Option<&_>| disk::condition(open, days, measured.free_bytes, now);
+    let subject = Subject { kind, id: SUBJECT_NAME.to_owned(), name: SUBJECT_NAME.to_owned() };
+    let condition = |open: Option<&_>| disk::condition(open, days_until_full, usage.free_bytes, now);
     let evidence =
-        json!({ "bytes_a_day": measured.bytes_per_day(), "free_bytes": measured.free_bytes });
+        json!({ "bytes_a_day": usage.bytes_per_day(), "free_bytes": usage.free_bytes });
     let (change, _) =
         incidents::apply_condition(&mut tx, organisation, &subject, condition, evidence, now).await?;
     tx.commit().await?;

@@ -9,15 +9,15 @@ use hyperverge_control_store::{StoreError, params, states};
 use prometheus::IntGaugeVec;
 
 /// Refreshes the gauges from the database.
-pub async fn round(shared: &Shared) -> Result<(), StoreError> {
-    const AGENTS: &str = "SELECT
+pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
+    const COUNT_AGENTS: &str = "SELECT
             CASE WHEN state = 'enrolled' AND lost_at IS NOT NULL THEN 'lost' ELSE state END AS word,
             COUNT(*) AS count FROM agents GROUP BY 1";
-    const INCIDENTS: &str = "SELECT scope AS word, COUNT(*) AS count FROM incidents
+    const COUNT_INCIDENTS: &str = "SELECT scope AS word, COUNT(*) AS count FROM incidents
         WHERE resolved_at IS NULL GROUP BY scope";
 
-    show(shared, AGENTS, &shared.metrics.agents, &labels::agent_states()).await?;
-    show(shared, INCIDENTS, &shared.metrics.incidents_open, &labels::scopes()).await?;
+    update_gauges(shared, COUNT_AGENTS, &shared.metrics.agents, &labels::agent_states()).await?;
+    update_gauges(shared, COUNT_INCIDENTS, &shared.metrics.incidents_open, &labels::scopes()).await?;
 
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
@@ -25,11 +25,11 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     Ok(())
 }
 
-async fn show(
+async fn update_gauges(
     shared: &Shared,
     sql: &'static str,
     gauges: &IntGaugeVec,
-    words: &[String],
+    label_values: &[String],
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let rows = tx.fetch_all(sql, params![]).await?;
@@ -38,9 +38,9 @@ async fn show(
         counts.push((row.get::<String>("word")?, row.get::<i64>("count")?));
     }
 
-    for word in words {
-        let count = counts.iter().find(|(counted, _)| counted == word).map_or(0, |(_, n)| *n);
-        gauges.with_label_values(&[word]).set(count);
+    for label in label_values {
+        let count = counts.iter().find(|(row_label, _)| row_label == label).map_or(0, |(_, n)| *n);
+        gauges.with_label_values(&[label]).set(count);
     }
     Ok(())
 }

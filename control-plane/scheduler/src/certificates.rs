@@ -4,7 +4,7 @@
 //! Ingest flags the monitors to examine. Each run reads one page of them, and locks only the
 //! monitors that need updating.
 
-use crate::task::{Outcome, Process, Worker};
+use crate::task::{TaskResult, TaskContext, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -19,7 +19,7 @@ use hyperverge_control_store::{StoreError, Tx, states, upgrades};
 use serde_json::json;
 
 /// Maximum number of monitors examined per run.
-const PAGE: i64 = 200;
+const PAGE_SIZE: i64 = 200;
 
 /// The pagination cursor at which the next run resumes.
 #[derive(Debug, Default)]
@@ -27,30 +27,30 @@ pub(crate) struct Cursor(MonitorKey);
 
 #[async_trait]
 impl Worker for Cursor {
-    async fn round(&mut self, process: &Process) -> Outcome {
+    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
         // Run again immediately after a change, so that all monitors sharing a certificate are
         // processed within the group wait.
-        Ok(round(&process.shared, &mut self.0).await?.into())
+        Ok(run_once(&process.shared, &mut self.0).await?.into())
     }
 }
 
 /// Processes the page of monitors after `cursor`. Returns `true` if an incident change needs a
 /// notification.
-pub async fn round(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, StoreError> {
+pub async fn run_once(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
-    let page = certificates::list_tracked(&mut tx, *cursor, PAGE).await?;
+    let page = certificates::list_tracked(&mut tx, *cursor, PAGE_SIZE).await?;
     drop(tx);
-    *cursor = page.get(PAGE as usize - 1).copied().unwrap_or_default();
+    *cursor = page.get(PAGE_SIZE as usize - 1).copied().unwrap_or_default();
 
     let mut summary = EvaluationSummary::default();
     for keys in page.chunk_by(|a, b| a.0 == b.0) {
         let (organisation_id, ids) = (keys[0].0, keys.iter().map(|(_, id)| *id).collect());
         let mut tx = shared.store.read().await?;
-        let changed = decide(&mut tx, shared, organisation_id, ids).await?;
+        let changes = plan_changes(&mut tx, shared, organisation_id, ids).await?;
         drop(tx);
-        if !changed.is_empty() {
-            let ids = changed.iter().map(|one| one.monitor_id).collect();
-            summary.merge(write(shared, organisation_id, ids).await?);
+        if !changes.is_empty() {
+            let ids = changes.iter().map(|change| change.monitor_id).collect();
+            summary.merge(apply_changes(shared, organisation_id, ids).await?);
         }
     }
 
@@ -64,11 +64,11 @@ pub async fn round(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, Sto
 /// A planned change to a monitor's certificate warning.
 struct MonitorChange {
     monitor_id: MonitorId,
-    warned: Option<WarningState>,
+    warning_state: Option<WarningState>,
     incident: Option<NewChange>,
 }
 
-async fn write(
+async fn apply_changes(
     shared: &Shared,
     organisation_id: OrganisationId,
     ids: Vec<MonitorId>,
@@ -76,9 +76,9 @@ async fn write(
     let mut tx = shared.store.begin().await?;
     states::lock(&mut tx, organisation_id, ids.clone()).await?;
     let (mut summary, mut changes) = (EvaluationSummary::default(), Vec::new());
-    for one in decide(&mut tx, shared, organisation_id, ids).await? {
-        certificates::set_warnings(&mut tx, (organisation_id, one.monitor_id), one.warned).await?;
-        changes.extend(one.incident.inspect(|it| summary.record_change(&it.subject.name, &it.change)));
+    for planned in plan_changes(&mut tx, shared, organisation_id, ids).await? {
+        certificates::set_warnings(&mut tx, (organisation_id, planned.monitor_id), planned.warning_state).await?;
+        changes.extend(planned.incident.inspect(|incident| summary.record_change(&incident.subject.name, &incident.change)));
     }
 
     let now = tx.now().await?;
@@ -87,7 +87,7 @@ async fn write(
     Ok(summary)
 }
 
-async fn decide(
+async fn plan_changes(
     tx: &mut Tx,
     shared: &Shared,
     organisation_id: OrganisationId,
@@ -95,32 +95,32 @@ async fn decide(
 ) -> Result<Vec<MonitorChange>, StoreError> {
     let (settings, now, kind) = (shared.settings(), tx.now().await?, SubjectKind::Monitor);
     let is_upgraded = upgrades::applied_at(tx, upgrades::CERTIFICATE_WARNINGS).await?.is_some();
-    let is_on = settings.certificates.warnings_enabled(is_upgraded);
+    let is_enabled = settings.certificates.warnings_enabled(is_upgraded);
 
     let subjects = ids.iter().map(MonitorId::to_string).collect();
-    let mut open = incidents::load_open_by_track(tx, organisation_id, kind, subjects, true).await?;
+    let mut open_incidents = incidents::load_open_by_track(tx, organisation_id, kind, subjects, true).await?;
     let verdicts = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
-    let mut seen = certificates::load_observed(tx, organisation_id, ids.clone()).await?;
+    let mut observed_certs = certificates::load_observed(tx, organisation_id, ids.clone()).await?;
     let specs = states::load_specs(tx, organisation_id, &ids).await?;
-    let warning = open.values().filter_map(|(incident, _)| incident.monitor_id());
-    let watched = states::load_monitors(tx, organisation_id, &Vec::from_iter(warning)).await?;
+    let warned_ids = open_incidents.values().filter_map(|(incident, _)| incident.monitor_id());
+    let warned_monitors = states::load_monitors(tx, organisation_id, &Vec::from_iter(warned_ids)).await?;
 
-    let mut changed = Vec::new();
-    for (monitor_id, warned) in certificates::load_warnings(tx, organisation_id, ids).await? {
+    let mut changes = Vec::new();
+    for (monitor_id, warning_state) in certificates::load_warnings(tx, organisation_id, ids).await? {
         let Some((_, _, spec)) = specs.iter().find(|(id, ..)| *id == monitor_id) else {
-            changed.push(MonitorChange { monitor_id, warned: None, incident: None });
+            changes.push(MonitorChange { monitor_id, warning_state: None, incident: None });
             continue;
         };
 
-        let (incident, open) = open.remove(&monitor_id.to_string()).unzip();
-        let seats =
-            watched.iter().filter(|it| it.monitor_id == monitor_id).flat_map(|it| &it.regions);
+        let (incident, open) = open_incidents.remove(&monitor_id.to_string()).unzip();
+        let votes =
+            warned_monitors.iter().filter(|monitor| monitor.monitor_id == monitor_id).flat_map(|monitor| &monitor.regions);
         let input = Input {
-            voters: seats.filter(|it| it.vote_exclusion.is_none()).map(|it| it.region.clone()).collect(),
+            voters: votes.filter(|vote| vote.vote_exclusion.is_none()).map(|vote| vote.region.clone()).collect(),
             spec,
-            is_enabled: is_on,
-            certificates: seen.remove(&monitor_id).unwrap_or_default(),
-            warning_state: warned,
+            is_enabled,
+            certificates: observed_certs.remove(&monitor_id).unwrap_or_default(),
+            warning_state,
             open_incident: open.as_ref(),
             is_down: verdicts.get(&monitor_id).is_some_and(|state| state.verdict == Verdict::Down),
             group_wait: settings.correlator.group_wait(),
@@ -135,9 +135,9 @@ async fn decide(
             evidence: json!({ "recorded": true }),
             recovered_at: None,
         });
-        if incident.is_some() || plan.warning_state != Some(warned) {
-            changed.push(MonitorChange { monitor_id, warned: plan.warning_state, incident });
+        if incident.is_some() || plan.warning_state != Some(warning_state) {
+            changes.push(MonitorChange { monitor_id, warning_state: plan.warning_state, incident });
         }
     }
-    Ok(changed)
+    Ok(changes)
 }

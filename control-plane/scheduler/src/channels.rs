@@ -8,9 +8,9 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{StoreError, channels, deliveries, organisations};
 
 /// Evaluates the health of every channel, if this process holds the lease.
-pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    if CHANNELS.lease(&mut tx, holder).await?.is_none() {
+    if CHANNELS.acquire_lease(&mut tx, holder).await?.is_none() {
         return Ok(());
     }
 
@@ -21,10 +21,10 @@ pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError>
             has_changed |= evaluate_channel(&mut tx, &channel, now).await?;
         }
     }
-    let revived = deliveries::auto_replay(&mut tx).await?;
+    let requeued = deliveries::auto_replay(&mut tx).await?;
     tx.commit().await?;
 
-    if revived > 0 {
+    if requeued > 0 {
         shared.wake.delivery.notify_one();
     }
     if has_changed {

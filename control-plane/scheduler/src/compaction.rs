@@ -5,10 +5,10 @@
 //! process exits between the two, the database is unchanged.
 
 use crate::limits::{
-    MIN_COMPACTION_AGE, COMPACTED_CHECKS, COMPACTED_SERIES, COMPACTION_INTERVAL, CONVERTED_RESULTS,
+    MIN_COMPACTION_AGE, MAX_CHECKS_PER_COMPACTION, MAX_SERIES_PER_COMPACTION, COMPACTION_INTERVAL, CONVERSION_BATCH_SIZE,
 };
 use crate::table::COMPACTION;
-use crate::task::{Outcome, Process, Worker};
+use crate::task::{TaskResult, TaskContext, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, ProcessId};
@@ -22,7 +22,7 @@ use hyperverge_control_store::{StoreError, Tx, history, monitors, results, uptim
 use hyperverge_logging::info;
 use std::sync::{Mutex, PoisonError};
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 
 /// Progress of the legacy result conversion, kept in memory between runs.
 #[derive(Debug, Default)]
@@ -39,27 +39,27 @@ pub(crate) struct Compactor(Mutex<Progress>);
 
 #[async_trait]
 impl Worker for Compactor {
-    async fn round(&mut self, process: &Process) -> Outcome {
-        Ok(round(&process.shared, process.shared.instance_id, &self.0).await?.into())
+    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
+        Ok(run_once(&process.shared, process.shared.instance_id, &self.0).await?.into())
     }
 }
 
 /// Runs one compaction pass if this process holds the lease. Returns `true` if more work remains.
-pub async fn round(
+pub async fn run_once(
     shared: &Shared,
     holder: ProcessId,
     progress: &Mutex<Progress>,
 ) -> Result<bool, StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = COMPACTION.lease(&mut tx, holder).await?;
+    let lease = COMPACTION.acquire_lease(&mut tx, holder).await?;
     tx.commit().await?;
     let Some(lease) = lease else { return Ok(false) };
-    let packed = compact(shared, &lease).await?;
-    Ok(convert(shared, &lease, progress).await? || redact(shared, &lease).await? || packed)
+    let has_more_checks = compact(shared, &lease).await?;
+    Ok(convert_legacy_results(shared, &lease, progress).await? || redact_legacy_results(shared, &lease).await? || has_more_checks)
 }
 
 /// Redacts secrets from a batch of results stored by an older version.
-async fn redact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
+async fn redact_legacy_results(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let step = RedactionStep::read(&mut shared.store.read().await?).await?;
     let Some(step) = step else { return Ok(false) };
 
@@ -79,18 +79,18 @@ async fn redact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
 async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due = now - TimeDelta::from_std(COMPACTION_INTERVAL);
-    let all = compaction::list_due(&mut tx, due, COMPACTED_SERIES).await?;
+    let cutoff = now - TimeDelta::from_std(COMPACTION_INTERVAL);
+    let due_series = compaction::list_due(&mut tx, cutoff, MAX_SERIES_PER_COMPACTION).await?;
 
-    let (mut packed, mut checks) = (Vec::new(), 0);
+    let (mut packed, mut check_count) = (Vec::new(), 0);
     let before_us = (now - TimeDelta::from_std(MIN_COMPACTION_AGE)).to_micros();
-    for series in &all {
+    for series in &due_series {
         // Give each series the full limit, because compacting it in parts would re-encode the same
         // day repeatedly.
-        let one = compaction::pack(&mut tx, series, before_us, COMPACTED_CHECKS).await?;
-        checks += one.check_count;
-        packed.push(one);
-        if checks >= COMPACTED_CHECKS {
+        let batch = compaction::pack(&mut tx, series, before_us, MAX_CHECKS_PER_COMPACTION).await?;
+        check_count += batch.check_count;
+        packed.push(batch);
+        if check_count >= MAX_CHECKS_PER_COMPACTION {
             break;
         }
     }
@@ -99,38 +99,38 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
         return Ok(false);
     }
 
-    let has_more = packed.len() < all.len()
-        || all.len() as i64 >= COMPACTED_SERIES
-        || packed.iter().any(|one: &PackedChecks| one.has_more);
+    let has_more = packed.len() < due_series.len()
+        || due_series.len() as i64 >= MAX_SERIES_PER_COMPACTION
+        || packed.iter().any(|batch: &PackedChecks| batch.has_more);
     let retention = shared.settings().retention.clone();
-    let kept = |days: u32| now - i64::from(days) * DAY_MS;
+    let retention_cutoff = |days: u32| now - i64::from(days) * DAY;
 
     let mut tx = shared.store.begin().await?;
     if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(false);
     }
-    let mut forgotten = 0;
-    for (one, series) in packed.into_iter().zip(&all) {
-        compaction::write(&mut tx, one, now).await?;
-        let (results, summaries) = (kept(retention.results_days), kept(retention.uptime_days));
-        forgotten += compaction::delete_expired(&mut tx, series, results, summaries).await?;
+    let mut deleted = 0;
+    for (batch, series) in packed.into_iter().zip(&due_series) {
+        compaction::write(&mut tx, batch, now).await?;
+        let (results_cutoff, summaries_cutoff) = (retention_cutoff(retention.results_days), retention_cutoff(retention.uptime_days));
+        deleted += compaction::delete_expired(&mut tx, series, results_cutoff, summaries_cutoff).await?;
     }
     tx.commit().await?;
 
-    shared.metrics.results_compacted_total.inc_by(checks as u64);
+    shared.metrics.results_compacted_total.inc_by(check_count as u64);
     let counter = &shared.metrics.retention_rows_deleted_total;
-    counter.with_label_values(&["results"]).inc_by(forgotten);
+    counter.with_label_values(&["results"]).inc_by(deleted);
     Ok(has_more)
 }
 
 /// Converts a batch of results from the legacy storage format.
-async fn convert(
+async fn convert_legacy_results(
     shared: &Shared,
     lease: &Lease,
     progress: &Mutex<Progress>,
 ) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
-    let Some(packed) = compaction::pack_legacy(&mut tx, CONVERTED_RESULTS).await? else {
+    let Some(packed) = compaction::pack_legacy(&mut tx, CONVERSION_BATCH_SIZE).await? else {
         let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
         if progress.monitor.take().is_some() {
             let results = std::mem::take(&mut progress.converted);
@@ -141,16 +141,16 @@ async fn convert(
     };
 
     let (organisation_id, monitor_id, _) = packed.series_key;
-    let is_new = {
+    let is_new_monitor = {
         let progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
         progress.monitor != Some(monitor_id)
     };
     // The verdicts must be rebuilt before any of the monitor's results are converted.
-    let earlier = match is_new {
-        true => earlier_verdicts(&mut tx, organisation_id, monitor_id).await?,
+    let legacy_verdicts = match is_new_monitor {
+        true => rebuild_legacy_verdicts(&mut tx, organisation_id, monitor_id).await?,
         false => Vec::new(),
     };
-    let left = match is_new {
+    let remaining_monitors = match is_new_monitor {
         true => Some(monitors::count_from(&mut tx, organisation_id, monitor_id).await?),
         false => None,
     };
@@ -161,14 +161,14 @@ async fn convert(
     if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(false);
     }
-    uptime::backfill(&mut tx, organisation_id, monitor_id, &earlier).await?;
+    uptime::backfill(&mut tx, organisation_id, monitor_id, &legacy_verdicts).await?;
     compaction::write_legacy(&mut tx, packed).await?;
     tx.commit().await?;
 
     shared.metrics.results_converted_total.inc_by(results);
     let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
     progress.converted += results;
-    if let Some(monitors) = left {
+    if let Some(monitors) = remaining_monitors {
         progress.monitor = Some(monitor_id);
         shared.metrics.conversion_monitors_left.set(monitors);
         let results = std::mem::take(&mut progress.converted);
@@ -179,16 +179,16 @@ async fn convert(
 
 /// Reconstructs a monitor's verdicts from its results and incidents, for the period before verdict
 /// history was recorded.
-async fn earlier_verdicts(
+async fn rebuild_legacy_verdicts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
 ) -> Result<Vec<VerdictChange>, StoreError> {
     let now = tx.now().await?;
     let revisions = history::load_revisions(tx, organisation_id, monitor_id, now).await?;
-    let Some(newest) = revisions.last() else { return Ok(Vec::new()) };
-    let gap_ms = Thresholds::from_spec(&newest.spec).stale_after;
-    let watched = results::monitored_periods(tx, organisation_id, monitor_id, gap_ms).await?;
+    let Some(latest) = revisions.last() else { return Ok(Vec::new()) };
+    let gap_ms = Thresholds::from_spec(&latest.spec).stale_after;
+    let monitored_ranges = results::monitored_periods(tx, organisation_id, monitor_id, gap_ms).await?;
     let incidents = uptime::past_incidents(tx, organisation_id, monitor_id).await?;
-    Ok(reconstruct_changes(&watched, &incidents))
+    Ok(reconstruct_changes(&monitored_ranges, &incidents))
 }

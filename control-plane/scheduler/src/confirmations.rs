@@ -4,7 +4,7 @@
 //! timer picks up orders created by other processes. No lease is needed, because two schedulers
 //! signing the same order produce identical results.
 
-use crate::limits::{CONFIRMATION_ORDERS_SIGNED, CONFIRMATIONS_EXPIRED};
+use crate::limits::{CONFIRMATION_SIGNING_BATCH_SIZE, CONFIRMATION_EXPIRY_BATCH_SIZE};
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_control_services::shared::Shared;
@@ -28,24 +28,24 @@ pub enum ConfirmationError {
 }
 
 /// Signs pending orders and closes expired rounds.
-pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
+pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let orders = confirmations::list_unsigned(&mut tx, now, CONFIRMATION_ORDERS_SIGNED).await?;
-    let over = confirmations::any_expired(&mut tx, now).await?;
-    let signers = signers(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
+    let orders = confirmations::list_unsigned(&mut tx, now, CONFIRMATION_SIGNING_BATCH_SIZE).await?;
+    let has_expired = confirmations::any_expired(&mut tx, now).await?;
+    let signing_keys = load_signing_keys(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
     drop(tx);
-    if orders.is_empty() && !over {
+    if orders.is_empty() && !has_expired {
         return Ok(());
     }
 
     let mut tx = shared.store.begin().await?;
     let mut signed = 0;
     for order in &orders {
-        let envelope = sign(order, &signers[&order.agent_id])?;
+        let envelope = sign(order, &signing_keys[&order.agent_id])?;
         signed += u64::from(confirmations::store_envelope(&mut tx, order, &envelope).await?);
     }
-    let expired = confirmations::close_expired(&mut tx, now, CONFIRMATIONS_EXPIRED).await?;
+    let expired = confirmations::close_expired(&mut tx, now, CONFIRMATION_EXPIRY_BATCH_SIZE).await?;
     tx.commit().await?;
 
     shared.metrics.confirmation_orders_signed_total.inc_by(signed);
@@ -55,31 +55,31 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     if expired > 0 {
         shared.wake.correlator.notify_one();
     }
-    if orders.len() as i64 >= CONFIRMATION_ORDERS_SIGNED {
+    if orders.len() as i64 >= CONFIRMATION_SIGNING_BATCH_SIZE {
         shared.wake.confirmations.notify_one();
     }
     Ok(())
 }
 
 /// Returns the assignment key to sign each agent's orders with, keyed by agent ID.
-pub(super) async fn signers(
+pub(super) async fn load_signing_keys(
     shared: &Shared,
     tx: &mut Tx,
     agent_ids: impl Iterator<Item = &String>,
 ) -> Result<BTreeMap<String, SigningKey>, ConfirmationError> {
     let ids: BTreeSet<String> = agent_ids.cloned().collect();
     let mut trusted = agents::trusted_keys(tx, ids.iter().cloned().collect()).await?;
-    let signer = |id: String| {
+    let key_for_agent = |id: String| {
         let key = shared.keys.assignment_key(&trusted.remove(&id).unwrap_or_default());
         Ok((id, key.ok_or(ConfirmationError::NoKey)?))
     };
-    ids.into_iter().map(signer).collect()
+    ids.into_iter().map(key_for_agent).collect()
 }
 
 /// Signs an order and encodes its envelope.
 fn sign(order: &UnsignedOrder, key: &SigningKey) -> Result<Vec<u8>, IdentityError> {
     let agent: Fingerprint = order.agent_id.parse()?;
-    let wire = BurstOrder {
+    let message = BurstOrder {
         agent_id: Bytes::copy_from_slice(agent.as_bytes()),
         burst_id: Bytes::copy_from_slice(order.burst_id.as_bytes()),
         monitor_id: Bytes::copy_from_slice(order.monitor_id.as_bytes()),
@@ -88,6 +88,6 @@ fn sign(order: &UnsignedOrder, key: &SigningKey) -> Result<Vec<u8>, IdentityErro
         asked_ms: order.asked_at.as_millis(),
         expires_ms: order.expires_at.as_millis(),
     };
-    let payload = wire.encode_to_vec().into();
+    let payload = message.encode_to_vec().into();
     Ok(envelope::seal(Purpose::BurstOrder, payload, key).encode_to_vec())
 }

@@ -6,7 +6,7 @@ use hyperverge_control_store::job_spool::SpooledReport;
 use hyperverge_control_store::{StoreError, heartbeats};
 
 /// Stores the oldest spooled pings. Returns `true` if more may remain.
-pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
+pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
     let Some(spool) = shared.store.job_spool() else { return Ok(false) };
     if spool.is_empty().await? {
         return Ok(false);
@@ -16,12 +16,12 @@ pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
     // Read the spool after acquiring the write lock, so that a ping that arrived on time is stored
     // before its job is considered late.
     let reports = spool.read_oldest().await?;
-    let wait = shared.settings().correlator.group_wait();
+    let group_wait_ms = shared.settings().correlator.group_wait();
     let mut summary = EvaluationSummary::default();
     for SpooledReport { organisation_id, monitor_id, report } in &reports {
         let job = (*organisation_id, *monitor_id);
         if !heartbeats::has_report(&mut tx, job, report.id).await? {
-            summary.merge(record_ping(&mut tx, job, report, wait).await?.unwrap_or_default());
+            summary.merge(record_ping(&mut tx, job, report, group_wait_ms).await?.unwrap_or_default());
         }
     }
     tx.commit().await?;

@@ -3,8 +3,8 @@
 //! While the database lists a key that the process lacks, the task reloads the key files. It also
 //! publishes which keys the process holds, and activates a new key once every process has it.
 
-use crate::limits::{KEY_HOLDER_RENEWAL, KEYS_POLL};
-use crate::task::{Outcome, Process, Worker};
+use crate::limits::{KEY_STATE_REFRESH_INTERVAL, KEY_POLL_INTERVAL};
+use crate::task::{TaskResult, TaskContext, Worker};
 use async_trait::async_trait;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{self, OnMissingKey, KeyKind, KeyState, KnownKey};
@@ -16,75 +16,75 @@ use hyperverge_logging::{debug, info};
 use std::time::Instant;
 
 /// The key state that this process last published, and when it was published.
-type Stored = Option<(KeyHolder, Instant)>;
+type LastPublished = Option<(KeyHolder, Instant)>;
 
 /// The key rotation task and its in-memory state.
 #[derive(Debug, Default)]
-pub(crate) struct KeyFollower(Stored);
+pub(crate) struct KeyRotationWorker(LastPublished);
 
 #[async_trait]
-impl Worker for KeyFollower {
-    async fn round(&mut self, process: &Process) -> Outcome {
-        Ok(round(&process.shared, process.roles.signs_assignments(), &mut self.0).await?.into())
+impl Worker for KeyRotationWorker {
+    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
+        Ok(run_once(&process.shared, process.roles.signs_assignments(), &mut self.0).await?.into())
     }
 
-    async fn finish(&mut self, process: &Process) {
-        let leave = async {
+    async fn finish(&mut self, process: &TaskContext) {
+        let deregister = async {
             let mut tx = process.shared.store.begin().await?;
             key_holders::remove(&mut tx, process.shared.instance_id).await?;
             tx.commit().await
         };
-        if !matches!(tokio::time::timeout(KEYS_POLL, leave).await, Ok(Ok(()))) {
+        if !matches!(tokio::time::timeout(KEY_POLL_INTERVAL, deregister).await, Ok(Ok(()))) {
             debug!("a key rotation may wait a minute for this process");
         }
     }
 }
 
-async fn round(
+async fn run_once(
     shared: &Shared,
-    with_assignment: bool,
-    stored: &mut Stored,
+    needs_assignment_key: bool,
+    last_published: &mut LastPublished,
 ) -> Result<(), KeyMismatch> {
-    let known = key_fingerprints::list(&mut shared.store.read().await?).await?;
-    let before = holder(shared);
-    let lacks_one = known.iter().any(|key| !before.held.contains(&key.fingerprint));
+    let known_keys = key_fingerprints::list(&mut shared.store.read().await?).await?;
+    let before = local_key_state(shared);
+    let is_missing_key = known_keys.iter().any(|key| !before.held.contains(&key.fingerprint));
     // Ignore read errors, because a key file may be briefly incomplete while it is being copied.
-    let files = lacks_one.then(|| keys::load(&shared.settings(), with_assignment, OnMissingKey::Fail));
-    let arranged = shared.keys.reconcile(files.and_then(Result::ok).as_ref(), &known);
+    let files = is_missing_key.then(|| keys::load(&shared.settings(), needs_assignment_key, OnMissingKey::Fail));
+    let result = shared.keys.reconcile(files.and_then(Result::ok).as_ref(), &known_keys);
 
-    let after = holder(shared);
+    let after = local_key_state(shared);
     if after != before {
         info!("the keys of the installation have changed");
         shared.wake.planner.notify_one();
     }
-    store(shared, after, &known, stored).await?;
-    arranged.map_err(|missing| KeyMismatch::for_missing_key(missing, &shared.keys))
+    publish_key_state(shared, after, &known_keys, last_published).await?;
+    result.map_err(|missing| KeyMismatch::for_missing_key(missing, &shared.keys))
 }
 
-async fn store(
+async fn publish_key_state(
     shared: &Shared,
     holder: KeyHolder,
-    known: &[KnownKey],
-    stored: &mut Stored,
+    known_keys: &[KnownKey],
+    last_published: &mut LastPublished,
 ) -> Result<(), StoreError> {
-    let has_next = known.iter().any(|key| key.state == KeyState::Next);
+    let is_rotating = known_keys.iter().any(|key| key.state == KeyState::Next);
     let is_fresh =
-        |(last, at): &(KeyHolder, Instant)| *last == holder && at.elapsed() < KEY_HOLDER_RENEWAL;
-    if !has_next && stored.as_ref().is_some_and(is_fresh) {
+        |(last, published_at): &(KeyHolder, Instant)| *last == holder && published_at.elapsed() < KEY_STATE_REFRESH_INTERVAL;
+    if !is_rotating && last_published.as_ref().is_some_and(is_fresh) {
         return Ok(());
     }
 
     let mut tx = shared.store.begin().await?;
     key_holders::upsert(&mut tx, shared.instance_id, &holder).await?;
-    if has_next {
+    if is_rotating {
         key_holders::promote_ready_keys(&mut tx, &holder.held).await?;
     }
     tx.commit().await?;
-    *stored = Some((holder, clock::monotonic()));
+    *last_published = Some((holder, clock::monotonic()));
     Ok(())
 }
 
-fn holder(shared: &Shared) -> KeyHolder {
+fn local_key_state(shared: &Shared) -> KeyHolder {
     let system = rustix::system::uname();
     KeyHolder {
         process: format!("{} (pid {})", system.nodename().to_string_lossy(), std::process::id()),

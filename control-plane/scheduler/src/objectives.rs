@@ -23,68 +23,68 @@ use std::ops::Range;
 use std::time::Duration;
 
 /// Once loading a batch has taken this long, the lease is renewed before each further SLO.
-const RENEWAL: Duration = Duration::from_secs(3);
+const RENEW_LEASE_AFTER: Duration = Duration::from_secs(3);
 /// Maximum number of SLOs written per transaction.
-const WRITTEN: usize = 20;
+const BATCH_SIZE: usize = 20;
 const KIND: SubjectKind = SubjectKind::Objective;
 
 /// Updates the SLOs of each organisation whose lease this process holds, continuing after errors.
-pub async fn round(shared: &Shared) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let organisations = objectives::organisations_to_evaluate(&mut shared.store.read().await?).await?;
-    let mut outcome = Ok(());
+    let mut result = Ok(());
     for organisation in organisations {
-        outcome = outcome.and(update(shared, organisation).await);
+        result = result.and(update_organisation(shared, organisation).await);
     }
-    outcome
+    result
 }
 
-async fn update(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
-    let Some(mut tx) = leased(shared, organisation).await? else { return Ok(()) };
+async fn update_organisation(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
+    let Some(mut tx) = begin_with_lease(shared, organisation).await? else { return Ok(()) };
     // Add a millisecond so that half-open ranges include changes made at this instant.
     let now = tx.now().await? + TimeDelta::MILLISECOND;
-    let all: Vec<StoredObjective> = definitions::find(&mut tx, organisation, None).await?;
+    let all_objectives: Vec<StoredObjective> = definitions::find(&mut tx, organisation, None).await?;
 
     for open in incidents::open_platform_incidents(&mut tx, organisation).await? {
         let Some(id) = open.subject_id.parse().ok().filter(|_| open.subject_kind == KIND) else {
             continue;
         };
-        if all.iter().all(|it| it.id != id) {
+        if all_objectives.iter().all(|objective| objective.id != id) {
             let name = &open.subject_name;
-            follow(&mut tx, organisation, (id, name), None, |it| incident::deleted_condition(name, it))
+            update_incident(&mut tx, organisation, (id, name), None, |current| incident::deleted_condition(name, current))
                 .await?;
         }
     }
     tx.commit().await?;
 
-    let start = |it: &StoredObjective| it.spec.range(now).start.min(now - MAX_BURN_WINDOW);
-    let since = all.iter().map(start).min().unwrap_or(now);
-    let known = pasts::load_known_monitors(&mut shared.store.read().await?, organisation, since).await?;
+    let history_start = |objective: &StoredObjective| objective.spec.range(now).start.min(now - MAX_BURN_WINDOW);
+    let since = all_objectives.iter().map(history_start).min().unwrap_or(now);
+    let known_monitors = pasts::load_known_monitors(&mut shared.store.read().await?, organisation, since).await?;
     let recipients =
         channels::load_recipient_resolver(&mut shared.store.read().await?, organisation, now).await?;
 
-    for some in all.chunks(WRITTEN) {
-        let (mut found, began) = (Vec::new(), clock::monotonic());
-        for objective in some {
-            if began.elapsed() > RENEWAL {
-                let Some(tx) = leased(shared, organisation).await? else { return Ok(()) };
+    for batch in all_objectives.chunks(BATCH_SIZE) {
+        let (mut histories, started) = (Vec::new(), clock::monotonic());
+        for objective in batch {
+            if started.elapsed() > RENEW_LEASE_AFTER {
+                let Some(tx) = begin_with_lease(shared, organisation).await? else { return Ok(()) };
                 tx.commit().await?;
             }
-            let range = start(objective)..now;
-            found.push(
-                read(shared, organisation, &objective.spec, (&known, &recipients), &range).await?,
+            let range = history_start(objective)..now;
+            histories.push(
+                load_history_and_exemptions(shared, organisation, &objective.spec, (&known_monitors, &recipients), &range).await?,
             );
         }
 
-        let Some(mut tx) = leased(shared, organisation).await? else { return Ok(()) };
-        for (objective, (past, spared)) in some.iter().zip(&found) {
+        let Some(mut tx) = begin_with_lease(shared, organisation).await? else { return Ok(()) };
+        for (objective, (history, exempt_channels)) in batch.iter().zip(&histories) {
             let StoredObjective { id, spec, .. } = objective;
-            let budget = Budget::from_timeline(&past.corrected, spec.target, &spec.range(now), now);
+            let budget = Budget::from_timeline(&history.corrected, spec.target, &spec.range(now), now);
             let condition = |open: Option<&OpenIncident>| {
-                incident::condition((spec, &budget), (past, spared), open, now)
+                incident::condition((spec, &budget), (history, exempt_channels), open, now)
             };
-            let mut state = state(spec, past, &budget, now);
+            let mut state = build_state(spec, history, &budget, now);
             state.incident =
-                follow(&mut tx, organisation, (*id, &spec.name), Some(&state), condition)
+                update_incident(&mut tx, organisation, (*id, &spec.name), Some(&state), condition)
                     .await?
                     .map(IncidentId::as_uuid);
             objectives::save_state(&mut tx, organisation, objective, &state).await?;
@@ -96,62 +96,62 @@ async fn update(shared: &Shared, organisation: OrganisationId) -> Result<(), Sto
 
 /// Loads an SLO's history. Also returns the channels that are exempt from its alert because they
 /// already know about the underlying outages.
-async fn read(
+async fn load_history_and_exemptions(
     shared: &Shared,
     organisation: OrganisationId,
     spec: &ObjectiveSpec,
-    (known, recipients): (&[KnownMonitor], &RecipientResolver),
+    (known_monitors, recipients): (&[KnownMonitor], &RecipientResolver),
     range: &Range<Timestamp>,
 ) -> Result<(ObjectiveHistory, BTreeSet<ChannelId>), StoreError> {
     let (members, mut audience) =
-        (spec.selection().select(known, range), Audience::new(spec, recipients));
-    let whole =
+        (spec.selection().select(known_monitors, range), Audience::new(spec, recipients));
+    let full_history =
         load_history(&shared.store, organisation, (spec, &members), range, Some(&mut audience)).await?;
 
-    let (mut spared, recent) = (BTreeSet::new(), range.end - MAX_BURN_WINDOW..range.end);
-    let informed = if whole.should_alert(spec, range.end) { audience.split_notified_channels() } else { Vec::new() };
-    for (channel, mut alone) in informed {
-        let own =
-            load_history(&shared.store, organisation, (spec, &members), &recent, Some(&mut alone)).await?;
-        spared.extend((!own.should_alert(spec, range.end)).then_some(channel));
+    let (mut exempt_channels, recent_range) = (BTreeSet::new(), range.end - MAX_BURN_WINDOW..range.end);
+    let notified_channels = if full_history.should_alert(spec, range.end) { audience.split_notified_channels() } else { Vec::new() };
+    for (channel, mut channel_audience) in notified_channels {
+        let channel_history =
+            load_history(&shared.store, organisation, (spec, &members), &recent_range, Some(&mut channel_audience)).await?;
+        exempt_channels.extend((!channel_history.should_alert(spec, range.end)).then_some(channel));
     }
-    Ok((whole, spared))
+    Ok((full_history, exempt_channels))
 }
 
 /// Starts a transaction that acquires or renews the organisation's lease. Returns `None` if another
 /// process holds it.
-async fn leased(shared: &Shared, organisation: OrganisationId) -> Result<Option<Tx>, StoreError> {
+async fn begin_with_lease(shared: &Shared, organisation: OrganisationId) -> Result<Option<Tx>, StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = OBJECTIVES.lease_of(&mut tx, organisation, shared.instance_id).await?;
+    let lease = OBJECTIVES.acquire_organisation_lease(&mut tx, organisation, shared.instance_id).await?;
     Ok(lease.map(|_| tx))
 }
 
-fn state(
+fn build_state(
     spec: &ObjectiveSpec,
-    past: &ObjectiveHistory,
+    history: &ObjectiveHistory,
     budget: &Budget,
     now: Timestamp,
 ) -> ObjectiveState {
     let window = spec.range(now);
-    let rate = |ms| (format_elapsed(ms), burn::burn_rate(&past.corrected, spec.target, ms, now));
+    let burn_rate = |window_ms| (format_elapsed(window_ms), burn::burn_rate(&history.corrected, spec.target, window_ms, now));
     ObjectiveState {
         at: ApiTimestamp::from(now),
         from: ApiTimestamp::from(window.start),
         to: ApiTimestamp::from(window.end),
         budget: ErrorBudget {
-            status: budget.current_status(past.corrected.state_at(now - TimeDelta::MILLISECOND)).into(),
-            ..ErrorBudget::new(budget, past.measured.time_spent(window.start..now).uptime())
+            status: budget.current_status(history.corrected.state_at(now - TimeDelta::MILLISECOND)).into(),
+            ..ErrorBudget::new(budget, history.measured.time_spent(window.start..now).uptime())
         },
-        curve: budget.burn_down_curve(&past.corrected, &(window.start..now)),
-        burn_rates: RULES.map(|rule| rate(rule.window)).into(),
-        monitors: past.monitor_count,
-        monitors_without_data: past.monitors_without_data,
+        curve: budget.burn_down_curve(&history.corrected, &(window.start..now)),
+        burn_rates: RULES.map(|rule| burn_rate(rule.window)).into(),
+        monitors: history.monitor_count,
+        monitors_without_data: history.monitors_without_data,
         incident: None,
     }
 }
 
 /// Applies `condition` to the SLO's incident, and returns the incident's ID if it is still open.
-async fn follow(
+async fn update_incident(
     tx: &mut Tx,
     organisation: OrganisationId,
     (id, name): (ObjectiveId, &str),

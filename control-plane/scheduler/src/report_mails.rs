@@ -1,6 +1,6 @@
 //! Emails scheduled reports. After downtime, a report is sent for each missed period.
 
-use crate::limits::{REPORT_MAIL, REPORT_MAIL_BYTES};
+use crate::limits::{REPORT_EMAIL_TIMEOUT, MAX_REPORT_ATTACHMENT_BYTES};
 use hyperverge_control_core::ids::ReportScheduleId;
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_control_core::report::{ScheduleSpec, retry_at};
@@ -15,47 +15,47 @@ use hyperverge_logging::warn;
 use std::ops::Range;
 
 /// Maximum time that a report waits for the results of its period to be complete.
-const RECORD_WAIT_MS: TimeDelta = TimeDelta::from_hours(1);
+const MAX_HISTORY_WAIT: TimeDelta = TimeDelta::from_hours(1);
 /// How often a waiting report checks whether its results are complete.
-const RECORD_LOOK_MS: TimeDelta = TimeDelta::from_secs(10);
+const HISTORY_POLL_INTERVAL: TimeDelta = TimeDelta::from_secs(10);
 
 /// The most recently rendered report, keyed by schedule ID, revision and period so that it can be
 /// reused for the next recipient.
-type LastLetter = Option<((ReportScheduleId, i64, Range<Timestamp>), ReportEmail)>;
+type CachedReport = Option<((ReportScheduleId, i64, Range<Timestamp>), ReportEmail)>;
 
 /// Queues the reports that are due, and makes one delivery attempt for each due email.
-pub async fn round(shared: &Shared) -> Result<(), StoreError> {
-    let (began, mut last) = (shared.store.now().await?, None);
-    if !report_mails::any_due(&mut shared.store.read().await?, began).await? {
+pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
+    let (started_at, mut cache) = (shared.store.now().await?, None);
+    if !report_mails::any_due(&mut shared.store.read().await?, started_at).await? {
         return Ok(());
     }
 
     loop {
         let mut tx = shared.store.begin().await?;
-        report_mails::enqueue_next_due(&mut tx, began).await?;
+        report_mails::enqueue_next_due(&mut tx, started_at).await?;
         let (budget, now) = (shared.settings().mail.bulk_budget(), tx.now().await?);
         if bulk_mails::remaining_budget(&mut tx, budget, now).await? == 0 {
             return tx.commit().await;
         }
 
-        let until = now + 2 * TimeDelta::from_std( REPORT_MAIL);
-        let mail = report_mails::claim(&mut tx, began, until).await?;
-        let Some(mail) = mail else { return tx.commit().await };
-        let may_wait = began - mail.queued_at() < RECORD_WAIT_MS;
-        if may_wait && record::is_incomplete(&mut tx, mail.organisation_id, mail.period.end).await?
+        let claim_until = now + 2 * TimeDelta::from_std( REPORT_EMAIL_TIMEOUT);
+        let email = report_mails::claim(&mut tx, started_at, claim_until).await?;
+        let Some(email) = email else { return tx.commit().await };
+        let may_wait = started_at - email.queued_at() < MAX_HISTORY_WAIT;
+        if may_wait && record::is_incomplete(&mut tx, email.organisation_id, email.period.end).await?
         {
-            report_mails::postpone(&mut tx, &mail, began + RECORD_LOOK_MS).await?;
+            report_mails::postpone(&mut tx, &email, started_at + HISTORY_POLL_INTERVAL).await?;
             tx.commit().await?;
             continue;
         }
         bulk_mails::consume_budget(&mut tx, budget, 1, now).await?;
         tx.commit().await?;
 
-        let result = tokio::time::timeout(REPORT_MAIL, attempt(shared, &mail, &mut last)).await;
+        let result = tokio::time::timeout(REPORT_EMAIL_TIMEOUT, send_report(shared, &email, &mut cache)).await;
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
-        let retry = |why: String| Err((why, retry_at(mail.attempts, now)));
-        let sent = match result {
+        let retry = |reason: String| Err((reason, retry_at(email.attempts, now)));
+        let outcome = match result {
             Ok(Ok(AttemptResult::Accepted)) => Ok(now),
             Ok(Ok(
                 AttemptResult::Rejected { error: why }
@@ -69,37 +69,37 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
             Err(_) => retry("the mail server did not answer in time".to_owned()),
         };
 
-        if let Err((reason, _)) = &sent { warn!(schedule = %mail.schedule_id, why = reason, "a report was not mailed"); }
-        report_mails::finish_attempt(&mut tx, &mail, sent).await?;
+        if let Err((reason, _)) = &outcome { warn!(schedule = %email.schedule_id, why = reason, "a report was not mailed"); }
+        report_mails::finish_attempt(&mut tx, &email, outcome).await?;
         tx.commit().await?;
     }
 }
 
-async fn attempt(
+async fn send_report(
     shared: &Shared,
-    mail: &QueuedEmail,
-    last: &mut LastLetter,
+    email: &QueuedEmail,
+    cache: &mut CachedReport,
 ) -> anyhow::Result<AttemptResult> {
-    let organisation = mail.organisation_id;
+    let organisation = email.organisation_id;
     let schedule = ScheduleSpec::TABLE
-        .get(&mut shared.store.read().await?, organisation, mail.schedule_id)
+        .get(&mut shared.store.read().await?, organisation, email.schedule_id)
         .await?;
-    let Some(schedule) = schedule.filter(|it| it.spec.to.contains(&mail.recipient)) else {
+    let Some(schedule) = schedule.filter(|schedule| schedule.spec.to.contains(&email.recipient)) else {
         return Ok(AttemptResult::Gone { error: "the recipient was removed".to_owned() });
     };
 
-    let key = (schedule.id, schedule.revision, mail.period.clone());
-    let letter = match last.take().filter(|(known, _)| *known == key) {
-        Some((_, letter)) => letter,
+    let key = (schedule.id, schedule.revision, email.period.clone());
+    let report = match cache.take().filter(|(cached_key, _)| *cached_key == key) {
+        Some((_, report)) => report,
         None => {
-            let request = ReportRequest::from_schedule(schedule.spec, mail.period.clone());
+            let request = ReportRequest::from_schedule(schedule.spec, email.period.clone());
             ReportEmail::new(&reports::build(&shared.store, organisation, &request).await?)
         }
     };
 
-    if letter.attachment_bytes() > REPORT_MAIL_BYTES {
-        let why = "the report is too large for a mail; select fewer monitors".to_owned();
-        return Ok(AttemptResult::Rejected { error: why });
+    if report.attachment_bytes() > MAX_REPORT_ATTACHMENT_BYTES {
+        let reason = "the report is too large for a mail; select fewer monitors".to_owned();
+        return Ok(AttemptResult::Rejected { error: reason });
     }
-    last.insert((key, letter)).1.send(shared, mail).await
+    cache.insert((key, report)).1.send(shared, email).await
 }

@@ -13,13 +13,13 @@ use hyperverge_control_store::retention::{self, RetentionPeriod};
 const CHUNK_ROWS: i64 = 2_000;
 /// Maximum number of chunks deleted per table in each run, which limits deletion to 100,000 rows
 /// per table per minute.
-const CHUNKS: usize = 50;
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const MAX_CHUNKS_PER_RUN: usize = 50;
+const DAY: TimeDelta = TimeDelta::from_days(1);
 
 /// Deletes expired rows, if this process holds the lease.
-pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = RETENTION.lease(&mut tx, holder).await?;
+    let lease = RETENTION.acquire_lease(&mut tx, holder).await?;
     let now = tx.now().await?;
     tx.commit().await?;
     if lease.is_none() {
@@ -33,11 +33,11 @@ pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), StoreError>
             RetentionPeriod::Uptime => shared.settings().retention.uptime_days,
             RetentionPeriod::History => shared.settings().retention.history_days(),
         };
-        let before = now - i64::from(days) * DAY_MS;
+        let cutoff = now - i64::from(days) * DAY;
 
-        for _ in 0..CHUNKS {
+        for _ in 0..MAX_CHUNKS_PER_RUN {
             let mut tx = shared.store.begin().await?;
-            let deleted = retention::delete_expired(&mut tx, table, before, CHUNK_ROWS).await?;
+            let deleted = retention::delete_expired(&mut tx, table, cutoff, CHUNK_ROWS).await?;
             tx.commit().await?;
             let counter = &shared.metrics.retention_rows_deleted_total;
             counter.with_label_values(&[table.name]).inc_by(deleted);

@@ -1,6 +1,6 @@
 //! The loop that runs each task in [`crate::table`] and waits between its runs.
 
-use crate::task::{Backlog, OnStop, Pause, Process, Task, TaskError};
+use crate::task::{Backlog, OnStop, Pause, TaskContext, Task, TaskError};
 use futures_util::future::BoxFuture;
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{Store, StoreError, states};
@@ -11,14 +11,14 @@ use tokio::time::sleep;
 /// Minimum time between two runs, regardless of how often the task is signalled.
 const MIN_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a task may work continuously before [`Pause::InLongBacklog`] takes effect.
-const FULL_SPEED: Duration = Duration::from_secs(60);
+const THROTTLE_AFTER: Duration = Duration::from_secs(60);
 /// While ingest is catching up, a throttled task takes its maximum pause once it has worked for
 /// this long.
-const BESIDE_RESULTS: Duration = Duration::from_secs(2);
+const YIELD_TO_INGEST_AFTER: Duration = Duration::from_secs(2);
 
 /// The delay between two runs of a task.
 #[derive(Debug, PartialEq, Eq)]
-struct Wait {
+struct RunDelay {
     /// A mandatory delay that signals can't interrupt.
     pause: Duration,
     /// An additional delay after `pause`, which ends early if the task is signalled.
@@ -27,35 +27,35 @@ struct Wait {
 
 /// The outcome and duration of a run.
 #[derive(Debug, Clone, Copy)]
-struct Round {
+struct RunSummary {
     /// The remaining work, or `None` if the run failed.
     backlog: Option<Backlog>,
-    took: Duration,
-    results_wait: bool,
+    elapsed: Duration,
+    is_ingest_behind: bool,
 }
 
 impl Task {
     /// Runs the task immediately, and then on every signal or period until the process stops.
-    pub fn run(&'static self, process: Process) -> BoxFuture<'static, ()> {
+    pub fn run(&'static self, process: TaskContext) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let mut worker = self.work.start(&process);
-            let mut worked = Duration::ZERO;
+            let mut worker = self.work.into_worker(&process);
+            let mut busy_time = Duration::ZERO;
             loop {
-                let began = clock::monotonic();
-                let round = worker.round(&process);
+                let started = clock::monotonic();
+                let run = worker.run_once(&process);
                 let outcome = match self.on_stop {
-                    OnStop::Finish => Some(round.await),
-                    OnStop::Abandon => process.stop.run_until_cancelled(round).await,
+                    OnStop::Finish => Some(run.await),
+                    OnStop::Abandon => process.stop.run_until_cancelled(run).await,
                 };
                 let Some(outcome) = outcome else { break };
 
-                let backlog = self.report(&process, outcome);
-                let took = began.elapsed();
-                let results_wait = self.yields_to_results(backlog)
+                let backlog = self.record_outcome(&process, outcome);
+                let elapsed = started.elapsed();
+                let is_ingest_behind = self.yields_to_ingest(backlog)
                     && is_catching_up(&process.shared.store).await.unwrap_or(false);
-                let mut wait = self.wait(Round { backlog, took, results_wait }, &mut worked);
-                wait.pause += worker.take_pause();
-                if process.stop.run_until_cancelled(self.sleep(&process, wait)).await.is_none() {
+                let mut delay = self.next_delay(RunSummary { backlog, elapsed, is_ingest_behind }, &mut busy_time);
+                delay.pause += worker.take_pause();
+                if process.stop.run_until_cancelled(self.sleep(&process, delay)).await.is_none() {
                     break;
                 }
             }
@@ -64,7 +64,7 @@ impl Task {
     }
 
     /// Records a successful run in the metrics, or logs the error and returns `None`.
-    fn report(&self, process: &Process, outcome: Result<Backlog, TaskError>) -> Option<Backlog> {
+    fn record_outcome(&self, process: &TaskContext, outcome: Result<Backlog, TaskError>) -> Option<Backlog> {
         match &outcome {
             Ok(_) => {
                 let last_success = &process.shared.metrics.task_last_success_timestamp_seconds;
@@ -80,42 +80,42 @@ impl Task {
         outcome.ok()
     }
 
-    fn yields_to_results(&self, backlog: Option<Backlog>) -> bool {
-        matches!((backlog, self.pause), (Some(Backlog::CanWait), Pause::InLongBacklog(_)))
+    fn yields_to_ingest(&self, backlog: Option<Backlog>) -> bool {
+        matches!((backlog, self.pause), (Some(Backlog::Deferrable), Pause::InLongBacklog(_)))
     }
 
     /// Returns the delay before the next run. `busy_time` accumulates the time spent running since
     /// the backlog was last empty.
-    fn wait(&self, Round { backlog, took, results_wait }: Round, worked: &mut Duration) -> Wait {
-        let idle = |idle| Wait { pause: Duration::ZERO, idle };
+    fn next_delay(&self, RunSummary { backlog, elapsed, is_ingest_behind }: RunSummary, busy_time: &mut Duration) -> RunDelay {
+        let idle = |idle| RunDelay { pause: Duration::ZERO, idle };
         let Some(backlog) = backlog else { return idle(self.period) };
-        *worked = if backlog == Backlog::Empty { Duration::ZERO } else { *worked + took };
+        *busy_time = if backlog == Backlog::Empty { Duration::ZERO } else { *busy_time + elapsed };
 
         match (backlog, self.pause) {
-            (Backlog::Empty, Pause::AfterRound(rest)) => idle(rest.after(took).max(self.period)),
+            (Backlog::Empty, Pause::AfterRound(backoff)) => idle(backoff.delay_for(elapsed).max(self.period)),
             (Backlog::Empty, _) => idle(self.period),
-            (Backlog::CanWait, Pause::InLongBacklog(rest))
-                if results_wait && *worked > BESIDE_RESULTS =>
+            (Backlog::Deferrable, Pause::InLongBacklog(backoff))
+                if is_ingest_behind && *busy_time > YIELD_TO_INGEST_AFTER =>
             {
-                Wait { pause: rest.longest, idle: Duration::ZERO }
+                RunDelay { pause: backoff.max, idle: Duration::ZERO }
             }
-            (Backlog::CanWait, Pause::InLongBacklog(rest)) if *worked > FULL_SPEED => {
-                Wait { pause: rest.after(took), idle: Duration::ZERO }
+            (Backlog::Deferrable, Pause::InLongBacklog(backoff)) if *busy_time > THROTTLE_AFTER => {
+                RunDelay { pause: backoff.delay_for(elapsed), idle: Duration::ZERO }
             }
-            (Backlog::CanWait | Backlog::Urgent, _) => idle(Duration::ZERO),
+            (Backlog::Deferrable | Backlog::Urgent, _) => idle(Duration::ZERO),
         }
     }
 
-    async fn sleep(&self, process: &Process, wait: Wait) {
-        if !wait.pause.is_zero() {
-            sleep(wait.pause).await;
+    async fn sleep(&self, process: &TaskContext, delay: RunDelay) {
+        if !delay.pause.is_zero() {
+            sleep(delay.pause).await;
         }
         match self.signal {
             Some(signal) => {
-                tokio::time::timeout(wait.idle, signal(&process.shared.wake).notified()).await.ok();
+                tokio::time::timeout(delay.idle, signal(&process.shared.wake).notified()).await.ok();
                 sleep(MIN_INTERVAL).await;
             }
-            None => sleep(wait.idle + MIN_INTERVAL).await,
+            None => sleep(delay.idle + MIN_INTERVAL).await,
         }
     }
 }
@@ -132,44 +132,44 @@ mod tests {
     use crate::table::{COMPACTION, OBJECTIVES, RECORD};
 
     /// Returns the pause and the idle time that follow a run, in seconds.
-    fn wait(task: &Task, backlog: Option<Backlog>, took: u64, worked: &mut Duration) -> (u64, u64) {
-        let wait = task
-            .wait(Round { backlog, took: Duration::from_secs(took), results_wait: false }, worked);
-        (wait.pause.as_secs(), wait.idle.as_secs())
+    fn delay_secs(task: &Task, backlog: Option<Backlog>, elapsed_secs: u64, busy_time: &mut Duration) -> (u64, u64) {
+        let delay = task
+            .next_delay(RunSummary { backlog, elapsed: Duration::from_secs(elapsed_secs), is_ingest_behind: false }, busy_time);
+        (delay.pause.as_secs(), delay.idle.as_secs())
     }
 
     #[test]
-    fn slow_round_lengthens_the_period_up_to_a_limit() {
-        let after = |backlog, took| wait(&OBJECTIVES, backlog, took, &mut Duration::default());
-        assert_eq!([0, 1, 60].map(|took| after(Some(Backlog::Empty), took).1), [10, 19, 120]);
-        assert_eq!(after(None, 60), (0, 10), "a failed round is repeated after the period");
+    fn slow_run_extends_period_up_to_limit() {
+        let delay_after = |backlog, elapsed| delay_secs(&OBJECTIVES, backlog, elapsed, &mut Duration::default());
+        assert_eq!([0, 1, 60].map(|elapsed| delay_after(Some(Backlog::Empty), elapsed).1), [10, 19, 120]);
+        assert_eq!(delay_after(None, 60), (0, 10), "a failed round is repeated after the period");
     }
 
     #[test]
-    fn long_backlog_pauses_unless_it_is_urgent() {
-        let mut worked = Duration::ZERO;
-        let mut after = |backlog, took| wait(&RECORD, Some(backlog), took, &mut worked);
-        assert_eq!(after(Backlog::CanWait, 60), (0, 0));
-        assert_eq!(after(Backlog::CanWait, 1), (4, 0));
-        assert_eq!(after(Backlog::CanWait, 5), (10, 0));
-        assert_eq!(after(Backlog::Urgent, 5), (0, 0));
-        assert_eq!(after(Backlog::Empty, 5), (0, 1));
-        assert_eq!(after(Backlog::CanWait, 5), (0, 0), "a new backlog starts at full speed");
+    fn long_backlog_is_throttled_unless_urgent() {
+        let mut busy_time = Duration::ZERO;
+        let mut delay_after = |backlog, elapsed| delay_secs(&RECORD, Some(backlog), elapsed, &mut busy_time);
+        assert_eq!(delay_after(Backlog::Deferrable, 60), (0, 0));
+        assert_eq!(delay_after(Backlog::Deferrable, 1), (4, 0));
+        assert_eq!(delay_after(Backlog::Deferrable, 5), (10, 0));
+        assert_eq!(delay_after(Backlog::Urgent, 5), (0, 0));
+        assert_eq!(delay_after(Backlog::Empty, 5), (0, 1));
+        assert_eq!(delay_after(Backlog::Deferrable, 5), (0, 0), "a new backlog starts at full speed");
     }
 
     #[test]
-    fn backlog_that_can_wait_leaves_its_time_to_results() {
-        let mut worked = Duration::ZERO;
+    fn non_urgent_backlog_yields_to_ingest() {
+        let mut busy_time = Duration::ZERO;
         let mut pause_after = |backlog| {
-            let round = Round { backlog: Some(backlog), took: BESIDE_RESULTS, results_wait: true };
-            RECORD.wait(round, &mut worked).pause.as_secs()
+            let summary = RunSummary { backlog: Some(backlog), elapsed: YIELD_TO_INGEST_AFTER, is_ingest_behind: true };
+            RECORD.next_delay(summary, &mut busy_time).pause.as_secs()
         };
-        let backlogs = [Backlog::CanWait, Backlog::CanWait, Backlog::Urgent, Backlog::Empty];
+        let backlogs = [Backlog::Deferrable, Backlog::Deferrable, Backlog::Urgent, Backlog::Empty];
         assert_eq!(backlogs.map(&mut pause_after), [0, 10, 0, 0]);
     }
 
     #[test]
-    fn task_without_pause_works_off_its_backlog() {
-        assert_eq!(wait(&COMPACTION, Some(Backlog::CanWait), 99, &mut Duration::default()), (0, 0));
+    fn unthrottled_task_drains_backlog_without_delay() {
+        assert_eq!(delay_secs(&COMPACTION, Some(Backlog::Deferrable), 99, &mut Duration::default()), (0, 0));
     }
 }

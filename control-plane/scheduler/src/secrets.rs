@@ -2,7 +2,7 @@
 //! unreachable.
 
 use crate::table;
-use crate::task::{Backlog, Outcome, Process, Worker};
+use crate::task::{Backlog, TaskResult, TaskContext, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::secret::{StaleSecret, condition};
@@ -21,23 +21,23 @@ use strum::VariantArray;
 
 /// The secret refresh task, which tracks when it last ran in this process.
 #[derive(Debug, Default)]
-pub(crate) struct LastRefresh(Option<Instant>);
+pub(crate) struct SecretRefresher(Option<Instant>);
 
 #[async_trait]
-impl Worker for LastRefresh {
-    async fn round(&mut self, process: &Process) -> Outcome {
+impl Worker for SecretRefresher {
+    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
         let now = hyperverge_control_base::clock::monotonic();
         if self.0.is_some_and(|last| now < last + process.shared.settings().secrets.refresh.0) {
             return Ok(Backlog::Empty);
         }
         self.0 = Some(now);
-        Ok(round(&process.shared).await?.into())
+        Ok(run_once(&process.shared).await?.into())
     }
 }
 
 /// Refreshes every secret, if this process holds the lease. The lease only avoids duplicate
 /// requests and isn't needed for correctness.
-pub async fn round(shared: &Shared) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.begin().await?;
     let lease_ms = settings.secrets.refresh() / 2;
@@ -54,22 +54,22 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     for organisation in organisations {
         let secrets = named_secrets::list_managed(&mut shared.store.read().await?, organisation).await?;
         let values =
-            managers.fetch_all(organisation, secrets.iter().filter_map(source).collect()).await;
+            managers.fetch_all(organisation, secrets.iter().filter_map(parse_source).collect()).await;
         for secret in &secrets {
-            let Some(value) = source(secret).and_then(|source| values.get(&source)) else {
+            let Some(value) = parse_source(secret).and_then(|source| values.get(&source)) else {
                 continue;
             };
             let value = value.clone().map_err(|error| error.to_string());
-            if let Some(why) = store(shared, organisation, secret, value.as_deref()).await? {
-                store(shared, organisation, secret, Err(&why)).await?;
+            if let Some(reason) = store_refresh_result(shared, organisation, secret, value.as_deref()).await? {
+                store_refresh_result(shared, organisation, secret, Err(&reason)).await?;
             }
         }
-        warn(shared, organisation).await?;
+        update_incidents(shared, organisation).await?;
     }
     Ok(())
 }
 
-fn source(secret: &StoredSecret) -> Option<SecretSource> {
+fn parse_source(secret: &StoredSecret) -> Option<SecretSource> {
     secret.source.as_ref()?.parse().ok()
 }
 
@@ -77,73 +77,73 @@ fn source(secret: &StoredSecret) -> Option<SecretSource> {
 /// `original` was read.
 ///
 /// Returns an error message if the new value can't be used.
-async fn store(
+async fn store_refresh_result(
     shared: &Shared,
     organisation: OrganisationId,
-    read: &StoredSecret,
+    original: &StoredSecret,
     value: Result<&str, &String>,
 ) -> Result<Option<String>, StoreError> {
     let mut tx = shared.store.begin().await?;
-    let row = SECRETS.lock(&mut tx, organisation, read.id).await?;
-    let Some(mut row) = row.filter(|row| row.revision == read.revision) else { return Ok(None) };
+    let row = SECRETS.lock(&mut tx, organisation, original.id).await?;
+    let Some(mut row) = row.filter(|row| row.revision == original.revision) else { return Ok(None) };
 
     let now = tx.now().await?;
-    let is_new = value.is_ok_and(|value| row.set_value(&shared.keys, organisation, value, now));
+    let has_changed = value.is_ok_and(|value| row.set_value(&shared.keys, organisation, value, now));
     if let (Err(reason), None) = (value, row.failing_since) { warn!(secret = row.name, why = reason, "the secret cannot be refreshed; its value stays"); }
     row.failure = value.err().cloned();
     row.failing_since = row.failure.as_ref().and(row.failing_since.or(Some(now)));
     row.refreshed_at = value.ok().map(|_| now).or(row.refreshed_at);
-    if is_new {
+    if has_changed {
         row.bump_revision(now);
     }
     SECRETS.update(&mut tx, organisation, &row).await?;
 
-    if is_new {
+    if has_changed {
         match propagate_to_owners(&mut tx, &shared.keys, (organisation, row.id), true).await {
             Err(PropagateError::Store(error)) => return Err(error),
-            Err(unfit) => return Ok(Some(format!("its new value {unfit}"))),
+            Err(error) => return Ok(Some(format!("its new value {error}"))),
             Ok(()) => {}
         }
 
         let mut changes = Diff::default();
         changes.add_secret_change("value");
-        let act = AuditEvent {
+        let entry = AuditEvent {
             action: "changed",
             kind: "secret",
             id: row.id.to_string(),
             name: &row.name,
             changes,
         };
-        audit::record_as(&mut tx, &Author::secret_manager(organisation), act).await?;
+        audit::record_as(&mut tx, &Author::secret_manager(organisation), entry).await?;
     }
     tx.commit().await?;
 
-    if is_new {
+    if has_changed {
         shared.wake.planner.notify_one();
     }
     Ok(None)
 }
 
 /// Opens or resolves the incident for each secret manager.
-async fn warn(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
+async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let (secrets, now) = (named_secrets::list_managed(&mut tx, organisation).await?, tx.now().await?);
     for &manager in SecretManagerKind::VARIANTS {
-        let own = secrets.iter().filter(|secret| source(secret).is_some_and(|parsed| parsed.manager == manager));
-        let refreshed_at = own.clone().filter_map(|it| it.refreshed_at).max();
-        let stale = |it: &StoredSecret| {
+        let manager_secrets = secrets.iter().filter(|secret| parse_source(secret).is_some_and(|parsed| parsed.manager == manager));
+        let refreshed_at = manager_secrets.clone().filter_map(|secret| secret.refreshed_at).max();
+        let to_stale = |secret: &StoredSecret| {
             Some(StaleSecret {
-                name: it.name.clone(),
-                since: it.failing_since?,
-                error: it.failure.clone()?,
+                name: secret.name.clone(),
+                since: secret.failing_since?,
+                error: secret.failure.clone()?,
             })
         };
-        let stale: Vec<_> = own.filter_map(stale).collect();
+        let stale_secrets: Vec<_> = manager_secrets.filter_map(to_stale).collect();
 
         let (kind, id) = (SubjectKind::Secret, <&str>::from(manager).to_owned());
         let (subject, times) =
             (Subject { kind, name: id.clone(), id }, (shared.settings().secrets.refresh(), now));
-        let condition = |open: Option<&_>| condition((manager, refreshed_at), &stale, open, times);
+        let condition = |open: Option<&_>| condition((manager, refreshed_at), &stale_secrets, open, times);
         incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now).await?;
     }
 

@@ -1,7 +1,7 @@
 //! The table of periodic tasks, with the role, period, signal, lease and throttling of each.
 
-use crate::limits::{CONFIRMATION_POLL, KEYS_POLL, STATUS_PAGE_CACHE_TTL, TRACE_POLL};
-use crate::task::{OnStop, Pause, Process, Rest, Task, Work};
+use crate::limits::{CONFIRMATION_POLL_INTERVAL, KEY_POLL_INTERVAL, STATUS_PAGE_CACHE_TTL, TRACE_POLL_INTERVAL};
+use crate::task::{OnStop, Pause, TaskContext, Cooldown, Task, TaskBody};
 use crate::{
     announcements, capacity, census, certificates, channels, compaction, confirmations, correlator,
     job_reports, keys, latency, liveness, objectives, planner, presence, record, report_mails,
@@ -38,95 +38,95 @@ macro_rules! worker {
 }
 
 tasks! {
-    KEYS = "keys" every KEYS_POLL, worker!(keys::KeyFollower),
+    KEYS = "keys" every KEY_POLL_INTERVAL, worker!(keys::KeyRotationWorker),
         role: None, on_stop: OnStop::Abandon;
 
-    PRESENCE = "presence" every seconds(2), rounds!(|it| presence::round(&it.shared, it.shared.instance_id)),
+    PRESENCE = "presence" every seconds(2), rounds!(|process| presence::run_once(&process.shared, process.shared.instance_id)),
         role: Some(Role::Api);
-    JOB_REPORTS = "job_reports" every seconds(5), rounds!(|it| job_reports::round(&it.shared)),
+    JOB_REPORTS = "job_reports" every seconds(5), rounds!(|process| job_reports::run_once(&process.shared)),
         role: Some(Role::Api), signal: Some(|wake| &wake.job_reports),
-        is_needed: |it| it.shared.store.dialect() == Dialect::Sqlite;
+        is_enabled: |process| process.shared.store.dialect() == Dialect::Sqlite;
     /// Pre-renders public status pages, so that they remain available during a database outage.
     STATUS_PAGES = "status_pages" every STATUS_PAGE_CACHE_TTL,
-        rounds!(|it| it.shared.status_pages.refresh(&it.shared.store, &it.shared.settings().server)),
+        rounds!(|process| process.shared.status_pages.refresh(&process.shared.store, &process.shared.settings().server)),
         role: Some(Role::Api);
     /// Revalidates each user with the SSO provider once a day.
-    PROVIDER = "provider" every seconds(60), rounds!(|it| oidc::daily::run_once(&it.shared, &it.stop)),
+    PROVIDER = "provider" every seconds(60), rounds!(|process| oidc::daily::run_once(&process.shared, &process.stop)),
         role: Some(Role::Api);
 
-    REPORT_MAILS = "report_mails" every seconds(15), rounds!(|it| report_mails::round(&it.shared)),
+    REPORT_MAILS = "report_mails" every seconds(15), rounds!(|process| report_mails::run_once(&process.shared)),
         role: Some(Role::Notifier), signal: Some(|wake| &wake.report_emails), on_stop: OnStop::Abandon;
 
-    CENSUS = "census" every seconds(15), rounds!(|it| census::round(&it.shared));
-    PLANNER = "planner" every seconds(5), Work::Worker(planner::worker),
-        signal: Some(|wake| &wake.planner), lease_ms: TimeDelta::from_secs(30);
-    CONFIRMATIONS = "bursts" every CONFIRMATION_POLL, rounds!(|it| confirmations::round(&it.shared)),
+    CENSUS = "census" every seconds(15), rounds!(|process| census::run_once(&process.shared));
+    PLANNER = "planner" every seconds(5), TaskBody::Worker(planner::worker),
+        signal: Some(|wake| &wake.planner), lease: TimeDelta::from_secs(30);
+    CONFIRMATIONS = "bursts" every CONFIRMATION_POLL_INTERVAL, rounds!(|process| confirmations::run_once(&process.shared)),
         signal: Some(|wake| &wake.confirmations);
-    TRIALS = "trials" every CONFIRMATION_POLL, rounds!(|it| trials::round(&it.shared)),
+    TRIALS = "trials" every CONFIRMATION_POLL_INTERVAL, rounds!(|process| trials::run_once(&process.shared)),
         signal: Some(|wake| &wake.trials);
-    TRACES = "traces" every TRACE_POLL, worker!(traces::Tracer),
+    TRACES = "traces" every TRACE_POLL_INTERVAL, worker!(traces::Tracer),
         signal: Some(|wake| &wake.traces);
     LIVENESS = "liveness" every seconds(1), worker!(liveness::Cursor),
-        lease_ms: TimeDelta::from_secs(15);
+        lease: TimeDelta::from_secs(15);
     /// Decides which notifications to send. Polls frequently, because notifications become due
     /// without a signal.
     ///
     /// A run that outlasts the lease keeps it by holding its row lock. The pause after a slow run
     /// is implemented in [`correlator::pause`], which also extends the lease.
-    CORRELATOR = "correlator" every Duration::from_millis(500), Work::Worker(correlator::worker),
-        signal: Some(|wake| &wake.correlator), lease_ms: TimeDelta::from_secs(3);
-    FOLLOW_UPS = "follow_ups" every seconds(1), rounds!(|it| correlator::follow_ups::round(&it.shared)),
-        lease_ms: TimeDelta::from_secs(30), pause: Pause::AfterRound(Rest { factor: 4, longest: seconds(15) });
+    CORRELATOR = "correlator" every Duration::from_millis(500), TaskBody::Worker(correlator::worker),
+        signal: Some(|wake| &wake.correlator), lease: TimeDelta::from_secs(3);
+    FOLLOW_UPS = "follow_ups" every seconds(1), rounds!(|process| correlator::follow_ups::run_once(&process.shared)),
+        lease: TimeDelta::from_secs(30), pause: Pause::AfterRound(Cooldown { factor: 4, max: seconds(15) });
     CERTIFICATES = "certificates" every seconds(2), worker!(certificates::Cursor);
-    LATENCY = "latency" every seconds(4), rounds!(|it| latency::round(&it.shared)),
-        lease_ms: TimeDelta::from_secs(30), pause: CATCHING_UP;
+    LATENCY = "latency" every seconds(4), rounds!(|process| latency::run_once(&process.shared)),
+        lease: TimeDelta::from_secs(30), pause: BACKLOG_THROTTLE;
     /// Updates SLOs, using at most 5% of a CPU core. The maximum pause is shorter than the shortest
     /// burn rate window.
-    OBJECTIVES = "objectives" every seconds(10), rounds!(|it| objectives::round(&it.shared)),
-        signal: Some(|wake| &wake.objectives), lease_ms: TimeDelta::from_secs(20), on_stop: OnStop::Abandon,
-        pause: Pause::AfterRound(Rest { factor: 19, longest: seconds(120) });
-    RECORD = "record" every seconds(1), rounds!(|it| record::work(&it.shared, it.shared.instance_id)),
-        lease_ms: TimeDelta::from_secs(15), pause: CATCHING_UP;
-    CAPACITY = "capacity" every seconds(600), rounds!(|it| capacity::round(&it.shared, it.shared.instance_id)),
-        lease_ms: TimeDelta::from_secs(60);
-    CHANNELS = "channels" every seconds(30), rounds!(|it| channels::round(&it.shared, it.shared.instance_id)),
-        lease_ms: TimeDelta::from_secs(60);
-    ANNOUNCEMENTS = "announcements" every seconds(15), rounds!(|it| announcements::round(&it.shared));
+    OBJECTIVES = "objectives" every seconds(10), rounds!(|process| objectives::run_once(&process.shared)),
+        signal: Some(|wake| &wake.objectives), lease: TimeDelta::from_secs(20), on_stop: OnStop::Abandon,
+        pause: Pause::AfterRound(Cooldown { factor: 19, max: seconds(120) });
+    RECORD = "record" every seconds(1), rounds!(|process| record::recalculate_batch(&process.shared, process.shared.instance_id)),
+        lease: TimeDelta::from_secs(15), pause: BACKLOG_THROTTLE;
+    CAPACITY = "capacity" every seconds(600), rounds!(|process| capacity::run_once(&process.shared, process.shared.instance_id)),
+        lease: TimeDelta::from_secs(60);
+    CHANNELS = "channels" every seconds(30), rounds!(|process| channels::run_once(&process.shared, process.shared.instance_id)),
+        lease: TimeDelta::from_secs(60);
+    ANNOUNCEMENTS = "announcements" every seconds(15), rounds!(|process| announcements::run_once(&process.shared));
     /// Checks whether a secret refresh is due. `[secrets] refresh` determines the actual interval
     /// and the lease duration.
-    SECRETS = "secrets" every seconds(1), worker!(secrets::LastRefresh),
+    SECRETS = "secrets" every seconds(1), worker!(secrets::SecretRefresher),
         on_stop: OnStop::Abandon;
     COMPACTION = "compaction" every seconds(10), worker!(compaction::Compactor),
-        lease_ms: TimeDelta::from_secs(15);
-    RETENTION = "retention" every seconds(60), rounds!(|it| retention::round(&it.shared, it.shared.instance_id)),
-        lease_ms: TimeDelta::from_mins(2);
+        lease: TimeDelta::from_secs(15);
+    RETENTION = "retention" every seconds(60), rounds!(|process| retention::run_once(&process.shared, process.shared.instance_id)),
+        lease: TimeDelta::from_mins(2);
     /// Keeps PostgreSQL's query planner statistics up to date as tables change size.
-    STATISTICS = "statistics" every seconds(3), rounds!(|it| statistics::refresh(&it.shared.store)),
-        is_needed: |it| it.shared.store.dialect() == Dialect::Postgres;
-    UPKEEP = "upkeep" every seconds(60), worker!(upkeep::Progress),
-        is_needed: |it| it.has_upkeep;
+    STATISTICS = "statistics" every seconds(3), rounds!(|process| statistics::refresh(&process.shared.store)),
+        is_enabled: |process| process.shared.store.dialect() == Dialect::Postgres;
+    UPKEEP = "upkeep" every seconds(60), worker!(upkeep::Scrubber),
+        is_enabled: |process| process.can_scrub_database;
 }
 
 /// Throttles a task that is working through a backlog. The maximum pause must be shorter than the
 /// task's lease.
-const CATCHING_UP: Pause = Pause::InLongBacklog(Rest { factor: 4, longest: seconds(10) });
+const BACKLOG_THROTTLE: Pause = Pause::InLongBacklog(Cooldown { factor: 4, max: seconds(10) });
 
 /// Returns the tasks that `process` runs for `role`. With `None`, returns the tasks that run in
 /// every process.
-pub fn tasks_of(process: &Process, role: Option<Role>) -> impl Iterator<Item = &'static Task> {
+pub fn tasks_for_role(process: &TaskContext, role: Option<Role>) -> impl Iterator<Item = &'static Task> {
     let has_role = role.is_none_or(|role| process.roles.contains(role));
-    ALL.iter().filter(move |task| has_role && task.role == role && (task.is_needed)(process))
+    ALL.iter().filter(move |task| has_role && task.role == role && (task.is_enabled)(process))
 }
 
 /// Creates a task with the default options: the scheduler role, and no signal, lease or pause.
-const fn task(name: &'static str, period: Duration, work: Work) -> Task {
+const fn task(name: &'static str, period: Duration, work: TaskBody) -> Task {
     Task {
         name,
         role: Some(Role::Scheduler),
-        is_needed: |_| true,
+        is_enabled: |_| true,
         period,
         signal: None,
-        lease_ms: TimeDelta::ZERO,
+        lease: TimeDelta::ZERO,
         pause: Pause::Never,
         on_stop: OnStop::Finish,
         work,

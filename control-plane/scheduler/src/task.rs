@@ -15,11 +15,11 @@ use tokio_util::sync::CancellationToken;
 
 /// The state of the current process that is available to tasks.
 #[derive(Debug, Clone)]
-pub struct Process {
+pub struct TaskContext {
     pub shared: Arc<Shared>,
     pub roles: Roles,
     /// Whether this build supports overwriting unused space in the database file.
-    pub has_upkeep: bool,
+    pub can_scrub_database: bool,
     pub stop: CancellationToken,
 }
 
@@ -30,38 +30,38 @@ pub struct Task {
     pub name: &'static str,
     /// The role that runs the task, or `None` to run it in every process.
     pub(crate) role: Option<Role>,
-    pub(crate) is_needed: fn(&Process) -> bool,
+    pub(crate) is_enabled: fn(&TaskContext) -> bool,
     pub(crate) period: Duration,
     /// Selects the signal that triggers a run before the period has elapsed.
     pub(crate) signal: Option<fn(&WakeSignals) -> &Notify>,
     /// Duration of the lease, which is also how long failover takes after a crash. Zero if the task
     /// has no fixed lease.
-    pub(crate) lease_ms: TimeDelta,
+    pub(crate) lease: TimeDelta,
     pub(crate) pause: Pause,
     pub(crate) on_stop: OnStop,
-    pub(crate) work: Work,
+    pub(crate) work: TaskBody,
 }
 
 impl Task {
     /// Acquires or renews the task's installation-wide lease. Returns `None` if another process
     /// holds it.
-    pub(crate) async fn lease(
+    pub(crate) async fn acquire_lease(
         &self,
         tx: &mut Tx,
         holder: ProcessId,
     ) -> Result<Option<Lease>, StoreError> {
-        self.lease_of(tx, OrganisationId::nil(), holder).await
+        self.acquire_organisation_lease(tx, OrganisationId::nil(), holder).await
     }
 
     /// Acquires or renews the task's lease for one organisation. Returns `None` if another process
     /// holds it.
-    pub(crate) async fn lease_of(
+    pub(crate) async fn acquire_organisation_lease(
         &self,
         tx: &mut Tx,
         organisation_id: OrganisationId,
         holder: ProcessId,
     ) -> Result<Option<Lease>, StoreError> {
-        leases::acquire(tx, organisation_id, self.name, holder, self.lease_ms).await
+        leases::acquire(tx, organisation_id, self.name, holder, self.lease).await
     }
 }
 
@@ -71,22 +71,22 @@ pub(crate) enum Pause {
     Never,
     /// After each run, wait for the cooldown or the period, whichever is longer. A signal ends the
     /// wait early.
-    AfterRound(Rest),
+    AfterRound(Cooldown),
     /// Pause between runs while draining a long, non-urgent backlog. Uses the maximum cooldown
     /// while ingest is catching up.
-    InLongBacklog(Rest),
+    InLongBacklog(Cooldown),
 }
 
 /// A delay of `factor` times the duration of the last run, capped at `max`.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Rest {
+pub(crate) struct Cooldown {
     pub(crate) factor: u32,
-    pub(crate) longest: Duration,
+    pub(crate) max: Duration,
 }
 
-impl Rest {
-    pub(crate) fn after(self, took: Duration) -> Duration {
-        (took * self.factor).min(self.longest)
+impl Cooldown {
+    pub(crate) fn delay_for(self, elapsed: Duration) -> Duration {
+        (elapsed * self.factor).min(self.max)
     }
 }
 
@@ -102,7 +102,7 @@ pub(crate) enum OnStop {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Backlog {
     Empty,
-    CanWait,
+    Deferrable,
     Urgent,
 }
 
@@ -114,29 +114,29 @@ impl From<()> for Backlog {
 
 impl From<bool> for Backlog {
     fn from(has_more: bool) -> Self {
-        if has_more { Self::CanWait } else { Self::Empty }
+        if has_more { Self::Deferrable } else { Self::Empty }
     }
 }
 
 pub(crate) type TaskError = Box<dyn std::error::Error + Send + Sync>;
-pub(crate) type Outcome = Result<Backlog, TaskError>;
+pub(crate) type TaskResult = Result<Backlog, TaskError>;
 
 /// The implementation of a task.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Work {
+pub(crate) enum TaskBody {
     /// A function that keeps no state between runs.
-    Rounds(Round),
+    Rounds(RunFn),
     /// A constructor for a worker that keeps state between runs.
-    Worker(fn(&Process) -> Box<dyn Worker>),
+    Worker(fn(&TaskContext) -> Box<dyn Worker>),
 }
 
-type Round = fn(&Process) -> BoxFuture<'_, Outcome>;
+type RunFn = fn(&TaskContext) -> BoxFuture<'_, TaskResult>;
 
-impl Work {
-    pub(crate) fn start(self, process: &Process) -> Box<dyn Worker> {
+impl TaskBody {
+    pub(crate) fn into_worker(self, process: &TaskContext) -> Box<dyn Worker> {
         match self {
-            Self::Rounds(round) => Box::new(round),
-            Self::Worker(new) => new(process),
+            Self::Rounds(run) => Box::new(run),
+            Self::Worker(new_worker) => new_worker(process),
         }
     }
 }
@@ -144,7 +144,7 @@ impl Work {
 /// A task that keeps state between runs.
 #[async_trait]
 pub(crate) trait Worker: Send {
-    async fn round(&mut self, process: &Process) -> Outcome;
+    async fn run_once(&mut self, process: &TaskContext) -> TaskResult;
 
     /// Returns and clears any extra pause requested by the last run. Signals don't interrupt this
     /// pause.
@@ -153,12 +153,12 @@ pub(crate) trait Worker: Send {
     }
 
     /// Called once at shutdown, after the final run.
-    async fn finish(&mut self, _: &Process) {}
+    async fn finish(&mut self, _: &TaskContext) {}
 }
 
 #[async_trait]
-impl Worker for Round {
-    async fn round(&mut self, process: &Process) -> Outcome {
+impl Worker for RunFn {
+    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
         self(process).await
     }
 }

@@ -3,8 +3,8 @@
 //! A user is waiting for the results, so a signal triggers this task immediately. The timer picks
 //! up orders created by other processes.
 
-use super::confirmations::{ConfirmationError, signers};
-use crate::limits::TRIAL_ORDERS_SIGNED;
+use super::confirmations::{ConfirmationError, load_signing_keys};
+use crate::limits::TRIAL_SIGNING_BATCH_SIZE;
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_control_services::shared::Shared;
@@ -16,11 +16,11 @@ use hyperverge_protocol::wire::TrialOrder;
 use prost::Message;
 
 /// Signs all pending test run orders.
-pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
+pub async fn run_once(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let orders = trials::list_unsigned(&mut tx, &shared.keys, now, TRIAL_ORDERS_SIGNED).await?;
-    let signers = signers(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
+    let orders = trials::list_unsigned(&mut tx, &shared.keys, now, TRIAL_SIGNING_BATCH_SIZE).await?;
+    let signing_keys = load_signing_keys(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
     drop(tx);
     if orders.is_empty() {
         return Ok(());
@@ -28,7 +28,7 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
 
     let mut tx = shared.store.begin().await?;
     for order in &orders {
-        let envelope = sign(order, &signers[&order.agent_id])?;
+        let envelope = sign(order, &signing_keys[&order.agent_id])?;
         trials::store_envelope(&mut tx, &shared.keys, order, &envelope).await?;
     }
     tx.commit().await?;
@@ -40,7 +40,7 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
 fn sign(order: &UnsignedTrial, key: &SigningKey) -> Result<Vec<u8>, IdentityError> {
     let agent: Fingerprint = order.agent_id.parse()?;
     let spec = String::from_utf8_lossy(&order.spec_json);
-    let wire = TrialOrder {
+    let message = TrialOrder {
         agent_id: Bytes::copy_from_slice(agent.as_bytes()),
         trial_id: Bytes::copy_from_slice(order.id.as_bytes()),
         region: order.region.clone(),
@@ -49,6 +49,6 @@ fn sign(order: &UnsignedTrial, key: &SigningKey) -> Result<Vec<u8>, IdentityErro
         expires_ms: order.expires_at.as_millis(),
         preview: order.preview,
     };
-    let payload = wire.encode_to_vec().into();
+    let payload = message.encode_to_vec().into();
     Ok(envelope::seal(Purpose::TrialOrder, payload, key).encode_to_vec())
 }

@@ -5,7 +5,7 @@
 //! minutes and is finished in the background. Processes that share a file may harmlessly duplicate
 //! the work.
 
-use crate::task::{Backlog, Outcome, Process, Worker};
+use crate::task::{Backlog, TaskResult, TaskContext, Worker};
 use async_trait::async_trait;
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{OverwriteProgress, Store};
@@ -13,17 +13,17 @@ use hyperverge_logging::info;
 use std::time::Duration;
 
 /// Maximum time that scrubbing may delay startup.
-const BEGIN: Duration = Duration::from_secs(3);
+const STARTUP_BUDGET: Duration = Duration::from_secs(3);
 /// Maximum time spent scrubbing between checks for shutdown.
-const PIECE: Duration = Duration::from_millis(500);
+const TIME_SLICE: Duration = Duration::from_millis(500);
 
 /// Scrubs the database for up to a few seconds. The background task finishes the job and retries
 /// after errors.
-pub async fn begin(store: &Store) {
-    let began = clock::monotonic();
-    while began.elapsed() < BEGIN {
-        match store.overwrite_unused(PIECE).await {
-            Ok(done) if done.is_done => return,
+pub async fn scrub_at_startup(store: &Store) {
+    let started = clock::monotonic();
+    while started.elapsed() < STARTUP_BUDGET {
+        match store.overwrite_unused(TIME_SLICE).await {
+            Ok(progress) if progress.is_done => return,
             Ok(_) => {}
             // Ignore the error, because the background task will retry and log it.
             Err(_) => break,
@@ -34,21 +34,21 @@ pub async fn begin(store: &Store) {
 
 /// The scrubbing task, with the total page counts from its runs so far.
 #[derive(Debug, Default)]
-pub(crate) struct Progress(OverwriteProgress);
+pub(crate) struct Scrubber(OverwriteProgress);
 
 #[async_trait]
-impl Worker for Progress {
-    async fn round(&mut self, process: &Process) -> Outcome {
-        let done = process.shared.store.overwrite_unused(PIECE).await?;
-        self.0.pages_read += done.pages_read;
-        self.0.pages_overwritten += done.pages_overwritten;
-        if done.is_done && self.0.pages_read > 0 {
+impl Worker for Scrubber {
+    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
+        let progress = process.shared.store.overwrite_unused(TIME_SLICE).await?;
+        self.0.pages_read += progress.pages_read;
+        self.0.pages_overwritten += progress.pages_overwritten;
+        if progress.is_done && self.0.pages_read > 0 {
             let OverwriteProgress { pages_read, pages_overwritten, .. } = std::mem::take(&mut self.0);
             info!(
                 pages_read,
                 pages_overwritten, "removed what deleted rows left in the database file"
             );
         }
-        Ok(Backlog::from(!done.is_done))
+        Ok(Backlog::from(!progress.is_done))
     }
 }

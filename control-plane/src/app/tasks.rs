@@ -2,8 +2,8 @@
 
 use futures_util::FutureExt;
 use hyperverge_control_base::roles::Role;
-use hyperverge_control_scheduler::Process;
-use hyperverge_control_scheduler::table::tasks_of;
+use hyperverge_control_scheduler::TaskContext;
+use hyperverge_control_scheduler::table::tasks_for_role;
 use hyperverge_logging::error;
 use std::panic::AssertUnwindSafe;
 use tokio::task::JoinSet;
@@ -35,8 +35,8 @@ impl Tasks {
         });
     }
 
-    pub(super) fn spawn_periodic(&mut self, process: &Process, role: Option<Role>) {
-        for task in tasks_of(process, role) {
+    pub(super) fn spawn_periodic(&mut self, process: &TaskContext, role: Option<Role>) {
+        for task in tasks_for_role(process, role) {
             self.spawn(task.name, task.run(process.clone()));
         }
     }

@@ -18,7 +18,7 @@ mod rotate;
 
 pub use check::check;
 
-use crate::limits::{KEYS_FOLLOWED, KEYS_POLL};
+use crate::limits::{KEYS_FOLLOWED, KEY_POLL_INTERVAL};
 use anyhow::{Context, ensure};
 use clap::Subcommand;
 use hyperverge_control_base::clock;
@@ -127,6 +127,6 @@ async fn wait_for_processes(store: &Store, kind: KeyKind) -> Result<Vec<String>,
             }
             return Ok(late.into_iter().map(|holder| holder.process).collect());
         }
-        tokio::time::sleep(KEYS_POLL / 10).await;
+        tokio::time::sleep(KEY_POLL_INTERVAL / 10).await;
     }
 }

@@ -150,7 +150,7 @@ async fn flood_adds_no_rows_and_its_last_report_counts() {
         let mut tx = app.shared.store.begin().await.unwrap();
         tx.execute(earlier, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        liveness::round(&app.shared, clock::new_id(), &mut Default::default()).await.unwrap();
+        liveness::run_once(&app.shared, clock::new_id(), &mut Default::default()).await.unwrap();
         let verdict = async || app.get(&monitor, &owner).await.json()["state"]["verdict"].clone();
         assert_eq!(verdict().await, "up");
         report(&app, &format!("{ping}/fail"), "").await;

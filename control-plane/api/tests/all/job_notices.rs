@@ -31,7 +31,7 @@ async fn failed_jobs_get_their_own_notices_with_the_output_of_their_last_run() {
         let mut tx = app.shared.store.begin().await.unwrap();
         tx.execute("UPDATE page_intents SET due_at = 1", params![]).await.unwrap();
         tx.commit().await.unwrap();
-        correlator::round(&app.shared, &mut Correlator::new(clock::new_id())).await.unwrap();
+        correlator::run_once(&app.shared, &mut Correlator::new(clock::new_id())).await.unwrap();
 
         let mut tx = app.shared.store.begin().await.unwrap();
         let rows = tx.fetch_all("SELECT notice FROM deliveries", params![]).await.unwrap();

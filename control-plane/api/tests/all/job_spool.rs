@@ -45,7 +45,7 @@ impl Job {
     }
 
     async fn drain(&self) {
-        while job_reports::round(&self.app.shared).await.unwrap() {}
+        while job_reports::run_once(&self.app.shared).await.unwrap() {}
     }
 }
 

@@ -35,7 +35,7 @@ async fn with_window(store: Store) -> (Editor, String, String) {
 /// posts and the number of queued subscriber messages.
 async fn announced(editor: &Editor) -> (Vec<Value>, usize) {
     let shared = &editor.app.shared;
-    tokio::try_join!(announcements::round(shared), announcements::round(shared)).unwrap();
+    tokio::try_join!(announcements::run_once(shared), announcements::run_once(shared)).unwrap();
     let posts = editor.get("/status/store.json").await["posts"].as_array().unwrap().clone();
     let mut tx = shared.store.read().await.unwrap();
     (posts, tx.fetch_all("SELECT post_id FROM status_letters", params![]).await.unwrap().len())

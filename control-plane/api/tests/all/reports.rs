@@ -94,7 +94,7 @@ async fn checks_at_the_edges_count_alike_before_and_after_packing() {
             let mut tx = checked.scene.begin().await;
             tx.execute("UPDATE series SET compacted_at = 0", Vec::new()).await.unwrap();
             tx.commit().await.unwrap();
-            compaction::round(&checked.app.shared, ProcessId::nil(), &Default::default())
+            compaction::run_once(&checked.app.shared, ProcessId::nil(), &Default::default())
                 .await
                 .unwrap();
         }

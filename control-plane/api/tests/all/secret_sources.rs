@@ -3,7 +3,7 @@
 
 use super::named_secrets::{PATH, Team};
 use hyperverge_control_base::settings::Settings;
-use hyperverge_control_scheduler::secrets::round;
+use hyperverge_control_scheduler::secrets::run_once;
 use hyperverge_control_store::params;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
@@ -59,7 +59,7 @@ async fn last_value_stays_while_the_source_is_away() {
         team.app.post("/api/v1/secrets", &team.admin, secret(&file)).await.expect(201);
         let id = team.monitor("orders").await;
         let incidents = async || {
-            round(shared).await.unwrap();
+            run_once(shared).await.unwrap();
             team.app.get("/api/v1/incidents", &team.editor).await.json()["items"].clone()
         };
 

@@ -5,7 +5,7 @@ use http::header::{CONTENT_TYPE, HOST};
 use http::{Method, Request};
 use hyperverge_control_base::roles::Roles;
 use hyperverge_control_base::settings::{Secret, Settings};
-use hyperverge_control_scheduler::{Process, table};
+use hyperverge_control_scheduler::{TaskContext, table};
 use hyperverge_control_services::notify;
 use hyperverge_test_fixtures::app::{Answer, App};
 use hyperverge_test_servers::python::{Mail, SmtpServer};
@@ -201,7 +201,7 @@ async fn a_page_has_a_host_of_its_own_and_only_its_networks_see_it() {
     // seconds.
     let stop = CancellationToken::new();
     let (shared, roles) = (app.shared.clone(), Roles::new(&[]));
-    let process = Process { shared, roles, has_upkeep: false, stop: stop.clone() };
+    let process = TaskContext { shared, roles, can_scrub_database: false, stop: stop.clone() };
     let keeping = tokio::spawn(table::STATUS_PAGES.run(process));
     let at_host = async |path: &str| {
         let request = Request::get(path).header(HOST, "status.example.com:443");

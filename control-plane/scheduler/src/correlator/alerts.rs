@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The incidents whose alerts should be reconciled, with context for their messages.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Request<'a> {
+pub(super) struct ReconcileScope<'a> {
     pub(super) incidents: Vec<IncidentId>,
     /// See [`AlertSnapshot`](hyperverge_control_core::paging::AlertSnapshot).
     pub(super) announced_since: Option<Timestamp>,
@@ -22,7 +22,7 @@ pub(super) struct Request<'a> {
 
 /// Planned alert changes, together with the state that they were based on.
 #[derive(Debug)]
-pub(super) struct Compared {
+pub(super) struct AlertPlan {
     changes: AlertChanges,
     /// The reconciliation marks to delete when the plan is applied.
     marks: Vec<StoredMark>,
@@ -33,27 +33,27 @@ pub(super) struct Compared {
 
 /// Plans alert changes for the requested incidents and any incidents that share a group or an alert
 /// with them.
-pub(super) async fn read(
+pub(super) async fn plan_alerts(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    request: Request<'_>,
+    request: ReconcileScope<'_>,
     now: Timestamp,
-) -> Result<Compared, StoreError> {
+) -> Result<AlertPlan, StoreError> {
     let (mut snapshot, marks, recipients) =
         load_alerts(tx, organisation_id, request.incidents, now..now).await?;
     let since = snapshot.announced_since.into_iter().chain(request.announced_since);
     snapshot.announced_since = since.min(); snapshot.evidence = request.evidence;
 
     let incidents = snapshot.paging.incidents.values();
-    let known: BTreeMap<IncidentId, _> =
-        incidents.map(|it| (it.id, (it.last_event, it.monitor_id()))).collect();
+    let incident_info: BTreeMap<IncidentId, _> =
+        incidents.map(|incident| (incident.id, (incident.last_event, incident.monitor_id()))).collect();
 
     let changes = reconcile_alerts(snapshot, &recipients, request.public_url, now);
     let leads = changes.sent.iter().map(|row| row.key.lead);
     let changed: BTreeSet<IncidentId> =
         leads.chain(changes.notes.iter().map(|note| note.incident_id)).collect();
-    let changed = changed.iter().filter_map(|id| known.get_key_value(id));
-    Ok(Compared {
+    let changed = changed.iter().filter_map(|id| incident_info.get_key_value(id));
+    Ok(AlertPlan {
         last_events: changed.clone().map(|(id, (last_event, _))| (*id, *last_event)).collect(),
         monitors: changed.filter_map(|(_, (_, monitor))| *monitor).collect(),
         changes,
@@ -61,10 +61,10 @@ pub(super) async fn read(
     })
 }
 
-impl Compared {
+impl AlertPlan {
     /// Returns the incidents that this plan covers, which need no further reconciliation in this
     /// round.
-    pub(super) fn answered(&self) -> BTreeSet<IncidentId> {
+    pub(super) fn handled_incidents(&self) -> BTreeSet<IncidentId> {
         let marked = self.marks.iter().map(|(_, mark)| mark.incident_id);
         marked.chain(self.changes.migrated_announcements.keys().copied()).collect()
     }
@@ -83,7 +83,7 @@ impl Compared {
     ///
     /// Returns `None` without writing anything if an incident has changed since it was read. That
     /// incident remains locked.
-    pub(super) async fn write(
+    pub(super) async fn try_apply(
         self,
         tx: &mut Tx,
         organisation_id: OrganisationId,
@@ -106,30 +106,30 @@ impl Compared {
         groups::update(tx, organisation_id, changes.groups.iter().collect()).await?;
 
         marks::delete(tx, organisation_id, &marks).await?;
-        let due = changes.due.into_iter().map(|(incident_id, due_at)| ReconcileRequest {
+        let new_marks = changes.due.into_iter().map(|(incident_id, due_at)| ReconcileRequest {
             incident_id,
             due_at,
             announced_since: None,
         });
-        marks::insert(tx, organisation_id, &Vec::from_iter(due)).await?;
+        marks::insert(tx, organisation_id, &Vec::from_iter(new_marks)).await?;
 
-        apply::deliver(tx, organisation_id, changes.messages, now).await.map(Some)
+        apply::enqueue_deliveries(tx, organisation_id, changes.messages, now).await.map(Some)
     }
 }
 
 /// Plans and applies alert changes within `tx`. Returns the number of deliveries enqueued.
-pub(super) async fn settle(
+pub(super) async fn reconcile(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    request: Request<'_>,
+    request: ReconcileScope<'_>,
     now: Timestamp,
 ) -> Result<u64, StoreError> {
     // Each failed attempt locks more of the incidents that could change concurrently, so the loop
     // terminates.
     loop {
-        let compared = read(tx, organisation_id, request.clone(), now).await?;
-        if let Some(delivered) = compared.write(tx, organisation_id, now).await? {
-            return Ok(delivered);
+        let plan = plan_alerts(tx, organisation_id, request.clone(), now).await?;
+        if let Some(enqueued) = plan.try_apply(tx, organisation_id, now).await? {
+            return Ok(enqueued);
         }
     }
 }

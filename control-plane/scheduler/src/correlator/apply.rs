@@ -1,6 +1,6 @@
 //! Stores announcements and enqueues deliveries for their messages.
 
-use super::routers::Routers;
+use super::routers::IncidentTraces;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::notification::Notice;
@@ -12,7 +12,7 @@ use hyperverge_control_store::deliveries::{self, NewDelivery};
 use hyperverge_control_store::{StoreError, Tx, groups, incidents, intents};
 use std::collections::BTreeMap;
 
-pub(super) async fn apply(
+pub(super) async fn store_changes(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     changes: &PagingChanges,
@@ -24,8 +24,8 @@ pub(super) async fn apply(
 
     let mut members: BTreeMap<IncidentId, Option<GroupId>> =
         changes.removed_from_group.iter().map(|id| (*id, None)).collect();
-    for entered in &changes.memberships {
-        members.extend(entered.incidents.iter().map(|id| (*id, Some(entered.group))));
+    for membership in &changes.memberships {
+        members.extend(membership.incidents.iter().map(|id| (*id, Some(membership.group))));
     }
     groups::set_members(tx, organisation_id, members).await?;
 
@@ -42,7 +42,7 @@ pub(super) async fn apply(
 }
 
 /// Enqueues a delivery for each recipient of each message, and returns the number enqueued.
-pub(super) async fn deliver(
+pub(super) async fn enqueue_deliveries(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     mut messages: Vec<AlertMessage>,
@@ -57,14 +57,14 @@ pub(super) async fn deliver(
         .into_iter()
         .map(|channel| (channel.id, (channel.config.recipients(), channel)))
         .collect();
-    let routers = Routers::load(tx, organisation_id, &messages, now).await?;
-    messages.iter_mut().for_each(|message| routers.name_in(&mut message.notice));
+    let traces = IncidentTraces::load(tx, organisation_id, &messages, now).await?;
+    messages.iter_mut().for_each(|message| traces.annotate(&mut message.notice));
 
-    let (mut to_people, mut to_programs) = (Vec::new(), Vec::new());
+    let (mut to_users, mut to_integrations) = (Vec::new(), Vec::new());
     for AlertMessage { channel_id, notice, .. } in &messages {
         let Some((recipients, channel)) = channels.get(channel_id) else { continue };
-        let of = if channel.kind().info().is_human_facing { &mut to_people } else { &mut to_programs };
-        of.extend(recipients.iter().map(|recipient| NewDelivery {
+        let queue = if channel.kind().info().is_human_facing { &mut to_users } else { &mut to_integrations };
+        queue.extend(recipients.iter().map(|recipient| NewDelivery {
             organisation_id,
             id: clock::new_id(),
             channel_id: *channel_id,
@@ -74,35 +74,35 @@ pub(super) async fn deliver(
         }));
     }
 
-    Ok(deliveries::insert_all(tx, &to_programs).await? + paced(tx, &to_people, &messages).await?)
+    Ok(deliveries::insert_all(tx, &to_integrations).await? + enqueue_rate_limited(tx, &to_users, &messages).await?)
 }
 
 /// Enqueues deliveries to human recipients, who receive a digest instead of a flood of messages.
-async fn paced(
+async fn enqueue_rate_limited(
     tx: &mut Tx,
-    new: &[NewDelivery<'_>],
+    new_deliveries: &[NewDelivery<'_>],
     messages: &[AlertMessage],
 ) -> Result<u64, StoreError> {
     let is_minor = |notice: &Notice| notice.severity != "critical";
     let mut counts: BTreeMap<ChannelId, (usize, usize)> = BTreeMap::new();
     for message in messages {
-        let (all, minor) = counts.entry(message.channel_id).or_default();
-        *all += 1; *minor += usize::from(is_minor(&message.notice));
+        let (total, minor) = counts.entry(message.channel_id).or_default();
+        *total += 1; *minor += usize::from(is_minor(&message.notice));
     }
 
-    let mut delivered = 0;
-    for delivery in new {
+    let mut enqueued = 0;
+    for delivery in new_deliveries {
         if deliveries::insert(tx, delivery).await? {
-            delivered += 1;
-            let (all, minor) = counts.get(&delivery.channel_id).copied().unwrap_or_default();
-            let is_step = delivery.notice.follow_up.as_ref().is_some_and(|it| it.step.is_some());
+            enqueued += 1;
+            let (total, minor) = counts.get(&delivery.channel_id).copied().unwrap_or_default();
+            let is_escalation = delivery.notice.follow_up.as_ref().is_some_and(|follow_up| follow_up.step.is_some());
             // Escalation steps bypass the digest unless there are too many messages, because each
             // is due now and needs its own acknowledgement link.
-            if !is_step || all > MAX_IMMEDIATE_MESSAGES {
+            if !is_escalation || total > MAX_IMMEDIATE_MESSAGES {
                 deliveries::throttle(tx, delivery, if is_minor(delivery.notice) { minor } else { 1 })
                     .await?;
             }
         }
     }
-    Ok(delivered)
+    Ok(enqueued)
 }

@@ -4,7 +4,7 @@
 //! don't affect decisions about other incidents, so only some of them are loaded.
 
 use crate::limits::{
-    CORRELATED_BYSTANDERS, CORRELATED_INCIDENTS, CORRELATED_INTENTS, CORRELATED_MINOR_INTENTS,
+    MAX_CONTEXT_ROWS, MAX_CORRELATED_INCIDENTS, MAX_CORRELATED_INTENTS, MAX_NON_URGENT_INTENTS,
 };
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::paging::{MonitorFacts, RECENT_WARNING_WINDOW};
@@ -15,62 +15,62 @@ use hyperverge_control_store::{StoreError, Tx, groups, monitors};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Loads the pending notification intents that are relevant at `now`.
-pub(super) async fn intents(
+pub(super) async fn load_intents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<Vec<PendingIntentRow>, StoreError> {
-    let next = intents::list_pending(tx, organisation_id, CORRELATED_BYSTANDERS).await?;
-    if (next.len() as i64) < CORRELATED_BYSTANDERS {
-        return Ok(next);
+    let pending = intents::list_pending(tx, organisation_id, MAX_CONTEXT_ROWS).await?;
+    if (pending.len() as i64) < MAX_CONTEXT_ROWS {
+        return Ok(pending);
     }
 
     // A group must not close while a member's resolution is still pending, so load those intents if
     // any group could close.
-    let may_end = !groups::list_ready_to_close(tx, organisation_id, 1).await?.is_empty();
-    let limits = IntentLimits { urgent: CORRELATED_INTENTS, non_urgent: CORRELATED_MINOR_INTENTS };
-    intents::load_next_batch(tx, organisation_id, may_end, now, limits).await
+    let may_close_group = !groups::list_ready_to_close(tx, organisation_id, 1).await?.is_empty();
+    let limits = IntentLimits { urgent: MAX_CORRELATED_INTENTS, non_urgent: MAX_NON_URGENT_INTENTS };
+    intents::load_next_batch(tx, organisation_id, may_close_group, now, limits).await
 }
 
 /// Loads the `pending` incidents, plus the open incidents that could affect their notifications.
-pub(super) async fn incidents(
+pub(super) async fn load_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    waiting: &BTreeSet<IncidentId>,
+    pending: &BTreeSet<IncidentId>,
     now: Timestamp,
 ) -> Result<Vec<Incident>, StoreError> {
-    let recent = now - RECENT_WARNING_WINDOW;
-    let mut found =
-        incidents::list_failing(tx, organisation_id, recent, CORRELATED_BYSTANDERS).await?;
+    let recent_since = now - RECENT_WARNING_WINDOW;
+    let mut loaded =
+        incidents::list_failing(tx, organisation_id, recent_since, MAX_CONTEXT_ROWS).await?;
 
-    let mut more = waiting.clone();
-    if found.len() as i64 == CORRELATED_BYSTANDERS {
-        more.extend(
-            incidents::list_grouping_candidates(tx, organisation_id, recent, CORRELATED_INCIDENTS).await?,
+    let mut missing_ids = pending.clone();
+    if loaded.len() as i64 == MAX_CONTEXT_ROWS {
+        missing_ids.extend(
+            incidents::list_grouping_candidates(tx, organisation_id, recent_since, MAX_CORRELATED_INCIDENTS).await?,
         );
     }
-    for known in &found {
-        more.remove(&known.id);
+    for incident in &loaded {
+        missing_ids.remove(&incident.id);
     }
 
-    found.extend(incidents::get_many(tx, organisation_id, more.into_iter().collect()).await?);
-    Ok(found)
+    loaded.extend(incidents::get_many(tx, organisation_id, missing_ids.into_iter().collect()).await?);
+    Ok(loaded)
 }
 
 /// Loads the outages of the monitors' dependencies, skipping dependencies that are already in
 /// `loaded`.
-pub(super) async fn of_parents(
+pub(super) async fn load_parent_outages(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    known: &BTreeMap<MonitorId, MonitorFacts>,
+    loaded: &BTreeMap<MonitorId, MonitorFacts>,
 ) -> Result<Vec<Incident>, StoreError> {
     let names: BTreeSet<String> =
-        known.values().flat_map(|monitor| monitor.spec.depends_on.clone()).collect();
+        loaded.values().flat_map(|monitor| monitor.spec.depends_on.clone()).collect();
     if names.is_empty() {
         return Ok(Vec::new());
     }
 
     let ids = monitors::ids_by_name(tx, organisation_id, names.into_iter().collect()).await?;
-    let missing: Vec<MonitorId> = ids.into_values().filter(|id| !known.contains_key(id)).collect();
+    let missing: Vec<MonitorId> = ids.into_values().filter(|id| !loaded.contains_key(id)).collect();
     incidents::list_open_outages(tx, organisation_id, &missing).await
 }

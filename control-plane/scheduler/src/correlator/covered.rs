@@ -8,26 +8,26 @@ use std::collections::BTreeSet;
 
 /// Returns the `pending` incidents that resolved without notifying anyone and were suppressed for
 /// their whole duration.
-pub(super) async fn covered(
+pub(super) async fn find_fully_suppressed(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    waiting: &[&Incident],
+    pending: &[&Incident],
 ) -> Result<BTreeSet<IncidentId>, StoreError> {
-    let unnotified = waiting.iter().filter(|one| !one.paged);
-    let over: Vec<_> = unnotified
-        .filter_map(|one| Some((one.id, one.monitor_id()?, one.started_at..one.ended_at()?)))
+    let unnotified = pending.iter().filter(|incident| !incident.paged);
+    let resolved: Vec<_> = unnotified
+        .filter_map(|incident| Some((incident.id, incident.monitor_id()?, incident.started_at..incident.ended_at()?)))
         .collect();
-    let spans = over.iter().map(|(.., span)| span.clone());
-    let Some(all) = spans.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
+    let spans = resolved.iter().map(|(.., span)| span.clone());
+    let Some(overall_span) = spans.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
         return Ok(BTreeSet::new());
     };
 
-    let monitors: BTreeSet<MonitorId> = over.iter().map(|(_, monitor_id, _)| *monitor_id).collect();
+    let monitors: BTreeSet<MonitorId> = resolved.iter().map(|(_, monitor_id, _)| *monitor_id).collect();
     let monitors = monitors.into_iter().collect();
-    let times = suppressions::suppressed_periods(tx, organisation_id, monitors, &all).await?;
-    let covered = over.iter().filter(|(_, monitor_id, span)| {
-        let mut times = times.get(monitor_id).into_iter().flatten();
-        times.any(|time| time.start <= span.start && span.end <= time.end)
+    let windows = suppressions::suppressed_periods(tx, organisation_id, monitors, &overall_span).await?;
+    let suppressed = resolved.iter().filter(|(_, monitor_id, span)| {
+        let mut monitor_windows = windows.get(monitor_id).into_iter().flatten();
+        monitor_windows.any(|window| window.start <= span.start && span.end <= window.end)
     });
-    Ok(covered.map(|(id, ..)| *id).collect())
+    Ok(suppressed.map(|(id, ..)| *id).collect())
 }

@@ -22,17 +22,17 @@ pub(super) struct LazyFleet(Option<SampledFleet>);
 impl LazyFleet {
     /// Returns `true` if the loaded snapshot covers only a sample of the monitors.
     pub(super) fn is_sample(&self) -> bool {
-        self.0.as_ref().is_some_and(|seen| seen.sample.weight > 1)
+        self.0.as_ref().is_some_and(|sampled| sampled.sample.weight > 1)
     }
 
-    pub(super) async fn get(
+    pub(super) async fn get_or_load(
         &mut self,
         tx: &mut Tx,
         organisation_id: OrganisationId,
         now: Timestamp,
     ) -> Result<&mut SampledFleet, StoreError> {
-        if let Some(known) = self.0.take() {
-            return Ok(self.0.insert(known));
+        if let Some(cached) = self.0.take() {
+            return Ok(self.0.insert(cached));
         }
 
         let sample = samples::draw(tx, organisation_id, now).await?;
@@ -40,20 +40,20 @@ impl LazyFleet {
         if sample.weight > 1 {
             ids.extend(samples::draw_targeted(tx, organisation_id, now).await?);
         }
-        let fleet = read(tx, organisation_id, ids).await?;
+        let fleet = load_snapshot(tx, organisation_id, ids).await?;
         Ok(self.0.insert(SampledFleet { sample, fleet }))
     }
 }
 
 /// Loads all regions, and the given monitors with their states.
-pub(super) async fn read(
+pub(super) async fn load_snapshot(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitor_ids: Vec<MonitorId>,
 ) -> Result<FleetSnapshot, StoreError> {
     let regions = assignments::list_active_regions(tx, organisation_id).await?;
     Ok(FleetSnapshot {
-        private_regions: regions.iter().filter(|it| it.is_private).map(|it| it.id).collect(),
+        private_regions: regions.iter().filter(|region| region.is_private).map(|region| region.id).collect(),
         regions: regions.into_iter().map(|region| (region.id, region.name)).collect(),
         assignments: sightings::load_agent_regions(tx, organisation_id, monitor_ids.clone()).await?,
         monitors: monitors::load_enabled(tx, organisation_id, monitor_ids).await?,

@@ -6,9 +6,9 @@
 //! A lease is taken only in a very large outage, where every replica would otherwise load all the
 //! incidents.
 
-use super::alerts::{self, Request};
+use super::alerts::{self, ReconcileScope};
 use super::large_groups;
-use crate::limits::{HUGE_OUTAGE_THRESHOLD, MARKS_IN_ROUND};
+use crate::limits::{HUGE_OUTAGE_THRESHOLD, MAX_FOLLOW_UPS_PER_RUN};
 use crate::table::FOLLOW_UPS;
 use hyperverge_control_core::ids::{IncidentId, OrganisationId};
 use hyperverge_control_services::shared::Shared;
@@ -18,37 +18,37 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Processes the due marks of every organisation, continuing if reconciliation fails for one of
 /// them.
-pub async fn round(shared: &Shared) -> Result<(), StoreError> {
-    let mut due = marked(shared).await?;
-    let all = due.iter().filter(|(_, incidents)| incidents.contains(&IncidentId::nil()));
-    let all: Vec<OrganisationId> = all.map(|(organisation_id, _)| *organisation_id).collect();
-    for organisation_id in &all {
+pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
+    let mut due = load_due_marks(shared).await?;
+    let fully_marked = due.iter().filter(|(_, incidents)| incidents.contains(&IncidentId::nil()));
+    let fully_marked: Vec<OrganisationId> = fully_marked.map(|(organisation_id, _)| *organisation_id).collect();
+    for organisation_id in &fully_marked {
         let mut tx = shared.store.begin().await?;
         marks::expand_wildcards(&mut tx, *organisation_id).await?;
         tx.commit().await?;
     }
-    if !all.is_empty() {
-        due = marked(shared).await?;
+    if !fully_marked.is_empty() {
+        due = load_due_marks(shared).await?;
     }
 
-    let mut failed = Ok(());
+    let mut result = Ok(());
     for (organisation_id, mut incidents) in due {
         incidents.remove(&IncidentId::nil());
-        let members = members(shared, organisation_id, &incidents).await?;
-        while !incidents.is_empty() && has_turn(shared, organisation_id).await? {
-            let some = large_groups::take_some(&mut incidents, &members);
-            match settle(shared, organisation_id, some).await {
-                Ok(read) => incidents.retain(|id| !read.contains(id)),
-                Err(error) => failed = Err(error),
+        let group_sizes = load_group_sizes(shared, organisation_id, &incidents).await?;
+        while !incidents.is_empty() && acquire_lease_if_needed(shared, organisation_id).await? {
+            let batch = large_groups::take_batch(&mut incidents, &group_sizes);
+            match reconcile_batch(shared, organisation_id, batch).await {
+                Ok(handled) => incidents.retain(|id| !handled.contains(id)),
+                Err(error) => result = Err(error),
             }
         }
     }
-    failed
+    result
 }
 
 /// Returns the size of each incident's group, or an empty map if there are too few incidents to
 /// split into batches.
-async fn members(
+async fn load_group_sizes(
     shared: &Shared,
     organisation_id: OrganisationId,
     incidents: &BTreeSet<IncidentId>,
@@ -60,7 +60,7 @@ async fn members(
     groups::sizes_by_incident(&mut tx, organisation_id, incidents.iter().copied().collect()).await
 }
 
-async fn has_turn(shared: &Shared, organisation_id: OrganisationId) -> Result<bool, StoreError> {
+async fn acquire_lease_if_needed(shared: &Shared, organisation_id: OrganisationId) -> Result<bool, StoreError> {
     let mut tx = shared.store.read().await?;
     if !states::has_more_streaks_than(&mut tx, organisation_id, HUGE_OUTAGE_THRESHOLD).await? {
         return Ok(true);
@@ -68,50 +68,50 @@ async fn has_turn(shared: &Shared, organisation_id: OrganisationId) -> Result<bo
     drop(tx);
 
     let mut tx = shared.store.begin().await?;
-    let lease = FOLLOW_UPS.lease_of(&mut tx, organisation_id, shared.instance_id).await?;
+    let lease = FOLLOW_UPS.acquire_organisation_lease(&mut tx, organisation_id, shared.instance_id).await?;
     tx.commit().await?;
     Ok(lease.is_some())
 }
 
-async fn marked(
+async fn load_due_marks(
     shared: &Shared,
 ) -> Result<BTreeMap<OrganisationId, BTreeSet<IncidentId>>, StoreError> {
     let mut tx = shared.store.read().await?;
     let (now, mut due) = (tx.now().await?, BTreeMap::<_, BTreeSet<_>>::new());
-    for (organisation_id, incident_id) in marks::list_due(&mut tx, now, MARKS_IN_ROUND).await? {
+    for (organisation_id, incident_id) in marks::list_due(&mut tx, now, MAX_FOLLOW_UPS_PER_RUN).await? {
         due.entry(organisation_id).or_default().insert(incident_id);
     }
     Ok(due)
 }
 
 /// Reconciles the alerts for a batch of incidents, and returns the incidents that were handled.
-async fn settle(
+async fn reconcile_batch(
     shared: &Shared,
     organisation_id: OrganisationId,
     incidents: Vec<IncidentId>,
 ) -> Result<BTreeSet<IncidentId>, StoreError> {
     let settings = shared.settings();
     let request =
-        Request { incidents, public_url: &settings.server.public_url, ..Request::default() };
+        ReconcileScope { incidents, public_url: &settings.server.public_url, ..ReconcileScope::default() };
 
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let compared = alerts::read(&mut tx, organisation_id, request.clone(), now).await?;
+    let plan = alerts::plan_alerts(&mut tx, organisation_id, request.clone(), now).await?;
     drop(tx);
 
-    let (answered, mut tx) = (compared.answered(), shared.store.begin().await?);
-    compared.lock_monitors(&mut tx, organisation_id).await?;
-    let delivered = match compared.write(&mut tx, organisation_id, now).await? {
-        Some(delivered) => delivered,
+    let (handled, mut tx) = (plan.handled_incidents(), shared.store.begin().await?);
+    plan.lock_monitors(&mut tx, organisation_id).await?;
+    let enqueued = match plan.try_apply(&mut tx, organisation_id, now).await? {
+        Some(enqueued) => enqueued,
         None => {
             let now = tx.now().await?;
-            alerts::settle(&mut tx, organisation_id, request, now).await?
+            alerts::reconcile(&mut tx, organisation_id, request, now).await?
         }
     };
     tx.commit().await?;
 
-    if delivered > 0 {
+    if enqueued > 0 {
         shared.wake.delivery.notify_one();
     }
-    Ok(answered)
+    Ok(handled)
 }

@@ -1,7 +1,7 @@
 //! Limits the number of group members reconciled per transaction, since reconciling an incident
 //! loads its whole group.
 
-use crate::limits::{COMPARED_MEMBERS, FOLLOWED_MEMBERS, MARKS_AT_ONCE};
+use crate::limits::{MAX_INLINE_GROUP_MEMBERS, MAX_FOLLOW_UP_MEMBERS, FOLLOW_UP_BATCH_SIZE};
 use hyperverge_control_core::ids::{GroupId, IncidentId, OrganisationId};
 use hyperverge_control_core::paging::{ReconcileRequest, PagingChanges};
 use hyperverge_control_core::time::Timestamp;
@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Defers large groups, and small groups beyond the limit, to the `follow_ups` task, which reads
 /// without holding locks. Returns the incidents to reconcile now.
-pub(super) async fn mark(
+pub(super) async fn defer_large_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     changes: &PagingChanges,
@@ -23,39 +23,39 @@ pub(super) async fn mark(
         false => groups::load_sizes(tx, organisation_id, ids).await?,
     };
 
-    let (mut large, mut others, mut compared) = (Vec::new(), Vec::new(), 0);
+    let (mut deferred, mut immediate, mut member_count) = (Vec::new(), Vec::new(), 0);
     for (group, incidents) in &changes.to_reconcile {
         let members = group.and_then(|id| sizes.get(&id)).map_or(0, |size| size.members);
         // New groups are sized on their own, so that other groups don't delay a small group's first
         // notification.
         let is_new = group.is_none_or(|id| changes.new_groups.values().any(|formed| formed.id == id));
-        let together = if is_new { members } else { compared + members };
-        if together > COMPARED_MEMBERS && let Some(id) = incidents.first() {
-large.push(ReconcileRequest { incident_id: *id, due_at: Timestamp::UNIX_EPOCH, announced_since: Some(now) });
+        let total = if is_new { members } else { member_count + members };
+        if total > MAX_INLINE_GROUP_MEMBERS && let Some(id) = incidents.first() {
+deferred.push(ReconcileRequest { incident_id: *id, due_at: Timestamp::UNIX_EPOCH, announced_since: Some(now) });
 } else {
-                compared += if is_new { 0 } else { members };
-                others.extend(incidents);
+                member_count += if is_new { 0 } else { members };
+                immediate.extend(incidents);
             }
     }
 
-    marks::insert(tx, organisation_id, &large).await?;
-    Ok(others)
+    marks::insert(tx, organisation_id, &deferred).await?;
+    Ok(immediate)
 }
 
 /// Removes the incidents for the next `follow_ups` transaction from `marked`, always taking at
 /// least one.
 ///
 /// `group_sizes` maps each incident to the size of its group.
-pub(super) fn take_some(marked: &mut BTreeSet<IncidentId>, members: &BTreeMap<IncidentId, u32>) -> Vec<IncidentId> {
-    let (mut taken, mut together) = (Vec::new(), 0);
-    while taken.len() < MARKS_AT_ONCE
-        && together < FOLLOWED_MEMBERS
+pub(super) fn take_batch(marked: &mut BTreeSet<IncidentId>, group_sizes: &BTreeMap<IncidentId, u32>) -> Vec<IncidentId> {
+    let (mut batch, mut member_count) = (Vec::new(), 0);
+    while batch.len() < FOLLOW_UP_BATCH_SIZE
+        && member_count < MAX_FOLLOW_UP_MEMBERS
         && let Some(id) = marked.pop_first()
     {
-        together += members.get(&id).copied().unwrap_or(1);
-        taken.push(id);
+        member_count += group_sizes.get(&id).copied().unwrap_or(1);
+        batch.push(id);
     }
-    taken
+    batch
 }
 
 #[cfg(test)]
@@ -63,11 +63,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_groups_are_compared_apart_and_single_incidents_together() {
+    fn batches_are_limited_by_group_size_and_incident_count() {
         let mut marked: BTreeSet<IncidentId> = (0..300).map(IncidentId::from_u128).collect();
-        let sizes = [3 * FOLLOWED_MEMBERS, FOLLOWED_MEMBERS / 2, FOLLOWED_MEMBERS / 2];
-        let members = marked.iter().copied().zip(sizes).collect();
-        let counts = [(); 4].map(|()| take_some(&mut marked, &members).len());
-        assert_eq!(counts, [1, 2, MARKS_AT_ONCE, 297 - MARKS_AT_ONCE]);
+        let sizes = [3 * MAX_FOLLOW_UP_MEMBERS, MAX_FOLLOW_UP_MEMBERS / 2, MAX_FOLLOW_UP_MEMBERS / 2];
+        let group_sizes = marked.iter().copied().zip(sizes).collect();
+        let counts = [(); 4].map(|()| take_batch(&mut marked, &group_sizes).len());
+        assert_eq!(counts, [1, 2, FOLLOW_UP_BATCH_SIZE, 297 - FOLLOW_UP_BATCH_SIZE]);
     }
 }

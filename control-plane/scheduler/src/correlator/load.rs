@@ -1,6 +1,6 @@
 //! Loads the pending notifications and failing monitors into a snapshot for planning.
 
-use super::covered::covered;
+use super::covered::find_fully_suppressed;
 use super::fleet::LazyFleet;
 use super::{candidates, offline};
 use crate::limits;
@@ -23,60 +23,60 @@ use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum age of a result whose IP address or certificate is used for grouping.
-pub(super) const RESULTS_MS: TimeDelta = TimeDelta::from_mins(15);
+pub(super) const MAX_RESULT_AGE: TimeDelta = TimeDelta::from_mins(15);
 
 /// Loads the snapshot without taking any locks.
-pub(super) async fn load(
+pub(super) async fn load_snapshot(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    seen: &mut LazyFleet,
+    lazy_fleet: &mut LazyFleet,
     now: Timestamp,
 ) -> Result<PagingSnapshot, StoreError> {
-    let waiting = candidates::intents(tx, organisation_id, now).await?;
-    let waits: BTreeSet<IncidentId> = waiting.iter().map(|one| one.intent.incident_id).collect();
-    let all = candidates::incidents(tx, organisation_id, &waits, now).await?;
+    let pending_intents = candidates::load_intents(tx, organisation_id, now).await?;
+    let pending_ids: BTreeSet<IncidentId> = pending_intents.iter().map(|entry| entry.intent.incident_id).collect();
+    let loaded = candidates::load_incidents(tx, organisation_id, &pending_ids, now).await?;
     let mut incidents: BTreeMap<IncidentId, Incident> =
-        all.into_iter().map(|one| (one.id, one)).collect();
+        loaded.into_iter().map(|incident| (incident.id, incident)).collect();
 
-    let groups = open_groups(tx, organisation_id, &incidents).await?;
+    let groups = load_open_groups(tx, organisation_id, &incidents).await?;
     let leads = groups.values().map(|(group, _)| group.lead_incident_id);
     let leads = leads.filter(|lead| !incidents.contains_key(lead)).collect();
     let leads = incidents::get_many(tx, organisation_id, leads).await?;
-    incidents.extend(leads.into_iter().map(|one| (one.id, one)));
+    incidents.extend(leads.into_iter().map(|incident| (incident.id, incident)));
 
-    let speaking = incidents.values().filter(|one| waits.contains(&one.id));
-    let speaking: Vec<MonitorId> = speaking.filter_map(Incident::monitor_id).collect();
-    let monitors = monitors(tx, organisation_id, &incidents, (&speaking, waits.is_empty()), now);
+    let pending = incidents.values().filter(|incident| pending_ids.contains(&incident.id));
+    let pending_monitors: Vec<MonitorId> = pending.filter_map(Incident::monitor_id).collect();
+    let monitors = load_monitors(tx, organisation_id, &incidents, (&pending_monitors, pending_ids.is_empty()), now);
     let mut monitors = monitors.await?;
 
     loop {
-        let parents = candidates::of_parents(tx, organisation_id, &monitors).await?.into_iter();
-        let parents = parents.filter(|one| !incidents.contains_key(&one.id));
-        let parents: BTreeMap<IncidentId, Incident> = parents.map(|one| (one.id, one)).collect();
+        let parents = candidates::load_parent_outages(tx, organisation_id, &monitors).await?.into_iter();
+        let parents = parents.filter(|incident| !incidents.contains_key(&incident.id));
+        let parents: BTreeMap<IncidentId, Incident> = parents.map(|incident| (incident.id, incident)).collect();
         if parents.is_empty() {
             break;
         }
-        monitors.extend(self::monitors(tx, organisation_id, &parents, (&[], false), now).await?);
+        monitors.extend(self::load_monitors(tx, organisation_id, &parents, (&[], false), now).await?);
         incidents.extend(parents);
     }
 
-    let named = monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
-    let named = named.collect();
-    let receptions = receptions(tx, organisation_id, &incidents, &named).await?;
-    let waiting_now: Vec<&Incident> =
-        incidents.values().filter(|one| waits.contains(&one.id)).collect();
+    let parent_names = monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
+    let parent_names = parent_names.collect();
+    let delivery_states = load_delivery_states(tx, organisation_id, &incidents, &parent_names).await?;
+    let pending_incidents: Vec<&Incident> =
+        incidents.values().filter(|incident| pending_ids.contains(&incident.id)).collect();
     Ok(PagingSnapshot {
-        region_last_healthy_at: offline::regions_healthy(tx, organisation_id, &waiting_now, seen, now)
+        region_last_healthy_at: offline::last_success_by_region(tx, organisation_id, &pending_incidents, lazy_fleet, now)
             .await?,
-        offline_regions: offline::silent_regions(tx, organisation_id, &waiting_now).await?,
-        affected: load_affected_monitors(tx, organisation_id, &waiting_now).await?,
-        fully_suppressed: covered(tx, organisation_id, &waiting_now).await?,
+        offline_regions: offline::load_offline_regions(tx, organisation_id, &pending_incidents).await?,
+        affected: load_affected_monitors(tx, organisation_id, &pending_incidents).await?,
+        fully_suppressed: find_fully_suppressed(tx, organisation_id, &pending_incidents).await?,
         upgraded_at: upgrades::applied_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
-        parents: parents(tx, organisation_id, named, now).await?,
-        delivery_statuses: receptions,
+        parents: load_parents(tx, organisation_id, parent_names, now).await?,
+        delivery_statuses: delivery_states,
         objectives: objectives::specs_for_incidents(tx, organisation_id, &incidents).await?,
         suppressions: suppressions::list_active(tx, organisation_id, now).await?,
-        intents: waiting.into_iter().map(waiting_intent).collect(),
+        intents: pending_intents.into_iter().map(to_pending_intent).collect(),
         incidents,
         monitors,
         groups,
@@ -84,105 +84,105 @@ pub(super) async fn load(
 }
 
 /// Returns the delivery state of the outage alerts for the named monitors, keyed by incident ID.
-async fn receptions(
+async fn load_delivery_states(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
     names: &BTreeSet<String>,
 ) -> Result<BTreeMap<IncidentId, AlertDeliveryStatus>, StoreError> {
-    let outages = incidents.values().filter(|it| it.paged && names.contains(&it.subject_name));
+    let outages = incidents.values().filter(|incident| incident.paged && names.contains(&incident.subject_name));
     let outages: Vec<&Incident> = outages.collect();
-    let found =
-        alerts::load_delivery_statuses(tx, organisation_id, outages.iter().map(|it| it.id).collect()).await?;
+    let by_incident =
+        alerts::load_delivery_statuses(tx, organisation_id, outages.iter().map(|incident| incident.id).collect()).await?;
 
-    let best = |incident: &&Incident| {
-        let best = found.get(&incident.id).and_then(|channels| channels.values().max());
+    let best_state = |incident: &&Incident| {
+        let best = by_incident.get(&incident.id).and_then(|channels| channels.values().max());
         // A grouped incident may have no alerts yet, because large groups are reconciled later.
-        let none = if incident.group_id.is_some() { AlertDeliveryStatus::Pending } else { AlertDeliveryStatus::Failed };
-        (incident.id, best.copied().unwrap_or(none))
+        let fallback = if incident.group_id.is_some() { AlertDeliveryStatus::Pending } else { AlertDeliveryStatus::Failed };
+        (incident.id, best.copied().unwrap_or(fallback))
     };
-    Ok(outages.iter().map(best).collect())
+    Ok(outages.iter().map(best_state).collect())
 }
 
-pub(super) fn waiting_intent(
+pub(super) fn to_pending_intent(
     StoredIntent { intent, suppression_reason }: StoredIntent,
 ) -> QueuedIntent {
-    let waiting = PendingIntent {
+    let pending = PendingIntent {
         event_number: intent.event_number,
         kind: intent.kind,
         due_at: intent.due_at,
         is_low_priority: intent.quiet,
     };
-    QueuedIntent { incident_id: intent.incident_id, pending: waiting, suppression_reason }
+    QueuedIntent { incident_id: intent.incident_id, pending, suppression_reason }
 }
 
 /// Loads the relevant open groups: groups that contain `incidents`, recent groups that other
 /// incidents may join, and groups whose incidents have all resolved.
-async fn open_groups(
+async fn load_open_groups(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
 ) -> Result<BTreeMap<GroupId, (StoredGroup, u32)>, StoreError> {
-    let named: BTreeSet<GroupId> = incidents.values().filter_map(|one| one.group_id).collect();
-    let limit = limits::CORRELATED_GROUPS;
-    let mut all = groups::list_open(tx, organisation_id, limit).await?;
-    all.extend(groups::list_ready_to_close(tx, organisation_id, limit).await?);
-    if !named.is_empty() {
-        let named = groups::get_many(tx, organisation_id, named.into_iter().collect()).await?;
-        all.extend(named.into_iter().filter(|group| group.resolved_at.is_none()));
+    let group_ids: BTreeSet<GroupId> = incidents.values().filter_map(|incident| incident.group_id).collect();
+    let limit = limits::MAX_CORRELATED_GROUPS;
+    let mut loaded = groups::list_open(tx, organisation_id, limit).await?;
+    loaded.extend(groups::list_ready_to_close(tx, organisation_id, limit).await?);
+    if !group_ids.is_empty() {
+        let referenced = groups::get_many(tx, organisation_id, group_ids.into_iter().collect()).await?;
+        loaded.extend(referenced.into_iter().filter(|group| group.resolved_at.is_none()));
     }
 
     let groups: BTreeMap<GroupId, StoredGroup> =
-        all.into_iter().map(|group| (group.id, group)).collect();
+        loaded.into_iter().map(|group| (group.id, group)).collect();
     if groups.is_empty() {
         return Ok(BTreeMap::new());
     }
 
     let sizes = groups::load_sizes(tx, organisation_id, groups.keys().copied().collect()).await?;
-    let known = groups.into_iter().map(|(id, group)| {
+    let with_counts = groups.into_iter().map(|(id, group)| {
         let size = sizes.get(&id).copied().unwrap_or_default();
         let unresolved = if group.quiet { size.failing } else { size.outages };
         (id, (group, unresolved))
     });
-    Ok(known.collect())
+    Ok(with_counts.collect())
 }
 
 /// Loads the incidents' monitors. If any notification is pending, also loads the IP addresses and
 /// certificates used for grouping.
-pub(super) async fn monitors(
+pub(super) async fn load_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
-    (speaking, nothing_waits): (&[MonitorId], bool),
+    (pending_monitors, nothing_pending): (&[MonitorId], bool),
     now: Timestamp,
 ) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
-    let mut found = load_monitor_facts(tx, organisation_id, incidents, speaking, now).await?;
-    if !nothing_waits {
-        let (ids, since_us) = (found.keys().copied().collect(), (now - RESULTS_MS).to_micros());
+    let mut facts_by_id = load_monitor_facts(tx, organisation_id, incidents, pending_monitors, now).await?;
+    if !nothing_pending {
+        let (ids, since_us) = (facts_by_id.keys().copied().collect(), (now - MAX_RESULT_AGE).to_micros());
         let mut addresses = sightings::latest_addresses(tx, organisation_id, ids, since_us).await?;
-        let mut certificates = fingerprints(tx, organisation_id, incidents, since_us).await?;
-        for (id, facts) in &mut found {
+        let mut certificates = load_cert_fingerprints(tx, organisation_id, incidents, since_us).await?;
+        for (id, facts) in &mut facts_by_id {
             facts.addresses = addresses.remove(id).unwrap_or_default();
             facts.certificate = certificates.remove(id);
         }
     }
-    Ok(found)
+    Ok(facts_by_id)
 }
 
 /// Loads the certificate fingerprint for each monitor with a certificate-related failure.
-async fn fingerprints(
+async fn load_cert_fingerprints(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incidents: &BTreeMap<IncidentId, Incident>,
-    since_us: TimestampMicros,
+    since: TimestampMicros,
 ) -> Result<BTreeMap<MonitorId, String>, StoreError> {
-    let about_one = incidents.values().filter(|incident| is_certificate_related(incident));
-    let ids: Vec<MonitorId> = about_one.filter_map(Incident::monitor_id).collect();
+    let cert_incidents = incidents.values().filter(|incident| is_certificate_related(incident));
+    let ids: Vec<MonitorId> = cert_incidents.filter_map(Incident::monitor_id).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
 
-    let details = sightings::latest_details(tx, organisation_id, ids, since_us).await?;
+    let details = sightings::latest_details(tx, organisation_id, ids, since).await?;
     let fingerprint = |(monitor_id, bytes): (MonitorId, Vec<u8>)| {
         let tls = wire::Details::decode(bytes.as_slice()).ok()?.tls?;
         (!tls.fingerprint.is_empty()).then(|| (monitor_id, hex::encode(&tls.fingerprint)))
@@ -191,24 +191,24 @@ async fn fingerprints(
 }
 
 /// Loads the state of the named parent monitors, which other monitors depend on.
-async fn parents(
+async fn load_parents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    named: BTreeSet<String>,
+    names: BTreeSet<String>,
     now: Timestamp,
 ) -> Result<BTreeMap<String, ParentFacts>, StoreError> {
-    if named.is_empty() {
+    if names.is_empty() {
         return Ok(BTreeMap::new());
     }
 
-    let by_name = monitors::ids_by_name(tx, organisation_id, named.into_iter().collect()).await?;
+    let by_name = monitors::ids_by_name(tx, organisation_id, names.into_iter().collect()).await?;
     let ids: Vec<MonitorId> = by_name.values().copied().collect();
     let states = states::load_verdicts(tx, organisation_id, ids.clone()).await?;
     let confirmations = confirmations::load_latest(tx, organisation_id, ids.clone(), now).await?;
-    let watched = states::load_monitors(tx, organisation_id, &ids).await?;
-    let seen: BTreeMap<MonitorId, Option<Timestamp>> =
-        watched.iter().map(|it| (it.monitor_id, it.last_healthy_at(now))).collect();
-    let downs = incidents::load_last_outages(tx, organisation_id, ids).await?;
+    let parent_monitors = states::load_monitors(tx, organisation_id, &ids).await?;
+    let last_healthy: BTreeMap<MonitorId, Option<Timestamp>> =
+        parent_monitors.iter().map(|monitor| (monitor.monitor_id, monitor.last_healthy_at(now))).collect();
+    let outages = incidents::load_last_outages(tx, organisation_id, ids).await?;
 
     let facts = by_name.into_iter().filter_map(|(name, id)| {
         let state = states.get(&id)?;
@@ -216,8 +216,8 @@ async fn parents(
             verdict: state.verdict,
             since: state.since,
             confirmation: confirmations.get(&id).map(|(_, last)| *last),
-            last_outage: downs.get(&id).copied(),
-            last_healthy_at: seen.get(&id).copied().flatten(),
+            last_outage: outages.get(&id).copied(),
+            last_healthy_at: last_healthy.get(&id).copied().flatten(),
         };
         Some((name, facts))
     });

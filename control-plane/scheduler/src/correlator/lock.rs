@@ -1,8 +1,8 @@
 //! Takes the locks for a plan after its snapshot has been read, so that ingest isn't blocked during
 //! the read.
 
-use super::covered::covered;
-use super::load::{monitors, waiting_intent};
+use super::covered::find_fully_suppressed;
+use super::load::{load_monitors, to_pending_intent};
 use hyperverge_control_core::ids::{IncidentId, MonitorId, OrganisationId};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{PagingSnapshot, QueuedIntent};
@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Incidents that have changed since the snapshot was read, with their current intents.
 #[derive(Debug, Default)]
-pub(super) struct Changed {
+pub(super) struct ChangedIncidents {
     pub(super) incidents: BTreeSet<IncidentId>,
     intents: Vec<QueuedIntent>,
 }
@@ -22,68 +22,68 @@ pub(super) struct Changed {
 ///
 /// The monitors of their groups' lead incidents are also locked, because notifications add events
 /// to the leads.
-pub(super) async fn lock(
+pub(super) async fn lock_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     snapshot: &PagingSnapshot,
-    wanted: impl Fn(&IncidentId) -> bool,
-) -> Result<Changed, StoreError> {
-    let read = by_incident(snapshot.intents.iter().filter(|it| wanted(&it.incident_id)));
-    let waiting = read.keys().filter_map(|id| snapshot.incidents.get(id));
-    let groups = waiting.clone().filter_map(|it| snapshot.groups.get(&it.group_id?));
+    is_included: impl Fn(&IncidentId) -> bool,
+) -> Result<ChangedIncidents, StoreError> {
+    let snapshot_intents = group_by_incident(snapshot.intents.iter().filter(|intent| is_included(&intent.incident_id)));
+    let pending = snapshot_intents.keys().filter_map(|id| snapshot.incidents.get(id));
+    let groups = pending.clone().filter_map(|incident| snapshot.groups.get(&incident.group_id?));
     let leads = groups.filter_map(|(group, _)| snapshot.incidents.get(&group.lead_incident_id));
-    let locked: BTreeSet<MonitorId> =
-        waiting.clone().chain(leads).filter_map(Incident::monitor_id).collect();
-    if locked.is_empty() {
-        return Ok(Changed::default());
+    let monitor_ids: BTreeSet<MonitorId> =
+        pending.clone().chain(leads).filter_map(Incident::monitor_id).collect();
+    if monitor_ids.is_empty() {
+        return Ok(ChangedIncidents::default());
     }
-    states::lock(tx, organisation_id, locked.into_iter().collect()).await?;
+    states::lock(tx, organisation_id, monitor_ids.into_iter().collect()).await?;
 
-    let waiting = waiting.filter(|it| it.monitor_id().is_some());
-    let ids: Vec<IncidentId> = waiting.clone().map(|it| it.id).collect();
+    let pending = pending.filter(|incident| incident.monitor_id().is_some());
+    let ids: Vec<IncidentId> = pending.clone().map(|incident| incident.id).collect();
     let versions = incidents::load_versions(tx, organisation_id, ids.clone()).await?;
     let intents = intents::list_pending_for_incidents(tx, organisation_id, ids).await?;
-    let mut intents: Vec<QueuedIntent> = intents.into_iter().map(waiting_intent).collect();
-    let present = by_incident(intents.iter());
+    let mut intents: Vec<QueuedIntent> = intents.into_iter().map(to_pending_intent).collect();
+    let current_intents = group_by_incident(intents.iter());
 
-    let has_changed = |it: &&Incident| {
-        versions.get(&it.id) != Some(&(it.last_event, it.started_at, it.recovered_at))
-            || present.get(&it.id) != read.get(&it.id)
+    let has_changed = |incident: &&Incident| {
+        versions.get(&incident.id) != Some(&(incident.last_event, incident.started_at, incident.recovered_at))
+            || current_intents.get(&incident.id) != snapshot_intents.get(&incident.id)
     };
-    let incidents: BTreeSet<IncidentId> = waiting.filter(has_changed).map(|it| it.id).collect();
-    intents.retain(|it| incidents.contains(&it.incident_id));
-    Ok(Changed { incidents, intents })
+    let incidents: BTreeSet<IncidentId> = pending.filter(has_changed).map(|incident| incident.id).collect();
+    intents.retain(|intent| incidents.contains(&intent.incident_id));
+    Ok(ChangedIncidents { incidents, intents })
 }
 
 /// Reloads the changed incidents into the snapshot.
-pub(super) async fn renew(
+pub(super) async fn refresh_snapshot(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     snapshot: &mut PagingSnapshot,
-    Changed { incidents: ids, intents }: Changed,
+    ChangedIncidents { incidents: ids, intents }: ChangedIncidents,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    snapshot.intents.retain(|it| !ids.contains(&it.incident_id));
+    snapshot.intents.retain(|intent| !ids.contains(&intent.incident_id));
     snapshot.intents.extend(intents);
     snapshot.incidents.retain(|id, _| !ids.contains(id));
     snapshot.fully_suppressed.retain(|id| !ids.contains(id));
 
-    let found = incidents::get_many(tx, organisation_id, ids.into_iter().collect()).await?;
-    snapshot.fully_suppressed.extend(covered(tx, organisation_id, &Vec::from_iter(&found)).await?);
-    let speaking: Vec<MonitorId> = found.iter().filter_map(Incident::monitor_id).collect();
-    let found = found.into_iter().map(|it| (it.id, it)).collect();
-    snapshot.monitors.extend(monitors(tx, organisation_id, &found, (&speaking, false), now).await?);
-    snapshot.incidents.extend(found);
+    let reloaded = incidents::get_many(tx, organisation_id, ids.into_iter().collect()).await?;
+    snapshot.fully_suppressed.extend(find_fully_suppressed(tx, organisation_id, &Vec::from_iter(&reloaded)).await?);
+    let pending_monitors: Vec<MonitorId> = reloaded.iter().filter_map(Incident::monitor_id).collect();
+    let reloaded = reloaded.into_iter().map(|incident| (incident.id, incident)).collect();
+    snapshot.monitors.extend(load_monitors(tx, organisation_id, &reloaded, (&pending_monitors, false), now).await?);
+    snapshot.incidents.extend(reloaded);
     Ok(())
 }
 
 /// Returns the event number and due time of each intent, grouped by incident ID.
-fn by_incident<'a>(
+fn group_by_incident<'a>(
     intents: impl Iterator<Item = &'a QueuedIntent>,
 ) -> BTreeMap<IncidentId, BTreeSet<(i64, Timestamp)>> {
-    let mut found: BTreeMap<IncidentId, BTreeSet<_>> = BTreeMap::new();
-    for QueuedIntent { incident_id, pending: waiting, .. } in intents {
-        found.entry(*incident_id).or_default().insert((waiting.event_number, waiting.due_at));
+    let mut grouped: BTreeMap<IncidentId, BTreeSet<_>> = BTreeMap::new();
+    for QueuedIntent { incident_id, pending, .. } in intents {
+        grouped.entry(*incident_id).or_default().insert((pending.event_number, pending.due_at));
     }
-    found
+    grouped
 }

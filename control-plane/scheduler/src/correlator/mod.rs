@@ -35,7 +35,7 @@ mod trust;
 
 use crate::limits;
 use crate::table::CORRELATOR;
-use crate::task::{Outcome, Process, Worker};
+use crate::task::{TaskResult, TaskContext, Worker};
 use async_trait::async_trait;
 use fleet::LazyFleet;
 use hyperverge_control_base::clock;
@@ -57,20 +57,20 @@ use std::time::Duration;
 ///
 /// The interval grows as long as the checks find nothing. Suspicious agents are always checked
 /// before a notification is sent.
-const COMPARE_EVERY_MS: (TimeDelta, TimeDelta) = (TimeDelta::from_secs(1), TimeDelta::from_secs(10));
+const TRUST_CHECK_BACKOFF_MS: (TimeDelta, TimeDelta) = (TimeDelta::from_secs(1), TimeDelta::from_secs(10));
 
 /// Maximum interval between trust checks in a large organisation, where each check samples a
 /// thousand monitors.
-const COMPARE_SAMPLE_EVERY_MS: TimeDelta = TimeDelta::from_secs(30);
+const SAMPLED_TRUST_CHECK_INTERVAL: TimeDelta = TimeDelta::from_secs(30);
 /// How long a trust check made before the write transaction remains valid.
-const FLEET_VALID_MS: TimeDelta = TimeDelta::from_secs(2);
+const TRUST_PRECHECK_TTL: TimeDelta = TimeDelta::from_secs(2);
 
 /// Correlator state that is kept in memory between rounds.
 #[derive(Debug)]
 pub struct Correlator {
     holder: ProcessId,
     /// The time and validity period of the last trust check, keyed by organisation ID.
-    compared: BTreeMap<OrganisationId, (Timestamp, TimeDelta)>,
+    last_trust_checks: BTreeMap<OrganisationId, (Timestamp, TimeDelta)>,
     /// Delay before the next round: the longest that any organisation requested.
     pause: Duration,
 }
@@ -78,18 +78,18 @@ pub struct Correlator {
 impl Correlator {
     /// Creates a correlator that holds its leases as `holder`.
     pub fn new(holder: ProcessId) -> Self {
-        Self { holder, compared: BTreeMap::new(), pause: Duration::ZERO }
+        Self { holder, last_trust_checks: BTreeMap::new(), pause: Duration::ZERO }
     }
 }
 
-pub(crate) fn worker(process: &Process) -> Box<dyn Worker> {
+pub(crate) fn worker(process: &TaskContext) -> Box<dyn Worker> {
     Box::new(Correlator::new(process.shared.instance_id))
 }
 
 #[async_trait]
 impl Worker for Correlator {
-    async fn round(&mut self, process: &Process) -> Outcome {
-        Ok(round(&process.shared, self).await?.into())
+    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
+        Ok(run_once(&process.shared, self).await?.into())
     }
 
     fn take_pause(&mut self) -> Duration {
@@ -99,22 +99,22 @@ impl Worker for Correlator {
 
 /// Processes every organisation with pending work. Continues after an error, and returns the first
 /// error.
-pub async fn round(shared: &Shared, correlator: &mut Correlator) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared, correlator: &mut Correlator) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
-    let limit = limits::CORRELATED_ORGANISATIONS;
-    let busy = intents::organisations_with_work(&mut tx, now, failing, limit).await?;
+    let min_failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
+    let limit = limits::MAX_CORRELATED_ORGANISATIONS;
+    let organisation_ids = intents::organisations_with_work(&mut tx, now, min_failing, limit).await?;
     drop(tx);
 
-    let mut failed = Ok(());
-    for organisation_id in busy {
-        failed = failed.and(organisation(shared, correlator, organisation_id, now).await);
+    let mut result = Ok(());
+    for organisation_id in organisation_ids {
+        result = result.and(process_organisation(shared, correlator, organisation_id, now).await);
     }
-    failed
+    result
 }
 
-async fn organisation(
+async fn process_organisation(
     shared: &Shared,
     correlator: &mut Correlator,
     organisation_id: OrganisationId,
@@ -122,18 +122,18 @@ async fn organisation(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let holder = correlator.holder;
-    let lease = CORRELATOR.lease_of(&mut tx, organisation_id, holder).await?;
+    let lease = CORRELATOR.acquire_organisation_lease(&mut tx, organisation_id, holder).await?;
     tx.commit().await?;
     let Some(lease) = lease else { return Ok(()) };
-    let Some(suspicious) = worth_it(shared, correlator, organisation_id, now).await? else {
+    let Some(check_trust) = check_for_work(shared, correlator, organisation_id, now).await? else {
         return Ok(());
     };
 
-    let began = clock::monotonic();
-    let settled = settle(shared, &lease, suspicious).await;
-    shared.metrics.correlator_duration_seconds.observe(began.elapsed().as_secs_f64());
+    let started = clock::monotonic();
+    let result = correlate_organisation(shared, &lease, check_trust).await;
+    shared.metrics.correlator_duration_seconds.observe(started.elapsed().as_secs_f64());
 
-    match settled {
+    match result {
         // The transaction conflicted with another. Retry in the next round.
         Err(error) if error.is_transient() => {
             shared
@@ -144,43 +144,43 @@ async fn organisation(
             shared.wake.correlator.notify_one();
             Ok(())
         }
-        settled => settled.map(|pause| correlator.pause = correlator.pause.max(pause)),
+        result => result.map(|pause| correlator.pause = correlator.pause.max(pause)),
     }
 }
 
 /// Returns `None` if a round would have nothing to write. Otherwise, returns whether the round must
 /// check agent trust.
-async fn worth_it(
+async fn check_for_work(
     shared: &Shared,
     correlator: &mut Correlator,
     organisation_id: OrganisationId,
     now: Timestamp,
 ) -> Result<Option<bool>, StoreError> {
     let mut tx = shared.store.read().await?;
-    let failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
-    let suspicious = sightings::needs_trust_evaluation(&mut tx, organisation_id, DISTRUSTED, failing).await?;
+    let min_failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
+    let has_suspects = sightings::needs_trust_evaluation(&mut tx, organisation_id, DISTRUSTED, min_failing).await?;
     if intents::any_due(&mut tx, organisation_id, now).await?
         || !groups::list_ready_to_close(&mut tx, organisation_id, 1).await?.is_empty()
     {
-        return Ok(Some(suspicious));
+        return Ok(Some(has_suspects));
     }
 
-    let last = correlator.compared.get(&organisation_id).copied();
-    if !suspicious {
-        correlator.compared.remove(&organisation_id);
+    let last_check = correlator.last_trust_checks.get(&organisation_id).copied();
+    if !has_suspects {
+        correlator.last_trust_checks.remove(&organisation_id);
         return Ok(None);
     }
-    let Some(rest) = good_for(last, now) else { return Ok(None) };
+    let Some(interval) = next_check_interval(last_check, now) else { return Ok(None) };
 
-    let mut seen = LazyFleet::default();
-    let found = !trust::compare(&mut tx, organisation_id, &mut seen, now).await?.plan.is_empty();
-    let rest = match found {
-        true => COMPARE_EVERY_MS.0,
-        false if seen.is_sample() && rest == COMPARE_EVERY_MS.1 => COMPARE_SAMPLE_EVERY_MS,
-        false => rest,
+    let mut lazy_fleet = LazyFleet::default();
+    let has_changes = !trust::update_agent_trust(&mut tx, organisation_id, &mut lazy_fleet, now).await?.plan.is_empty();
+    let interval = match has_changes {
+        true => TRUST_CHECK_BACKOFF_MS.0,
+        false if lazy_fleet.is_sample() && interval == TRUST_CHECK_BACKOFF_MS.1 => SAMPLED_TRUST_CHECK_INTERVAL,
+        false => interval,
     };
-    correlator.compared.insert(organisation_id, (now, rest));
-    Ok(found.then_some(true))
+    correlator.last_trust_checks.insert(organisation_id, (now, interval));
+    Ok(has_changes.then_some(true))
 }
 
 /// Returns how long a trust check at `now` stays valid if it finds nothing, or `None` if
@@ -188,91 +188,91 @@ async fn worth_it(
 ///
 /// The interval doubles each time, because an agent may fail a few targets for days. The last check
 /// is invalidated if the clock has gone backwards.
-fn good_for(last: Option<(Timestamp, TimeDelta)>, now: Timestamp) -> Option<TimeDelta> {
-    let (least, most) = COMPARE_EVERY_MS;
-    let Some((at, good_for)) = last else { return Some(least) };
-    (!(at..at + good_for).contains(&now)).then(|| (2 * good_for).min(most))
+fn next_check_interval(last_check: Option<(Timestamp, TimeDelta)>, now: Timestamp) -> Option<TimeDelta> {
+    let (min_interval, max_interval) = TRUST_CHECK_BACKOFF_MS;
+    let Some((checked_at, interval)) = last_check else { return Some(min_interval) };
+    (!(checked_at..checked_at + interval).contains(&now)).then(|| (2 * interval).min(max_interval))
 }
 
 /// Runs one round for an organisation and returns the delay before the next round.
 ///
 /// Agent trust is re-evaluated if `check_trust` is set. Nothing is written if another process holds
 /// the lease.
-pub async fn settle(
+pub async fn correlate_organisation(
     shared: &Shared,
     lease: &Lease,
-    suspicious: bool,
+    check_trust: bool,
 ) -> Result<Duration, StoreError> {
-    let began = clock::monotonic();
+    let started = clock::monotonic();
     let organisation_id = lease.organisation_id;
-    let wait = shared.settings().correlator.group_wait();
-    let early = match suspicious {
-        true => trust::compare_early(&shared.store, organisation_id).await?,
+    let group_wait_ms = shared.settings().correlator.group_wait();
+    let precheck = match check_trust {
+        true => trust::precheck_trust(&shared.store, organisation_id).await?,
         false => None,
     };
 
     let mut tx = shared.store.begin().await?;
-    let Some(held) = CORRELATOR.lease_of(&mut tx, organisation_id, lease.holder).await? else {
+    let Some(current_lease) = CORRELATOR.acquire_organisation_lease(&mut tx, organisation_id, lease.holder).await? else {
         return Ok(Duration::ZERO);
     };
     let now = tx.now().await?;
 
-    let early = early.filter(|(at, _)| (*at..*at + FLEET_VALID_MS).contains(&now));
-    let must_compare = suspicious && early.is_none();
-    let mut seen = early.map(|(_, seen)| seen).unwrap_or_default();
-    let compared = match must_compare {
-        true => trust::compare(&mut tx, organisation_id, &mut seen, now).await?,
+    let precheck = precheck.filter(|(checked_at, _)| (*checked_at..*checked_at + TRUST_PRECHECK_TTL).contains(&now));
+    let needs_trust_check = check_trust && precheck.is_none();
+    let mut lazy_fleet = precheck.map(|(_, lazy_fleet)| lazy_fleet).unwrap_or_default();
+    let trust_changes = match needs_trust_check {
+        true => trust::update_agent_trust(&mut tx, organisation_id, &mut lazy_fleet, now).await?,
         false => TrustChanges::default(),
     };
-    trust::write_votes(&mut tx, organisation_id, &compared, now).await?;
+    trust::update_agents(&mut tx, organisation_id, &trust_changes, now).await?;
 
     let mut locked = Vec::new();
-    if !compared.affected_monitors.is_empty() {
+    if !trust_changes.affected_monitors.is_empty() {
         // Also lock the monitors with pending notifications now, because locking them later could
         // deadlock.
-        let waiting = candidates::intents(&mut tx, organisation_id, now).await?;
-        let mut monitors = subjects(&mut tx, organisation_id, &waiting).await?;
-        monitors.extend(&compared.affected_monitors);
+        let pending = candidates::load_intents(&mut tx, organisation_id, now).await?;
+        let mut monitors = monitors_to_lock(&mut tx, organisation_id, &pending).await?;
+        monitors.extend(&trust_changes.affected_monitors);
         locked = states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
     }
 
-    trust::reset_states(&mut tx, organisation_id, &compared).await?;
-    let mut turned = trust::write_incidents(&mut tx, organisation_id, &compared, wait, now).await?;
-    locked.retain(|state| compared.affected_monitors.contains(&state.monitor_id));
-    turned.merge(evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?);
+    trust::reset_states(&mut tx, organisation_id, &trust_changes).await?;
+    let mut summary = trust::write_incidents(&mut tx, organisation_id, &trust_changes, group_wait_ms, now).await?;
+    locked.retain(|state| trust_changes.affected_monitors.contains(&state.monitor_id));
+    summary.merge(evaluation::evaluate_locked(&mut tx, organisation_id, locked, group_wait_ms, now).await?);
 
     let url = &shared.settings().server.public_url;
-    let mut round = announce::Round::read(&mut tx, organisation_id, &mut seen, url, now).await?;
-    let written = round.write_first(&mut tx).await?;
-    let mut pause = pause::reserve(&mut tx, &held, began.elapsed()).await?;
+    let mut round = announce::AnnounceRound::prepare(&mut tx, organisation_id, &mut lazy_fleet, url, now).await?;
+    let outcome = round.write_first_part(&mut tx).await?;
+    let mut pause = pause::reserve_pause(&mut tx, &current_lease, started.elapsed()).await?;
     tx.commit().await?;
-    report_trust(shared, &compared, &turned);
-    report::announcements(shared, &written);
+    report_trust_changes(shared, &trust_changes, &summary);
+    report::record_announcements(shared, &outcome);
 
-    for part in &round.later.batches {
+    for part in &round.deferred.batches {
         let mut tx = shared.store.begin().await?;
         // Stop if another replica has run a round in the meantime, because the plan is then stale.
-        let renewed = CORRELATOR.lease_of(&mut tx, organisation_id, held.holder).await?;
-        if renewed.is_none_or(|it| it.fencing_token != held.fencing_token) {
+        let renewed = CORRELATOR.acquire_organisation_lease(&mut tx, organisation_id, current_lease.holder).await?;
+        if renewed.is_none_or(|new_lease| new_lease.fencing_token != current_lease.fencing_token) {
             break;
         }
 
-        let written = round.write_later(&mut tx, part).await?;
-        pause = pause::reserve(&mut tx, &held, began.elapsed()).await?;
+        let outcome = round.write_deferred_part(&mut tx, part).await?;
+        pause = pause::reserve_pause(&mut tx, &current_lease, started.elapsed()).await?;
         tx.commit().await?;
-        report::announcements(shared, &written);
+        report::record_announcements(shared, &outcome);
     }
     Ok(pause)
 }
 
 /// Returns the monitors whose incidents have a pending notification or lead a group that contains
 /// such an incident.
-async fn subjects(
+async fn monitors_to_lock(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    waiting: &[PendingIntentRow],
+    pending: &[PendingIntentRow],
 ) -> Result<BTreeSet<MonitorId>, StoreError> {
-    let ids: BTreeSet<IncidentId> = waiting.iter().map(|one| one.intent.incident_id).collect();
+    let ids: BTreeSet<IncidentId> = pending.iter().map(|entry| entry.intent.incident_id).collect();
     let ids: Vec<IncidentId> = ids.into_iter().collect();
     let mut monitors = incidents::affected_monitor_ids(tx, organisation_id, ids.clone()).await?;
     monitors.extend(groups::lead_monitor_ids(tx, organisation_id, ids).await?);
@@ -280,10 +280,10 @@ async fn subjects(
 }
 
 /// Records metrics and logs newly distrusted agents and regions. Call this after the commit.
-fn report_trust(shared: &Shared, compared: &TrustChanges, turned: &EvaluationSummary) {
+fn report_trust_changes(shared: &Shared, trust_changes: &TrustChanges, summary: &EvaluationSummary) {
     let metrics = &shared.metrics;
-    turned.record_metrics(metrics);
-    for fault in &compared.plan.incidents_to_open {
+    summary.record_metrics(metrics);
+    for fault in &trust_changes.plan.incidents_to_open {
         metrics.vantage_faults_total.with_label_values(&[fault.subject.as_str()]).inc();
         warn!(
             subject = %fault.subject, id = fault.id, arithmetic = fault.explanation(),
@@ -297,17 +297,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_as_it_was_is_compared_less_and_less_often() {
-        let (mut last, mut at) = (None, Vec::new());
+    fn trust_checks_back_off_while_nothing_changes() {
+        let (mut last_check, mut check_times) = (None, Vec::new());
         for now in (0..60_000).step_by(500).map(Timestamp::from_millis) {
-            if let Some(rest) = good_for(last, now) {
-                last = Some((now, rest));
-                at.push(now.as_millis());
+            if let Some(interval) = next_check_interval(last_check, now) {
+                last_check = Some((now, interval));
+                check_times.push(now.as_millis());
             }
         }
-        assert_eq!(at, [0, 1_000, 3_000, 7_000, 15_000, 25_000, 35_000, 45_000, 55_000]);
+        assert_eq!(check_times, [0, 1_000, 3_000, 7_000, 15_000, 25_000, 35_000, 45_000, 55_000]);
         assert!(
-            good_for(
+            next_check_interval(
                 Some((Timestamp::from_millis(9_000), TimeDelta::from_secs(4))),
                 Timestamp::from_millis(8_999)
             )

@@ -1,7 +1,7 @@
 //! Counts the monitors that share a potential root cause.
 
 use super::fleet::{LazyFleet, SampledFleet};
-use super::load::RESULTS_MS;
+use super::load::MAX_RESULT_AGE;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
@@ -12,34 +12,34 @@ use hyperverge_control_store::{StoreError, Tx, sightings};
 use std::collections::BTreeMap;
 
 /// Counts the monitors exposed to each cause that the candidate incidents have in common.
-pub(super) async fn count_neighbours(
+pub(super) async fn count_monitors_by_cause(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     snapshot: &PagingSnapshot,
     input: &Input,
-    seen: &mut LazyFleet,
+    lazy_fleet: &mut LazyFleet,
     now: Timestamp,
 ) -> Result<BTreeMap<Cause, u32>, StoreError> {
-    let wanted = causes_to_count(input);
-    if wanted.is_empty() {
+    let causes = causes_to_count(input);
+    if causes.is_empty() {
         return Ok(BTreeMap::new());
     }
 
-    let SampledFleet { sample, fleet } = seen.get(tx, organisation_id, now).await?;
-    let all = fleet.last_healthy_by_monitor(now);
-    let healthy = sample.ids.iter().filter_map(|id| Some((*id, *all.get(id)?))).collect();
+    let SampledFleet { sample, fleet } = lazy_fleet.get_or_load(tx, organisation_id, now).await?;
+    let all_healthy = fleet.last_healthy_by_monitor(now);
+    let last_healthy_at = sample.ids.iter().filter_map(|id| Some((*id, *all_healthy.get(id)?))).collect();
     let mut neighbours =
-        MonitorPopulation { last_healthy_at: healthy, sample_weight: Some(sample.weight), ..MonitorPopulation::default() };
+        MonitorPopulation { last_healthy_at, sample_weight: Some(sample.weight), ..MonitorPopulation::default() };
 
-    if wanted.keys().any(|cause| cause.kind != CauseKind::Region) {
-        let since_us = (now - RESULTS_MS).to_micros();
+    if causes.keys().any(|cause| cause.kind != CauseKind::Region) {
+        let since_us = (now - MAX_RESULT_AGE).to_micros();
         let ids = neighbours.last_healthy_at.keys().copied().collect();
         neighbours.addresses = sightings::latest_addresses(tx, organisation_id, ids, since_us).await?;
     }
-    if wanted.keys().any(|cause| cause.kind == CauseKind::Region) {
+    if causes.keys().any(|cause| cause.kind == CauseKind::Region) {
         neighbours.regions = fleet.regions_by_monitor();
     }
 
     let failing = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
-    Ok(count_population(&wanted, &neighbours, &failing))
+    Ok(count_population(&causes, &neighbours, &failing))
 }

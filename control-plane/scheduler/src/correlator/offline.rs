@@ -13,36 +13,36 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Returns when each region last saw any target healthy.
 ///
 /// The map is left empty unless a pending incident is for a single-region monitor that is down.
-pub(super) async fn regions_healthy(
+pub(super) async fn last_success_by_region(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    waiting: &[&Incident],
-    seen: &mut LazyFleet,
+    pending: &[&Incident],
+    lazy_fleet: &mut LazyFleet,
     now: Timestamp,
 ) -> Result<BTreeMap<String, Timestamp>, StoreError> {
-    let alone = |one: &&Incident| one.verdict == Verdict::Down && one.regions.len() == 1;
-    if !waiting.iter().any(alone) {
+    let is_single_region_outage = |incident: &&Incident| incident.verdict == Verdict::Down && incident.regions.len() == 1;
+    if !pending.iter().any(is_single_region_outage) {
         return Ok(BTreeMap::new());
     }
-    Ok(seen.get(tx, organisation_id, now).await?.fleet.last_healthy_by_region(now))
+    Ok(lazy_fleet.get_or_load(tx, organisation_id, now).await?.fleet.last_healthy_by_region(now))
 }
 
 /// Returns the regions that have an open incident for being offline.
 ///
 /// The set is left empty unless a pending incident is for a monitor with no data.
-pub(super) async fn silent_regions(
+pub(super) async fn load_offline_regions(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    waiting: &[&Incident],
+    pending: &[&Incident],
 ) -> Result<BTreeSet<String>, StoreError> {
-    let no_data = |one: &&Incident| Finding::from_stored(one.verdict, one.scope) == Finding::NoData;
-    if !waiting.iter().any(|one| one.monitor_id().is_some() && no_data(one)) {
+    let has_no_data = |incident: &&Incident| Finding::from_stored(incident.verdict, incident.scope) == Finding::NoData;
+    if !pending.iter().any(|incident| incident.monitor_id().is_some() && has_no_data(incident)) {
         return Ok(BTreeSet::new());
     }
 
     let open = incidents::open_platform_incidents(tx, organisation_id).await?;
-    let silent = open.into_iter().filter(|one| {
-        one.subject_kind == SubjectKind::Region && one.cause.as_deref() == Some(AGENT_OFFLINE)
+    let offline = open.into_iter().filter(|incident| {
+        incident.subject_kind == SubjectKind::Region && incident.cause.as_deref() == Some(AGENT_OFFLINE)
     });
-    Ok(silent.map(|one| one.subject_name).collect())
+    Ok(offline.map(|incident| incident.subject_name).collect())
 }

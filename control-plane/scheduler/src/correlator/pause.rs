@@ -3,7 +3,7 @@
 //! A round holds locks that ingest needs, and without a pause the next round would start
 //! immediately.
 
-use crate::limits::{CORRELATOR_PAUSE, CORRELATOR_PAUSE_BEHIND};
+use crate::limits::{MAX_CORRELATOR_PAUSE, MAX_CORRELATOR_PAUSE_WHILE_LAGGING};
 use crate::table::CORRELATOR;
 use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;
 use hyperverge_control_core::time::TimeDelta;
@@ -15,16 +15,16 @@ use std::time::Duration;
 ///
 /// The lease is extended to cover the pause, so that another replica doesn't start the next round
 /// immediately.
-pub async fn reserve(tx: &mut Tx, lease: &Lease, took: Duration) -> Result<Duration, StoreError> {
-    let wanted = (2 * took).saturating_sub(CORRELATOR.period);
-    if wanted.is_zero() {
-        return Ok(wanted);
+pub async fn reserve_pause(tx: &mut Tx, lease: &Lease, elapsed: Duration) -> Result<Duration, StoreError> {
+    let desired = (2 * elapsed).saturating_sub(CORRELATOR.period);
+    if desired.is_zero() {
+        return Ok(desired);
     }
 
     let now = tx.now().await?;
     let is_behind = states::max_result_lag(tx, Some(lease.organisation_id), now).await? > LATE_RESULT_THRESHOLD;
-    let pause = wanted.min(if is_behind { CORRELATOR_PAUSE_BEHIND } else { CORRELATOR_PAUSE });
-    let for_ms = CORRELATOR.lease_ms + TimeDelta::from_std(pause);
-    leases::acquire(tx, lease.organisation_id, CORRELATOR.name, lease.holder, for_ms).await?;
+    let pause = desired.min(if is_behind { MAX_CORRELATOR_PAUSE_WHILE_LAGGING } else { MAX_CORRELATOR_PAUSE });
+    let lease_duration_ms = CORRELATOR.lease + TimeDelta::from_std(pause);
+    leases::acquire(tx, lease.organisation_id, CORRELATOR.name, lease.holder, lease_duration_ms).await?;
     Ok(pause)
 }

@@ -1,9 +1,9 @@
 //! Records metrics for committed announcements and wakes the delivery task.
 
-use super::announce::Written;
+use super::announce::AnnounceOutcome;
 use hyperverge_control_services::shared::Shared;
 
-pub(super) fn announcements(shared: &Shared, (changes, delivered): &Written) {
+pub(super) fn record_announcements(shared: &Shared, (changes, enqueued): &AnnounceOutcome) {
     let metrics = &shared.metrics;
     for form in &changes.plan.new_groups {
         metrics.incident_groups_total.with_label_values(&[form.cause.kind.as_str()]).inc();
@@ -14,7 +14,7 @@ pub(super) fn announcements(shared: &Shared, (changes, delivered): &Written) {
     for settled in &changes.settled {
         metrics.page_intents_settled_total.with_label_values(&[settled.settlement]).inc();
     }
-    if *delivered > 0 {
+    if *enqueued > 0 {
         shared.wake.delivery.notify_one();
     }
 }

@@ -11,20 +11,20 @@ use std::collections::BTreeMap;
 
 /// Traceroutes for the incidents about to be notified, keyed by incident ID.
 #[derive(Default)]
-pub(super) struct Routers(BTreeMap<IncidentId, Vec<Trace>>);
+pub(super) struct IncidentTraces(BTreeMap<IncidentId, Vec<Trace>>);
 
-impl Routers {
+impl IncidentTraces {
     pub(super) async fn load(
         tx: &mut Tx,
         organisation_id: OrganisationId,
-        notices: &[AlertMessage],
+        messages: &[AlertMessage],
         now: Timestamp,
     ) -> Result<Self, StoreError> {
-        let cannot_connect = |new: &&AlertMessage| {
-            new.notice.regions.iter().any(|region| is_connect_failure(region.reason.as_deref()))
+        let has_connect_failure = |message: &&AlertMessage| {
+            message.notice.regions.iter().any(|region| is_connect_failure(region.reason.as_deref()))
         };
         let ids: Vec<IncidentId> =
-            notices.iter().filter(cannot_connect).map(|new| new.notice.incident_id).collect();
+            messages.iter().filter(has_connect_failure).map(|message| message.notice.incident_id).collect();
         if ids.is_empty() {
             return Ok(Self::default());
         }
@@ -32,11 +32,11 @@ impl Routers {
     }
 
     /// Appends a summary of the latest traceroute to the message of each region that can't connect.
-    pub(super) fn name_in(&self, notice: &mut Notice) {
+    pub(super) fn annotate(&self, notice: &mut Notice) {
         let Some(traces) = self.0.get(&notice.incident_id) else { return };
         for region in &mut notice.regions {
-            let newest = traces.iter().rfind(|trace| trace.region == region.region);
-            if let Some(Trace { path, .. }) = newest
+            let latest = traces.iter().rfind(|trace| trace.region == region.region);
+            if let Some(Trace { path, .. }) = latest
                 && let Some(message) = &mut region.message
                 && is_connect_failure(region.reason.as_deref())
                 && path.last_router().is_some()

@@ -14,27 +14,27 @@ use hyperverge_control_store::{Store, StoreError, Tx, agents, samples, sightings
 use serde_json::{Value, json};
 
 /// Maximum age of a result whose IP address is used to identify a target's network.
-const ADDRESS_MS: TimeDelta = TimeDelta::from_mins(15);
+const MAX_ADDRESS_AGE: TimeDelta = TimeDelta::from_mins(15);
 
 /// Compares the organisation's agents at `now` and returns any trust changes.
 ///
 /// Changes suggested by a sample are always verified against all monitors.
-pub(super) async fn compare(
+pub(super) async fn update_agent_trust(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    seen: &mut LazyFleet,
+    lazy_fleet: &mut LazyFleet,
     now: Timestamp,
 ) -> Result<TrustChanges, StoreError> {
-    let SampledFleet { sample, fleet } = seen.get(tx, organisation_id, now).await?;
-    let mut changes = compare_by(tx, organisation_id, fleet, now).await?;
+    let SampledFleet { sample, fleet } = lazy_fleet.get_or_load(tx, organisation_id, now).await?;
+    let mut changes = evaluate_snapshot(tx, organisation_id, fleet, now).await?;
     if !changes.plan.is_empty() && sample.weight > 1 {
-        let all = samples::all_monitor_ids(tx, organisation_id).await?;
-        let mut fleet = fleet::read(tx, organisation_id, all).await?;
-        changes = compare_by(tx, organisation_id, &mut fleet, now).await?;
+        let monitor_ids = samples::all_monitor_ids(tx, organisation_id).await?;
+        let mut fleet = fleet::load_snapshot(tx, organisation_id, monitor_ids).await?;
+        changes = evaluate_snapshot(tx, organisation_id, &mut fleet, now).await?;
     }
     if !changes.plan.is_empty() {
         // Discard the cached snapshot, because trust changes reset region states.
-        *seen = LazyFleet::default();
+        *lazy_fleet = LazyFleet::default();
     }
     Ok(changes)
 }
@@ -43,7 +43,7 @@ pub(super) async fn compare(
 ///
 /// Returns the time and the snapshot if no trust changes are needed. Small organisations are
 /// skipped here and checked within the transaction.
-pub(super) async fn compare_early(
+pub(super) async fn precheck_trust(
     store: &Store,
     organisation_id: OrganisationId,
 ) -> Result<Option<(Timestamp, LazyFleet)>, StoreError> {
@@ -52,13 +52,13 @@ pub(super) async fn compare_early(
         return Ok(None);
     }
 
-    let (now, mut seen) = (tx.now().await?, LazyFleet::default());
-    let fleet = &mut seen.get(&mut tx, organisation_id, now).await?.fleet;
-    let changes = compare_by(&mut tx, organisation_id, fleet, now).await?;
-    Ok(changes.plan.is_empty().then_some((now, seen)))
+    let (now, mut lazy_fleet) = (tx.now().await?, LazyFleet::default());
+    let fleet = &mut lazy_fleet.get_or_load(&mut tx, organisation_id, now).await?.fleet;
+    let changes = evaluate_snapshot(&mut tx, organisation_id, fleet, now).await?;
+    Ok(changes.plan.is_empty().then_some((now, lazy_fleet)))
 }
 
-async fn compare_by(
+async fn evaluate_snapshot(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     fleet: &mut FleetSnapshot,
@@ -66,11 +66,11 @@ async fn compare_by(
 ) -> Result<TrustChanges, StoreError> {
     let open = incidents::open_platform_incidents(tx, organisation_id).await?;
     fleet.incidents =
-        open.into_iter().map(|it| (it.subject_kind, it.subject_id, it.cause)).collect();
+        open.into_iter().map(|incident| (incident.subject_kind, incident.subject_id, incident.cause)).collect();
     fleet.agents = agents::list_trust_states(tx, organisation_id).await?;
 
     let failing = fleet.failing_monitors().into_iter().collect();
-    let since_us = (now - ADDRESS_MS).to_micros();
+    let since_us = (now - MAX_ADDRESS_AGE).to_micros();
     let addresses = sightings::latest_addresses(tx, organisation_id, failing, since_us).await?;
     let networks = addresses
         .into_iter()
@@ -80,18 +80,18 @@ async fn compare_by(
 }
 
 /// Stores which agents have lost or regained trust.
-pub(super) async fn write_votes(
+pub(super) async fn update_agents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     changes: &TrustChanges,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let TrustPlan { to_distrust: lose, to_trust: regain, .. } = &changes.plan;
-    if !lose.is_empty() {
-        agents::mark_distrusted(tx, organisation_id, lose.clone(), now).await?;
+    let TrustPlan { to_distrust, to_trust, .. } = &changes.plan;
+    if !to_distrust.is_empty() {
+        agents::mark_distrusted(tx, organisation_id, to_distrust.clone(), now).await?;
     }
-    if !regain.is_empty() {
-        agents::mark_trusted(tx, organisation_id, regain.clone(), now).await?;
+    if !to_trust.is_empty() {
+        agents::mark_trusted(tx, organisation_id, to_trust.clone(), now).await?;
     }
     Ok(())
 }
@@ -120,30 +120,30 @@ pub(super) async fn write_incidents(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     changes: &TrustChanges,
-    group_wait_ms: TimeDelta,
+    group_wait: TimeDelta,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
     for fault in &changes.plan.incidents_to_open {
         let (kind, id) = (fault.subject, fault.id.clone());
         let subject = Subject { kind, name: changes.subject_name(&id), id };
-        let distrusted = |_: Option<&_>| changes.opening_condition(fault, group_wait_ms, now);
-        let evidence = evidence(changes, (kind, &fault.id), "lost", &json!(fault));
+        let condition = |_: Option<&_>| changes.opening_condition(fault, group_wait, now);
+        let evidence = build_evidence(changes, (kind, &fault.id), "lost", &json!(fault));
         let (change, _) =
-            incidents::apply_condition(tx, organisation_id, &subject, distrusted, evidence, now).await?;
+            incidents::apply_condition(tx, organisation_id, &subject, condition, evidence, now).await?;
         change.inspect(|change| summary.record_change(&subject.name, change));
     }
 
     for (kind, id) in &changes.plan.incidents_to_resolve {
-        let found = incidents::lock_open(tx, organisation_id, *kind, id).await?;
-        let Some((incident, open)) = found else { continue };
+        let existing = incidents::lock_open(tx, organisation_id, *kind, id).await?;
+        let Some((incident, open)) = existing else { continue };
         // Use the name stored in the incident, because the agent may have been deleted.
         let subject = Subject { kind: *kind, id: id.clone(), name: incident.subject_name };
-        let trusted = |_: Option<&_>| changes.closing_condition((*kind, id), &subject.name, &open, now);
+        let condition = |_: Option<&_>| changes.closing_condition((*kind, id), &subject.name, &open, now);
         let evidence =
-            evidence(changes, (*kind, id), "regained", &json!({ "subject": kind, "id": id }));
+            build_evidence(changes, (*kind, id), "regained", &json!({ "subject": kind, "id": id }));
         let (change, _) =
-            incidents::apply_condition(tx, organisation_id, &subject, trusted, evidence, now).await?;
+            incidents::apply_condition(tx, organisation_id, &subject, condition, evidence, now).await?;
         change.inspect(|change| summary.record_change(&subject.name, change));
     }
     Ok(summary)
@@ -151,12 +151,12 @@ pub(super) async fn write_incidents(
 
 /// Builds an incident's evidence from the inputs relevant to one subject and the resulting
 /// decision.
-fn evidence(
+fn build_evidence(
     changes: &TrustChanges,
     (kind, id): (SubjectKind, &str),
-    word: &str,
-    then: &Value,
+    decision_key: &str,
+    decision: &Value,
 ) -> Value {
-    let (input, left_out) = changes.input.evidence_for(kind, id, limits::EVIDENCE_WATCHES);
-    json!({ "vantage": input, "left_out": left_out, word: then })
+    let (input, omitted) = changes.input.evidence_for(kind, id, limits::MAX_EVIDENCE_MONITORS);
+    json!({ "vantage": input, "left_out": omitted, decision_key: decision })
 }

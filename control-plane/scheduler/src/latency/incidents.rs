@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 const KIND: SubjectKind = SubjectKind::Latency;
 /// A slowdown must have ended within this period to be given as the reason for resolving an
 /// incident.
-const RECENT_END_MS: TimeDelta = TimeDelta::from_mins(1);
+const RECENTLY_ENDED: TimeDelta = TimeDelta::from_mins(1);
 
 pub(super) async fn update(shared: &Shared, lease: &Lease) -> Result<(), StoreError> {
     let organisations = slowdowns::affected_organisations(&mut shared.store.read().await?).await?;
@@ -35,15 +35,15 @@ async fn update_organisation(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let routes = routes::list_all(&mut tx, organisation_id).await?.into_iter().map(|it| it.matcher);
+    let routes = routes::list_all(&mut tx, organisation_id).await?.into_iter().map(|route| route.matcher);
     let selectors: BTreeSet<_> =
-        routes.filter(|it| it.subject.contains(&KIND)).map(|it| it.labels).collect();
+        routes.filter(|matcher| matcher.subject.contains(&KIND)).map(|matcher| matcher.labels).collect();
 
     let mut open = Vec::new();
     for incident in incidents::open_platform_incidents(&mut tx, organisation_id).await? {
         if incident.subject_kind == KIND {
             let region_id = LatencySubject::parse(&incident.subject_id).region_id;
-            let since = incident.opened_at.max(now - RECENT_END_MS);
+            let since = incident.opened_at.max(now - RECENTLY_ENDED);
             let ending = slowdowns::latest_resolution(&mut tx, organisation_id, region_id, since);
             open.push((incident, ending.await?));
         }
@@ -52,10 +52,10 @@ async fn update_organisation(
         return Ok(());
     }
 
-    let slow = slowdowns::slow_monitors(&mut tx, organisation_id, MAX_DIFFERING_MONITORS).await?;
+    let slow_monitors = slowdowns::slow_monitors(&mut tx, organisation_id, MAX_DIFFERING_MONITORS).await?;
     let input = Input {
         selectors: &selectors,
-        monitors: &compared::load_monitors(&mut tx, organisation_id, &slow, now).await?,
+        monitors: &compared::load_monitors(&mut tx, organisation_id, &slow_monitors, now).await?,
         suppressions: &suppressions::list_active(&mut tx, organisation_id, now).await?,
         open_incidents: &open,
         group_wait: shared.settings().correlator.group_wait(),

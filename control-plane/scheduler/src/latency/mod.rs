@@ -3,7 +3,7 @@
 
 mod incidents;
 
-use crate::limits::{MIN_COMPACTION_AGE, FIRST_LEARNED_CHECKS, LEARNED_CHECKS, LEARNED_SERIES};
+use crate::limits::{MIN_COMPACTION_AGE, INITIAL_BASELINE_CHECKS, MAX_BASELINE_CHECKS, BASELINE_BATCH_SIZE};
 use crate::table::LATENCY;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::latency::{Detector, Slowdown};
@@ -19,26 +19,26 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// Time after which a run stops learning and updates incidents, even if more series are due.
-const ROUND: Duration = Duration::from_millis(500);
+const TIME_BUDGET: Duration = Duration::from_millis(500);
 
 /// Updates baselines and incidents if this process holds the lease. Returns `true` if more work
 /// remains.
-pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
+pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
     let is_learning = shared.settings().latency.learn;
-    let began = clock::monotonic();
+    let started = clock::monotonic();
     loop {
         let mut tx = shared.store.begin().await?;
-        let lease = LATENCY.lease(&mut tx, shared.instance_id).await?;
+        let lease = LATENCY.acquire_lease(&mut tx, shared.instance_id).await?;
         let Some(lease) = lease else { return Ok(false) };
-        let now = lease.held_until - LATENCY.lease_ms;
-        let due = bands::take_due(&mut tx, is_learning, now, LEARNED_SERIES).await?;
+        let now = lease.held_until - LATENCY.lease;
+        let due = bands::take_due(&mut tx, is_learning, now, BASELINE_BATCH_SIZE).await?;
         tx.commit().await?;
 
-        let has_more = due.len() as i64 >= LEARNED_SERIES;
+        let has_more = due.len() as i64 >= BASELINE_BATCH_SIZE;
         if !due.is_empty() {
-            learn(shared, &lease, due, is_learning, now).await?;
+            update_baselines(shared, &lease, due, is_learning, now).await?;
         }
-        if !has_more || began.elapsed() >= ROUND {
+        if !has_more || started.elapsed() >= TIME_BUDGET {
             incidents::update(shared, &lease).await?;
             return Ok(has_more);
         }
@@ -47,7 +47,7 @@ pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
 
 /// Updates the baselines of the `due` series. All reads happen before the write transaction, to
 /// keep locks short.
-async fn learn(
+async fn update_baselines(
     shared: &Shared,
     lease: &Lease,
     due: BTreeSet<i64>,
@@ -55,33 +55,33 @@ async fn learn(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
-    let mut visits = Vec::new();
+    let mut updates = Vec::new();
     let due = bands::load(&mut tx, due).await?;
 
-    let new = due.iter().filter(|it| it.baseline.read_until_us.is_none());
-    let new: Vec<_> = new.map(|it| (&it.series, MIN_UNIX_TIME..=TimestampMicros::MAX)).collect();
-    let first = results::load_ranges(&mut tx, &new, Direction::NewestFirst, FIRST_LEARNED_CHECKS).await?;
-    let mut first = first.into_iter();
+    let new_series = due.iter().filter(|entry| entry.baseline.read_until_us.is_none());
+    let new_series: Vec<_> = new_series.map(|entry| (&entry.series, MIN_UNIX_TIME..=TimestampMicros::MAX)).collect();
+    let initial_checks = results::load_ranges(&mut tx, &new_series, Direction::NewestFirst, INITIAL_BASELINE_CHECKS).await?;
+    let mut initial_checks = initial_checks.into_iter();
 
-    let packed_until_us = ( now - TimeDelta::from_std( MIN_COMPACTION_AGE)).to_micros();
-    let unread = |it: &DueSeries| Some((it.series.id, it.baseline.read_until_us? + Micros::MICROSECOND));
-    let recent = due.iter().filter_map(unread).filter(|(_, from_us)| *from_us > packed_until_us);
-    let mut recent = results::load_timings_since(&mut tx, recent.collect()).await?;
+    let compacted_until_us = ( now - TimeDelta::from_std( MIN_COMPACTION_AGE)).to_micros();
+    let resume_point = |entry: &DueSeries| Some((entry.series.id, entry.baseline.read_until_us? + Micros::MICROSECOND));
+    let uncompacted = due.iter().filter_map(resume_point).filter(|(_, from_us)| *from_us > compacted_until_us);
+    let mut recent_checks = results::load_timings_since(&mut tx, uncompacted.collect()).await?;
 
     for mut series in due {
-        let checks: Vec<NewResult> = match (recent.remove(&series.series.id), unread(&series)) {
+        let checks: Vec<NewResult> = match (recent_checks.remove(&series.series.id), resume_point(&series)) {
             (Some(checks), _) => checks,
             (None, Some((_, from_us))) => {
-                let (range, oldest) = (from_us..=TimestampMicros::MAX, Direction::OldestFirst);
+                let (range, direction) = (from_us..=TimestampMicros::MAX, Direction::OldestFirst);
                 let checks =
-                    results::load_range(&mut tx, &series.series, range, oldest, LEARNED_CHECKS).await?;
+                    results::load_range(&mut tx, &series.series, range, direction, MAX_BASELINE_CHECKS).await?;
                 checks.into_iter().map(|check| check.row).collect()
             }
             (None, None) => {
-                first.next().into_iter().flatten().rev().map(|check| check.row).collect()
+                initial_checks.next().into_iter().flatten().rev().map(|check| check.row).collect()
             }
         };
-        visits.push((visit(&mut series, &checks, is_learning, now), series));
+        updates.push((update_series(&mut series, &checks, is_learning, now), series));
     }
     drop(tx);
 
@@ -89,10 +89,10 @@ async fn learn(
     if !leases::lock_if_held(&mut tx, lease).await? {
         return Ok(());
     }
-    let learned: Vec<_> =
-        visits.iter().map(|((_, at), due)| (due.series.id, &due.baseline, *at)).collect();
-    bands::save(&mut tx, &learned).await?;
-    for ((changed, _), DueSeries { series, .. }) in visits {
+    let baselines: Vec<_> =
+        updates.iter().map(|((_, next_due_at), due)| (due.series.id, &due.baseline, *next_due_at)).collect();
+    bands::save(&mut tx, &baselines).await?;
+    for ((changed, _), DueSeries { series, .. }) in updates {
         for slowdown in &changed {
             slowdowns::upsert(&mut tx, &series, slowdown, now).await?;
         }
@@ -102,29 +102,29 @@ async fn learn(
 
 /// Feeds `checks` into the series' baseline. Returns the slowdowns to store and when the series is
 /// next due.
-fn visit(
+fn update_series(
     due: &mut DueSeries,
     checks: &[NewResult],
     is_learning: bool,
     now: Timestamp,
 ) -> (Vec<Slowdown>, Timestamp) {
     let (baseline, rule) = (&mut due.baseline, &due.rule);
-    let retargeted = due.target_revision.and_then(|revision| baseline.retarget(revision, rule));
-    let mut changed = Vec::from_iter(retargeted);
-    let applied = (is_learning && due.target_revision.is_some()).then_some(rule);
-    changed.extend(checks.iter().filter_map(|check| baseline.observe(check, applied)));
+    let ended_by_retarget = due.target_revision.and_then(|revision| baseline.retarget(revision, rule));
+    let mut changed_slowdowns = Vec::from_iter(ended_by_retarget);
+    let active_rule = (is_learning && due.target_revision.is_some()).then_some(rule);
+    changed_slowdowns.extend(checks.iter().filter_map(|check| baseline.observe(check, active_rule)));
 
-    let has_more = checks.len() >= LEARNED_CHECKS;
-    changed.extend(match applied {
+    let has_more = checks.len() >= MAX_BASELINE_CHECKS;
+    changed_slowdowns.extend(match active_rule {
         None => baseline.detector.interrupt(rule),
         Some(_) if has_more => None,
         Some(_) => baseline.detector.expire(now, rule),
     });
-    changed.extend(baseline.detector.slowdown(rule));
+    changed_slowdowns.extend(baseline.detector.slowdown(rule));
 
     if !is_learning {
         baseline.detector = Detector::default(); baseline.read_until_us = None;
-        return (changed, bands::DUE_WHEN_LEARNING_ENABLED);
+        return (changed_slowdowns, bands::DUE_WHEN_LEARNING_ENABLED);
     }
-    (changed, if has_more { now } else { baseline.next_update_at(due.series.id, rule, now) })
+    (changed_slowdowns, if has_more { now } else { baseline.next_update_at(due.series.id, rule, now) })
 }

@@ -1,7 +1,7 @@
 //! Compares results across regions for monitors that require their regions to agree.
 
-use super::guarded;
-use crate::limits::COMPARED;
+use super::begin_with_lease;
+use crate::limits::COMPARISON_BATCH_SIZE;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::agreement::{CHECKS_PER_REGION, Difference, RegionReadings, compare, sampling_step};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -17,66 +17,66 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How far a region's results may lag behind those of the other regions.
-const BEHIND_MS: TimeDelta = TimeDelta::from_mins(1);
+const MAX_REGION_LAG: TimeDelta = TimeDelta::from_mins(1);
 /// Maximum time spent on comparisons per run.
-const COMPARING: Duration = Duration::from_millis(500);
+const TIME_BUDGET: Duration = Duration::from_millis(500);
 
 /// Compares regions for the organisation's due monitors, and stores any changes.
-pub(super) async fn round(
+pub(super) async fn run_once(
     shared: &Shared,
     lease: &Lease,
     organisation_id: OrganisationId,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due = comparisons::list_due(&mut tx, organisation_id, now, COMPARED).await?;
+    let due = comparisons::list_due(&mut tx, organisation_id, now, COMPARISON_BATCH_SIZE).await?;
     if due.is_empty() {
         return Ok(());
     }
 
-    let known = comparisons::load_differences(&mut tx, organisation_id, due.clone()).await?;
-    let (mut next, mut changed) = (Vec::new(), BTreeMap::new());
-    let began = clock::monotonic();
+    let stored = comparisons::load_differences(&mut tx, organisation_id, due.clone()).await?;
+    let (mut next_due, mut changed) = (Vec::new(), BTreeMap::new());
+    let started = clock::monotonic();
     for (id, revision, spec) in states::load_specs(&mut tx, organisation_id, &due).await? {
         // Stop early to avoid delaying other tasks. The next run starts with the remaining
         // monitors.
-        if began.elapsed() > COMPARING {
+        if started.elapsed() > TIME_BUDGET {
             break;
         }
 
-        let before = known.get(&id);
-        let monitor = Monitor { organisation_id, id, revision, spec: &spec, now };
-        let (found, wait) = monitor.difference(&mut tx, before).await?;
-        if found.as_ref() != before {
-            changed.insert(id, found);
+        let previous = stored.get(&id);
+        let monitor = RegionComparison { organisation_id, id, revision, spec: &spec, now };
+        let (current, delay) = monitor.find_difference(&mut tx, previous).await?;
+        if current.as_ref() != previous {
+            changed.insert(id, current);
         }
-        next.push((id, now.saturating_add(wait)));
+        next_due.push((id, now.saturating_add(delay)));
     }
     drop(tx);
 
-    let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
+    let Some(mut tx) = begin_with_lease(shared, lease).await? else { return Ok(()) };
     // Lock verdicts before comparisons, to match the lock order used when editing a monitor.
     let locked = states::lock(&mut tx, organisation_id, changed.keys().copied().collect()).await?;
-    for (id, at) in next {
-        comparisons::schedule_next(&mut tx, organisation_id, id, at).await?;
+    for (id, due_at) in next_due {
+        comparisons::schedule_next(&mut tx, organisation_id, id, due_at).await?;
     }
     for (id, difference) in &changed {
         comparisons::set_difference(&mut tx, organisation_id, *id, difference.as_ref()).await?;
     }
 
     let now = tx.now().await?;
-    let wait = shared.settings().correlator.group_wait();
-    let turned = evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?;
+    let group_wait_ms = shared.settings().correlator.group_wait();
+    let summary = evaluation::evaluate_locked(&mut tx, organisation_id, locked, group_wait_ms, now).await?;
     tx.commit().await?;
 
-    turned.record_metrics(&shared.metrics);
-    if turned.intents > 0 {
+    summary.record_metrics(&shared.metrics);
+    if summary.intents > 0 {
         shared.wake.correlator.notify_one();
     }
     Ok(())
 }
 
-struct Monitor<'a> {
+struct RegionComparison<'a> {
     organisation_id: OrganisationId,
     id: MonitorId,
     revision: i64,
@@ -84,52 +84,52 @@ struct Monitor<'a> {
     now: Timestamp,
 }
 
-impl Monitor<'_> {
+impl RegionComparison<'_> {
     /// Returns the first aspect in which the regions differ, and the delay until the next
     /// comparison.
-    async fn difference(
+    async fn find_difference(
         &self,
         tx: &mut Tx,
-        before: Option<&Difference>,
+        previous: Option<&Difference>,
     ) -> Result<(Option<Difference>, TimeDelta), StoreError> {
         let interval = TimeDelta::from_std(self.spec.interval.0);
-        let (mut found, mut wait) = (None, interval);
+        let (mut difference, mut delay) = (None, interval);
         let series = series::list_for_monitor(tx, self.organisation_id, self.id, None).await?;
         for aspect in self.spec.agree.iter().copied().filter(|_| self.spec.enabled) {
-            let compared = |step: i64| ComparisonFilter {
+            let query_for_step = |step: i64| ComparisonFilter {
                 revision: self.revision,
                 aspect,
                 step,
-                since: self.now - BEHIND_MS - interval.saturating_mul(step * (CHECKS_PER_REGION as i64 + 2)),
+                since: self.now - MAX_REGION_LAG - interval.saturating_mul(step * (CHECKS_PER_REGION as i64 + 2)),
             };
-            let mut readings = self.readings(tx, &series, compared(1)).await?;
-            let all = readings.iter().flat_map(|region| &region.readings);
+            let mut readings = self.load_readings(tx, &series, query_for_step(1)).await?;
+            let all_readings = readings.iter().flat_map(|region| &region.readings);
             let step = sampling_step(
                 self.spec,
-                all.map(|reading| reading.ttl).max().unwrap_or(TimeDelta::ZERO),
+                all_readings.map(|reading| reading.ttl).max().unwrap_or(TimeDelta::ZERO),
             );
             if aspect == Aspect::Answers && step > 1 {
-                readings = self.readings(tx, &series, compared(step)).await?;
-                wait = interval.saturating_mul(step);
+                readings = self.load_readings(tx, &series, query_for_step(step)).await?;
+                delay = interval.saturating_mul(step);
             }
 
-            found = compare(self.spec, self.revision, aspect, &readings, before, self.now);
-            if found.is_some() {
+            difference = compare(self.spec, self.revision, aspect, &readings, previous, self.now);
+            if difference.is_some() {
                 break;
             }
         }
-        Ok((found, wait))
+        Ok((difference, delay))
     }
 
-    async fn readings(
+    async fn load_readings(
         &self,
         tx: &mut Tx,
         series: &[Series],
-        compared: ComparisonFilter,
+        query: ComparisonFilter,
     ) -> Result<Vec<RegionReadings>, StoreError> {
         let mut regions = Vec::new();
         for series in series {
-            let readings = comparisons::load_readings(tx, series, compared, self.now).await?;
+            let readings = comparisons::load_readings(tx, series, query, self.now).await?;
             regions.push(RegionReadings { region: series.region.clone(), readings });
         }
         Ok(regions)

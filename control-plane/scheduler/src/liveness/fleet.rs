@@ -1,7 +1,7 @@
 //! Marks agents as offline or online, and maintains one incident per offline region.
 
-use super::guarded;
-use crate::limits::EVIDENCE_AGENTS;
+use super::begin_with_lease;
+use crate::limits::MAX_EVIDENCE_AGENTS;
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::{OrganisationId, RegionId};
 use hyperverge_control_core::incident::fleet::{self, is_offline_cause};
@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 /// Updates the liveness of an organisation's agents and regions.
-pub(super) async fn round(
+pub(super) async fn run_once(
     shared: &Shared,
     lease: &Lease,
     organisation_id: OrganisationId,
@@ -29,23 +29,23 @@ pub(super) async fn round(
     listening_since: Timestamp,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
-    let known = Known::read(&mut tx, organisation_id, listening_since).await?;
+    let state = FleetState::load(&mut tx, organisation_id, listening_since).await?;
     let now = tx.now().await?;
     drop(tx);
-    if known.plan(settings, now).is_empty() {
+    if state.plan(settings, now).is_empty() {
         return Ok(());
     }
 
     // Changes are needed, so plan again inside a write transaction.
-    let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
-    let known = Known::read(&mut tx, organisation_id, listening_since).await?;
+    let Some(mut tx) = begin_with_lease(shared, lease).await? else { return Ok(()) };
+    let state = FleetState::load(&mut tx, organisation_id, listening_since).await?;
     let fleet = assignments::load_fleet(&mut tx, organisation_id).await?;
     let now = tx.now().await?;
-    let plan = known.plan(settings, now);
-    let wait = shared.settings().correlator.group_wait();
-    let input = known.input;
-    let decided = Decided { organisation_id, input, settings, fleet, now };
-    let opened = write(&mut tx, &decided, &plan, wait).await?;
+    let plan = state.plan(settings, now);
+    let group_wait_ms = shared.settings().correlator.group_wait();
+    let input = state.input;
+    let context = PlanContext { organisation_id, input, settings, fleet, now };
+    let opened = apply_plan(&mut tx, &context, &plan, group_wait_ms).await?;
     tx.commit().await?;
 
     for region in opened {
@@ -61,60 +61,60 @@ pub(super) async fn round(
 }
 
 /// The stored liveness state of an organisation's agents and regions.
-struct Known {
+struct FleetState {
     input: Input,
     /// IDs of agents and regions that already have an open incident with a different cause. A
     /// subject can only have one open incident at a time.
-    otherwise: BTreeSet<String>,
+    with_other_incident: BTreeSet<String>,
 }
 
-impl Known {
-    async fn read(
+impl FleetState {
+    async fn load(
         tx: &mut Tx,
         organisation_id: OrganisationId,
         listening_since: Timestamp,
     ) -> Result<Self, StoreError> {
         let mut agents = Vec::new();
-        for (state, barred) in [(AgentState::Enrolled, false), (AgentState::Quarantined, true)] {
-            let some = agents::list_heartbeats(tx, organisation_id, state).await?;
-            agents.extend(some.into_iter().map(|agent| Agent {
+        for (state, is_quarantined) in [(AgentState::Enrolled, false), (AgentState::Quarantined, true)] {
+            let heartbeats = agents::list_heartbeats(tx, organisation_id, state).await?;
+            agents.extend(heartbeats.into_iter().map(|agent| Agent {
                 id: agent.id,
                 region_id: agent.region_id,
                 last_heartbeat_at: agent.last_heartbeat_at,
                 lost_at: agent.lost_at,
-                is_quarantined: barred,
+                is_quarantined,
                 is_draining: agent.is_draining,
                 is_ephemeral: agent.is_ephemeral,
             }));
         }
 
         let mut input = Input { agents, listening_since, ..Input::default() };
-        let mut otherwise = BTreeSet::new();
-        for open in incidents::open_platform_incidents(tx, organisation_id).await? {
-            let (id, is_silent) = (open.subject_id, is_offline_cause(open.cause.as_deref()));
-            if !is_silent {
-                otherwise.insert(id);
-            } else if open.subject_kind == SubjectKind::Agent {
+        let mut with_other_incident = BTreeSet::new();
+        for incident in incidents::open_platform_incidents(tx, organisation_id).await? {
+            let (id, is_offline_incident) = (incident.subject_id, is_offline_cause(incident.cause.as_deref()));
+            if !is_offline_incident {
+                with_other_incident.insert(id);
+            } else if incident.subject_kind == SubjectKind::Agent {
                 input.offline_agents.insert(id);
             } else if let Ok(region) = id.parse() {
                 input.offline_regions.insert(region);
-                input.escalated_regions.extend((open.scope == Scope::Global).then_some(region));
+                input.escalated_regions.extend((incident.scope == Scope::Global).then_some(region));
             }
         }
-        Ok(Self { input, otherwise })
+        Ok(Self { input, with_other_incident })
     }
 
     fn plan(&self, settings: Settings, now: Timestamp) -> Plan {
         let mut plan = plan(&self.input, settings, now);
-        plan.offline_regions.retain(|region| !self.otherwise.contains(&region.region_id.to_string()));
-        plan.offline_agents.retain(|(agent, _)| !self.otherwise.contains(agent));
-        plan.quarantined.retain(|agent| !self.otherwise.contains(agent));
+        plan.offline_regions.retain(|region| !self.with_other_incident.contains(&region.region_id.to_string()));
+        plan.offline_agents.retain(|(agent, _)| !self.with_other_incident.contains(agent));
+        plan.quarantined.retain(|agent| !self.with_other_incident.contains(agent));
         plan
     }
 }
 
 /// The inputs from which a liveness plan was made.
-struct Decided {
+struct PlanContext {
     organisation_id: OrganisationId,
     input: Input,
     settings: Settings,
@@ -123,13 +123,13 @@ struct Decided {
 }
 
 /// Applies the plan and returns the regions for which an incident was opened.
-async fn write<'p>(
+async fn apply_plan<'p>(
     tx: &mut Tx,
-    decided: &Decided,
+    context: &PlanContext,
     plan: &'p Plan,
-    group_wait_ms: TimeDelta,
+    group_wait: TimeDelta,
 ) -> Result<Vec<&'p OfflineRegion>, StoreError> {
-    let Decided { organisation_id, now, .. } = *decided;
+    let PlanContext { organisation_id, now, .. } = *context;
     for (agent, _) in &plan.lost_agents {
         agents::mark_offline(tx, organisation_id, agent, now).await?;
     }
@@ -139,25 +139,25 @@ async fn write<'p>(
 
     let mut opened = Vec::new();
     for region in &plan.offline_regions {
-        if decided.open(tx, region, group_wait_ms).await? {
+        if context.open_region_incident(tx, region, group_wait).await? {
             opened.push(region);
         }
     }
     for region_id in &plan.recovered_regions {
-        decided.resolve(tx, *region_id).await?;
+        context.resolve_region_incident(tx, *region_id).await?;
     }
     for region_id in &plan.escalated_regions {
-        decided.stay_silent(tx, *region_id).await?;
+        context.escalate_region_incident(tx, *region_id).await?;
     }
 
-    for (agent, heard) in &plan.offline_agents {
-        decided.miss(tx, agent, Some(*heard)).await?;
+    for (agent, last_heartbeat_at) in &plan.offline_agents {
+        context.open_agent_incident(tx, agent, Some(*last_heartbeat_at)).await?;
     }
     for agent in &plan.quarantined {
-        decided.miss(tx, agent, None).await?;
+        context.open_agent_incident(tx, agent, None).await?;
     }
     for agent in &plan.back_online {
-        decided.back_online(tx, agent).await?;
+        context.resolve_agent_incident(tx, agent).await?;
     }
     for agent in &plan.expired {
         let reason = "it was ephemeral, and offline for a day";
@@ -166,8 +166,8 @@ async fn write<'p>(
     Ok(opened)
 }
 
-impl Decided {
-    fn subject(&self, region_id: RegionId) -> Subject {
+impl PlanContext {
+    fn region_subject(&self, region_id: RegionId) -> Subject {
         let region = self.fleet.regions.iter().find(|region| region.id == region_id);
         let name = region.map_or_else(|| region_id.to_string(), |region| region.name.clone());
         Subject { kind: SubjectKind::Region, id: region_id.to_string(), name }
@@ -175,14 +175,14 @@ impl Decided {
 
     /// Builds an incident's evidence from the inputs relevant to the region and the resulting
     /// decision.
-    fn evidence(&self, region_id: RegionId, word: &str, then: &Value) -> Value {
-        let (input, left_out) = self.input.for_region(region_id, EVIDENCE_AGENTS);
+    fn evidence(&self, region_id: RegionId, decision_key: &str, decision: &Value) -> Value {
+        let (input, omitted) = self.input.for_region(region_id, MAX_EVIDENCE_AGENTS);
         let settings = self.settings;
-        json!({ "liveness": input, "settings": settings, "left_out": left_out, word: then })
+        json!({ "liveness": input, "settings": settings, "left_out": omitted, decision_key: decision })
     }
 
     /// Applies `condition` to the subject's incident. Returns `true` if the incident changed.
-    async fn follow(
+    async fn update_incident(
         &self,
         tx: &mut Tx,
         subject: &Subject,
@@ -198,23 +198,23 @@ impl Decided {
 
     /// Opens an incident for an offline region. Returns `false` if the region already has an open
     /// incident.
-    async fn open(
+    async fn open_region_incident(
         &self,
         tx: &mut Tx,
         region: &OfflineRegion,
-        group_wait_ms: TimeDelta,
+        group_wait: TimeDelta,
     ) -> Result<bool, StoreError> {
-        let subject = self.subject(region.region_id);
-        let offline = fleet::region_offline(&subject.name, region, group_wait_ms, self.now);
+        let subject = self.region_subject(region.region_id);
+        let offline = fleet::region_offline(&subject.name, region, group_wait, self.now);
         let evidence = self.evidence(region.region_id, "silent", &json!(region));
-        self.follow(tx, &subject, |open| open.is_none().then_some(offline), evidence).await
+        self.update_incident(tx, &subject, |open| open.is_none().then_some(offline), evidence).await
     }
 
-    async fn stay_silent(&self, tx: &mut Tx, region_id: RegionId) -> Result<bool, StoreError> {
-        let subject = self.subject(region_id);
+    async fn escalate_region_incident(&self, tx: &mut Tx, region_id: RegionId) -> Result<bool, StoreError> {
+        let subject = self.region_subject(region_id);
         let offline =
             |open: Option<&OpenIncident>| Some(fleet::region_still_offline(&subject.name, open?, self.now));
-        self.follow(
+        self.update_incident(
             tx,
             &subject,
             offline,
@@ -225,38 +225,38 @@ impl Decided {
 
     /// Opens an incident for an agent that has been offline since `last_heartbeat_at`, or is
     /// quarantined if that is `None`.
-    async fn miss(
+    async fn open_agent_incident(
         &self,
         tx: &mut Tx,
         agent: &str,
-        last_heard_at: Option<Timestamp>,
+        last_heartbeat_at: Option<Timestamp>,
     ) -> Result<bool, StoreError> {
-        let Some(known) = agents::find(tx, agent).await? else { return Ok(false) };
-        let (name, now) = (known.host_name, self.now);
-        let absent = match last_heard_at {
-            Some(last_heard_at) => fleet::agent_offline(&name, &known.region, last_heard_at, now),
-            None => fleet::agent_quarantined(&name, &known.region, now),
+        let Some(stored) = agents::find(tx, agent).await? else { return Ok(false) };
+        let (name, now) = (stored.host_name, self.now);
+        let condition = match last_heartbeat_at {
+            Some(since) => fleet::agent_offline(&name, &stored.region, since, now),
+            None => fleet::agent_quarantined(&name, &stored.region, now),
         };
         let subject = Subject { kind: SubjectKind::Agent, id: agent.to_owned(), name };
-        let evidence = self.evidence(known.region_id, "offline", &json!(agent));
-        self.follow(tx, &subject, |open| open.is_none().then_some(absent), evidence).await
+        let evidence = self.evidence(stored.region_id, "offline", &json!(agent));
+        self.update_incident(tx, &subject, |open| open.is_none().then_some(condition), evidence).await
     }
 
-    async fn back_online(&self, tx: &mut Tx, agent: &str) -> Result<bool, StoreError> {
+    async fn resolve_agent_incident(&self, tx: &mut Tx, agent: &str) -> Result<bool, StoreError> {
         let kind = SubjectKind::Agent;
         // Use the name stored in the incident, because the agent may have been deleted.
-        let found = incidents::lock_open(tx, self.organisation_id, kind, agent).await?;
-        let Some((incident, open)) = found else { return Ok(false) };
+        let existing = incidents::lock_open(tx, self.organisation_id, kind, agent).await?;
+        let Some((incident, open)) = existing else { return Ok(false) };
         let subject = Subject { kind, id: agent.to_owned(), name: incident.subject_name };
-        let back = fleet::resolve_offline_agent(&self.input, (agent, &subject.name), &open, self.now);
-        self.follow(tx, &subject, |_| Some(back), json!({ "online": agent })).await
+        let condition = fleet::resolve_offline_agent(&self.input, (agent, &subject.name), &open, self.now);
+        self.update_incident(tx, &subject, |_| Some(condition), json!({ "online": agent })).await
     }
 
-    async fn resolve(&self, tx: &mut Tx, region_id: RegionId) -> Result<bool, StoreError> {
-        let subject = self.subject(region_id);
+    async fn resolve_region_incident(&self, tx: &mut Tx, region_id: RegionId) -> Result<bool, StoreError> {
+        let subject = self.region_subject(region_id);
         let region = (region_id, subject.name.as_str());
-        let back =
+        let condition =
             |open: Option<&OpenIncident>| Some(fleet::resolve_offline_region(&self.input, region, open?, self.now));
-        self.follow(tx, &subject, back, self.evidence(region_id, "heard", &json!(region_id))).await
+        self.update_incident(tx, &subject, condition, self.evidence(region_id, "heard", &json!(region_id))).await
     }
 }

@@ -1,7 +1,7 @@
 //! Evaluates heartbeat monitors whose job is late, has run for too long, or has recovered.
 
-use super::guarded;
-use crate::limits::JOBS_JUDGED;
+use super::begin_with_lease;
+use crate::limits::JOB_BATCH_SIZE;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_services::evaluation::evaluate_jobs;
 use hyperverge_control_services::shared::Shared;
@@ -12,28 +12,28 @@ use hyperverge_control_store::{StoreError, heartbeats, states};
 ///
 /// No grace period is needed after startup, because the evaluation accounts for control plane
 /// downtime.
-pub(super) async fn round(
+pub(super) async fn run_once(
     shared: &Shared,
     lease: &Lease,
     organisation_id: OrganisationId,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due = heartbeats::list_due(&mut tx, organisation_id, now, JOBS_JUDGED).await?;
+    let due = heartbeats::list_due(&mut tx, organisation_id, now, JOB_BATCH_SIZE).await?;
     drop(tx);
     if due.is_empty() {
         return Ok(());
     }
 
-    let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
+    let Some(mut tx) = begin_with_lease(shared, lease).await? else { return Ok(()) };
     let now = tx.now().await?;
     let locked = states::lock(&mut tx, organisation_id, due).await?;
-    let wait = shared.settings().correlator.group_wait();
-    let turned = evaluate_jobs(&mut tx, organisation_id, locked, wait, now).await?;
+    let group_wait_ms = shared.settings().correlator.group_wait();
+    let summary = evaluate_jobs(&mut tx, organisation_id, locked, group_wait_ms, now).await?;
     tx.commit().await?;
 
-    turned.record_metrics(&shared.metrics);
-    if turned.intents > 0 {
+    summary.record_metrics(&shared.metrics);
+    if summary.intents > 0 {
         shared.wake.correlator.notify_one();
     }
     Ok(())

@@ -22,7 +22,7 @@ mod jobs;
 mod stale;
 
 use crate::table::LIVENESS;
-use crate::task::{Outcome, Process, Worker};
+use crate::task::{TaskResult, TaskContext, Worker};
 use async_trait::async_trait;
 use hyperverge_control_core::ids::{OrganisationId, ProcessId};
 use hyperverge_control_core::liveness::{Settings, listening_since};
@@ -35,74 +35,74 @@ pub use stale::Cursor;
 
 #[async_trait]
 impl Worker for Cursor {
-    async fn round(&mut self, process: &Process) -> Outcome {
-        Ok(round(&process.shared, process.shared.instance_id, self).await?.into())
+    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
+        Ok(run_once(&process.shared, process.shared.instance_id, self).await?.into())
     }
 }
 
 /// Runs the liveness checks for every organisation, if this process holds the lease.
-pub async fn round(shared: &Shared, holder: ProcessId, cursor: &mut Cursor) -> Result<(), StoreError> {
+pub async fn run_once(shared: &Shared, holder: ProcessId, cursor: &mut Cursor) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = LIVENESS.lease(&mut tx, holder).await?;
-    let everyone = organisations::list_ids(&mut tx).await?;
+    let lease = LIVENESS.acquire_lease(&mut tx, holder).await?;
+    let organisation_ids = organisations::list_ids(&mut tx).await?;
     tx.commit().await?;
     match lease {
-        Some(lease) => everywhere(shared, lease, everyone, cursor).await,
+        Some(lease) => check_organisations(shared, lease, organisation_ids, cursor).await,
         None => Ok(()),
     }
 }
 
 /// Runs the liveness checks for each organisation, renewing the lease as needed so that a long run
 /// can finish.
-pub async fn everywhere(
+pub async fn check_organisations(
     shared: &Shared,
     mut lease: Lease,
-    everyone: Vec<OrganisationId>,
+    organisation_ids: Vec<OrganisationId>,
     cursor: &mut Cursor,
 ) -> Result<(), StoreError> {
-    let settings = settings(shared);
+    let settings = liveness_settings(shared);
     // Continue with the other organisations after an error, and return the first error.
-    let mut failed = Ok(());
-    for organisation_id in everyone {
+    let mut result = Ok(());
+    for organisation_id in organisation_ids {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
-        let since = listening_since(&presence::recent_gateway_periods(&mut tx, now).await?, now);
-        let undelayed = presence::heartbeats_reliable_since(&mut tx, since, now).await?;
+        let gateway_up_since = listening_since(&presence::recent_gateway_periods(&mut tx, now).await?, now);
+        let undelayed_since = presence::heartbeats_reliable_since(&mut tx, gateway_up_since, now).await?;
         drop(tx);
 
-        if lease.held_until - now < LIVENESS.lease_ms / 2 {
-            match renewed(shared, &lease).await? {
-                Some(longer) => lease = longer,
-                None => return failed,
+        if lease.held_until - now < LIVENESS.lease / 2 {
+            match renew_lease(shared, &lease).await? {
+                Some(renewed_lease) => lease = renewed_lease,
+                None => return result,
             }
         }
 
-        failed =
-            failed.and(fleet::round(shared, &lease, organisation_id, settings, undelayed).await);
-        failed = failed.and(jobs::round(shared, &lease, organisation_id).await);
-        if settings.grace_period_elapsed(since, now) {
-            failed = failed.and(stale::round(shared, &lease, organisation_id, cursor).await);
-            failed = failed.and(differences::round(shared, &lease, organisation_id).await);
+        result =
+            result.and(fleet::run_once(shared, &lease, organisation_id, settings, undelayed_since).await);
+        result = result.and(jobs::run_once(shared, &lease, organisation_id).await);
+        if settings.grace_period_elapsed(gateway_up_since, now) {
+            result = result.and(stale::run_once(shared, &lease, organisation_id, cursor).await);
+            result = result.and(differences::run_once(shared, &lease, organisation_id).await);
         }
     }
-    failed
+    result
 }
 
-async fn renewed(shared: &Shared, lease: &Lease) -> Result<Option<Lease>, StoreError> {
+async fn renew_lease(shared: &Shared, lease: &Lease) -> Result<Option<Lease>, StoreError> {
     let mut tx = shared.store.begin().await?;
-    let longer = LIVENESS.lease(&mut tx, lease.holder).await?;
+    let renewed_lease = LIVENESS.acquire_lease(&mut tx, lease.holder).await?;
     tx.commit().await?;
-    Ok(longer)
+    Ok(renewed_lease)
 }
 
-fn settings(shared: &Shared) -> Settings {
+fn liveness_settings(shared: &Shared) -> Settings {
     let grace = shared.settings().liveness.grace.0;
     Settings { grace: TimeDelta::from_std(grace), ..Settings::default() }
 }
 
 /// Starts a transaction and verifies the lease within it. Returns `None` if the lease has been
 /// lost.
-async fn guarded(
+async fn begin_with_lease(
     shared: &Shared,
     lease: &Lease,
 ) -> Result<Option<hyperverge_control_store::Tx>, StoreError> {

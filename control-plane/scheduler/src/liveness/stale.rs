@@ -6,7 +6,7 @@
 //! monitors qualify if the whole fleet is offline. Each run therefore handles a limited number, and
 //! the next run resumes from a cursor.
 
-use super::guarded;
+use super::begin_with_lease;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::evaluation;
@@ -17,19 +17,19 @@ use std::collections::BTreeMap;
 
 /// An agent is considered to be lagging if its results are this far behind. Agents send a batch at
 /// least every 10 seconds.
-const LAG_MS: TimeDelta = TimeDelta::from_secs(15);
+const LAG_THRESHOLD: TimeDelta = TimeDelta::from_secs(15);
 /// Maximum number of monitors evaluated per transaction.
-const PAGE: usize = 250;
+const BATCH_SIZE: usize = 250;
 /// Maximum number of monitors evaluated per organisation in each run.
-const ROUND: i64 = 1_000;
+const MAX_EVALUATED_PER_RUN: i64 = 1_000;
 /// Maximum number of monitors scanned for stale results in each run.
-const SEARCHED: i64 = 12_000;
+const MAX_SCANNED_PER_RUN: i64 = 12_000;
 
 /// The monitor ID after which the next run resumes, keyed by organisation ID.
 pub type Cursor = BTreeMap<OrganisationId, MonitorId>;
 
 /// Re-evaluates the next batch of an organisation's due monitors.
-pub(super) async fn round(
+pub(super) async fn run_once(
     shared: &Shared,
     lease: &Lease,
     organisation_id: OrganisationId,
@@ -40,31 +40,31 @@ pub(super) async fn round(
 
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let fresh = now - LAG_MS..=now + LAG_MS;
-    let last = states::nth_id_after(&mut tx, organisation_id, after, SEARCHED).await?;
-    let ids = (after, last.unwrap_or(MonitorId::max()));
-    let due = states::due_for_evaluation(&mut tx, organisation_id, fresh, ids, ROUND).await?;
+    let fresh_range = now - LAG_THRESHOLD..=now + LAG_THRESHOLD;
+    let scan_end = states::nth_id_after(&mut tx, organisation_id, after, MAX_SCANNED_PER_RUN).await?;
+    let id_range = (after, scan_end.unwrap_or(MonitorId::max()));
+    let due = states::due_for_evaluation(&mut tx, organisation_id, fresh_range, id_range, MAX_EVALUATED_PER_RUN).await?;
     drop(tx);
 
-    match due.last().filter(|_| due.len() as i64 == ROUND).copied().or(last) {
-        Some(last) => cursor.insert(organisation_id, last),
+    match due.last().filter(|_| due.len() as i64 == MAX_EVALUATED_PER_RUN).copied().or(scan_end) {
+        Some(resume_after) => cursor.insert(organisation_id, resume_after),
         None => cursor.remove(&organisation_id),
     };
 
-    for ids in due.chunks(PAGE).map(<[MonitorId]>::to_vec) {
-        let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
+    for ids in due.chunks(BATCH_SIZE).map(<[MonitorId]>::to_vec) {
+        let Some(mut tx) = begin_with_lease(shared, lease).await? else { return Ok(()) };
         let now = tx.now().await?;
-        let (turned, asked) =
+        let (summary, requested_rechecks) =
             evaluation::evaluate_and_recheck(&mut tx, organisation_id, ids, group_wait_ms, now)
                 .await?;
         tx.commit().await?;
 
-        turned.record_metrics(&shared.metrics);
-        if asked > 0 {
-            shared.metrics.confirmations_requested_total.inc_by(asked);
+        summary.record_metrics(&shared.metrics);
+        if requested_rechecks > 0 {
+            shared.metrics.confirmations_requested_total.inc_by(requested_rechecks);
             shared.wake.confirmations.notify_one();
         }
-        if turned.intents > 0 {
+        if summary.intents > 0 {
             shared.wake.correlator.notify_one();
         }
     }

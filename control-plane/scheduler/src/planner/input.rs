@@ -11,7 +11,7 @@ use hyperverge_logging::error;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Loads the given monitors and their assignments.
-pub(super) async fn read(
+pub(super) async fn load(
     tx: &mut Tx,
     keys: &Keys,
     organisation_id: OrganisationId,
@@ -22,20 +22,20 @@ pub(super) async fn read(
     let monitors = assignments::load_monitors(tx, organisation_id, ids.to_vec()).await?;
     let current = assignments::list_current(tx, organisation_id, ids.to_vec()).await?;
     let ended = assignments::list_latest_ended(tx, organisation_id, ids.to_vec()).await?;
-    let monitors = monitors.iter().filter_map(|row| monitor(keys, organisation_id, row));
+    let monitors = monitors.iter().filter_map(|row| decode_monitor(keys, organisation_id, row));
     Ok(PlannerInput {
         monitors: monitors.collect(),
         regions: fleet.regions.clone(),
-        agents: agents(fleet, now),
+        agents: agents_at(fleet, now),
         rejections: assignments::list_rejections(tx, organisation_id, ids.to_vec()).await?,
         current: current.into_iter().map(CurrentAssignment::from).collect(),
-        ended: ended.into_iter().map(given_up).collect(),
+        ended: ended.into_iter().map(to_ended_assignment).collect(),
         batch_size: 0,
         monitor_count: 0,
     })
 }
 
-pub(super) fn agents(fleet: &Fleet, now: Timestamp) -> Vec<Agent> {
+pub(super) fn agents_at(fleet: &Fleet, now: Timestamp) -> Vec<Agent> {
     fleet.agents.iter().map(|agent| agent.to_planner_agent(now)).collect()
 }
 
@@ -43,7 +43,7 @@ pub(super) fn agents(fleet: &Fleet, now: Timestamp) -> Vec<Agent> {
 ///
 /// Returns `None` if its secrets are encrypted with another key or a newer version wrote it. Such a
 /// monitor is left unassigned, without affecting the others.
-fn monitor(keys: &Keys, organisation_id: OrganisationId, row: &PlannedMonitor) -> Option<Monitor> {
+fn decode_monitor(keys: &Keys, organisation_id: OrganisationId, row: &PlannedMonitor) -> Option<Monitor> {
     let spec = row.decrypt_spec(keys, organisation_id).inspect_err(|error| {
         let error = telemetry::error_chain(error);
         error!(monitor = %row.id, error, "the stored secrets cannot be read");
@@ -62,7 +62,7 @@ fn monitor(keys: &Keys, organisation_id: OrganisationId, row: &PlannedMonitor) -
     }
 }
 
-fn given_up(row: Assignment) -> EndedAssignment {
+fn to_ended_assignment(row: Assignment) -> EndedAssignment {
     EndedAssignment {
         monitor_id: row.monitor_id,
         region_id: row.region_id,

@@ -15,9 +15,9 @@ mod pace;
 mod sets;
 mod step;
 
-use crate::limits::{PLANNED_CHANGES, PLANNED_MONITORS};
+use crate::limits::{MAX_CHANGES_PER_PLAN, PLANNER_BATCH_SIZE};
 use crate::table::PLANNER;
-use crate::task::{Backlog, Outcome, Process, Worker};
+use crate::task::{Backlog, TaskResult, TaskContext, Worker};
 use async_trait::async_trait;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
@@ -28,18 +28,18 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::assignments::{self, Fleet};
 use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, monitors, organisations};
-use pace::Pace;
+use pace::Debouncer;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use step::Site;
+use step::OrganisationPlanner;
 
 /// Minimum interval between periodic replans of all monitors.
-const EVERYTHING_MS: TimeDelta = TimeDelta::from_mins(1);
+const FULL_PLAN_INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 /// Scales the interval between full replans with the number of monitors, so that large
 /// organisations are replanned less often.
-const EACH_MONITOR_MS: TimeDelta = TimeDelta::from_millis( 30);
+const FULL_PLAN_INTERVAL_PER_MONITOR: TimeDelta = TimeDelta::from_millis( 30);
 /// Age at which an unchanged assignment set is re-signed.
-const RENEW_AFTER_MS: TimeDelta = TimeDelta::from_hours(1);
+const RENEW_SET_AFTER: TimeDelta = TimeDelta::from_hours(1);
 
 /// How often the lease is renewed during a full replan.
 const RENEW_LEASE_AFTER: Duration = Duration::from_secs(5);
@@ -59,85 +59,85 @@ pub struct Planner {
     holder: ProcessId,
     /// The conditions under which each organisation was last fully planned, keyed by organisation
     /// ID.
-    planned: BTreeMap<OrganisationId, Planned>,
+    last_full_plans: BTreeMap<OrganisationId, FullPlanState>,
 }
 
 /// A snapshot of the fleet and the lease at the time of a full replan.
 #[derive(Debug, PartialEq, Eq)]
-struct Planned {
+struct FullPlanState {
     fence: i64,
     regions: Vec<Region>,
     /// The agents, with `complete_through` cleared because it changes constantly.
     agents: Vec<Agent>,
-    at: Timestamp,
-    monitors: i64,
+    planned_at: Timestamp,
+    monitor_count: i64,
 }
 
 /// Creates the planner's worker. The process must hold the assignment key.
-pub(crate) fn worker(process: &Process) -> Box<dyn Worker> {
-    Box::new((Planner::new(process.shared.instance_id), Pace::default()))
+pub(crate) fn worker(process: &TaskContext) -> Box<dyn Worker> {
+    Box::new((Planner::new(process.shared.instance_id), Debouncer::default()))
 }
 
 #[async_trait]
-impl Worker for (Planner, Pace) {
-    async fn round(&mut self, process: &Process) -> Outcome {
-        let (planner, pace) = self;
-        let rest = tokio::time::sleep(pace.rest(clock::monotonic(), planner.agents()));
-        if process.stop.run_until_cancelled(rest).await.is_none() {
+impl Worker for (Planner, Debouncer) {
+    async fn run_once(&mut self, process: &TaskContext) -> TaskResult {
+        let (planner, debouncer) = self;
+        let delay = tokio::time::sleep(debouncer.delay(clock::monotonic(), planner.agent_count()));
+        if process.stop.run_until_cancelled(delay).await.is_none() {
             return Ok(Backlog::Empty);
         }
-        let round = planner.round(&process.shared).await;
-        pace.note(round.as_ref().is_ok_and(|signed| *signed > 0), clock::monotonic());
-        Ok(round.map(|_| Backlog::Empty)?)
+        let result = planner.plan_pending(&process.shared).await;
+        debouncer.record_run(result.as_ref().is_ok_and(|signed| *signed > 0), clock::monotonic());
+        Ok(result.map(|_| Backlog::Empty)?)
     }
 }
 
 /// Runs a full replan of every organisation, if this process holds the lease.
-pub async fn round(shared: &Shared, holder: ProcessId) -> Result<(), PlannerError> {
-    Planner::new(holder).round(shared).await.map(drop)
+pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), PlannerError> {
+    Planner::new(holder).plan_pending(shared).await.map(drop)
 }
 
 impl Planner {
     /// Creates a planner that holds its leases as `holder`.
     pub fn new(holder: ProcessId) -> Self {
-        Self { holder, planned: BTreeMap::new() }
+        Self { holder, last_full_plans: BTreeMap::new() }
     }
 
     /// Plans pending changes for every organisation, if this process holds the lease. Returns the
     /// number of sets signed.
-    pub async fn round(&mut self, shared: &Shared) -> Result<usize, PlannerError> {
+    pub async fn plan_pending(&mut self, shared: &Shared) -> Result<usize, PlannerError> {
         let mut tx = shared.store.begin().await?;
-        let lease = PLANNER.lease(&mut tx, self.holder).await?;
+        let lease = PLANNER.acquire_lease(&mut tx, self.holder).await?;
         tx.commit().await?;
         let Some(lease) = lease else { return Ok(0) };
 
         let mut tx = shared.store.read().await?;
-        let everyone = organisations::list_ids(&mut tx).await?;
+        let organisation_ids = organisations::list_ids(&mut tx).await?;
         drop(tx);
 
-        let began = clock::monotonic();
+        let started = clock::monotonic();
         // Continue with the other organisations after an error, and return the first error.
-        let (mut signed, mut failed) = (0, Ok(()));
-        for organisation_id in everyone {
-            match self.organisation(shared, &lease, organisation_id).await {
+        let (mut signed, mut result) = (0, Ok(()));
+        for organisation_id in organisation_ids {
+            match self.plan_organisation(shared, &lease, organisation_id).await {
                 Ok(0) => {}
                 Ok(sets) => {
                     signed += sets;
                     shared.wake.gateway.notify_one();
                 }
-                Err(error) => failed = failed.and(Err(error)),
+                Err(error) => result = result.and(Err(error)),
             }
         }
 
-        shared.metrics.planner_duration_seconds.observe(began.elapsed().as_secs_f64());
-        failed.map(|()| signed)
+        shared.metrics.planner_duration_seconds.observe(started.elapsed().as_secs_f64());
+        result.map(|()| signed)
     }
 
-    fn agents(&self) -> usize {
-        self.planned.values().map(|planned| planned.agents.len()).sum()
+    fn agent_count(&self) -> usize {
+        self.last_full_plans.values().map(|state| state.agents.len()).sum()
     }
 
-    async fn organisation(
+    async fn plan_organisation(
         &mut self,
         shared: &Shared,
         lease: &Lease,
@@ -146,87 +146,87 @@ impl Planner {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let fleet = assignments::load_fleet(&mut tx, organisation_id).await?;
-        let changed = assignments::list_unplanned(&mut tx, organisation_id, PLANNED_CHANGES).await?;
-        let count =
+        let changed = assignments::list_unplanned(&mut tx, organisation_id, MAX_CHANGES_PER_PLAN).await?;
+        let total_monitors =
             if changed.is_empty() { 0 } else { monitors::count(&mut tx, organisation_id).await? };
-        let counts = (changed.len(), usize::try_from(count).unwrap_or(usize::MAX));
+        let counts = (changed.len(), usize::try_from(total_monitors).unwrap_or(usize::MAX));
         drop(tx);
 
-        let site = Site { shared, lease, organisation_id, fleet: &fleet };
+        let planner = OrganisationPlanner { shared, lease, organisation_id, fleet: &fleet };
         let mut signed = 0;
-        for some in changed.chunks(PLANNED_MONITORS) {
-            let ids: Vec<MonitorId> = some.iter().map(|one| one.monitor_id).collect();
-            let Some(sets) = site.plan(&ids, some, counts).await? else { return Ok(signed) };
+        for batch in changed.chunks(PLANNER_BATCH_SIZE) {
+            let ids: Vec<MonitorId> = batch.iter().map(|entry| entry.monitor_id).collect();
+            let Some(sets) = planner.plan_batch(&ids, batch, counts).await? else { return Ok(signed) };
             signed += sets;
         }
-        if changed.len() as i64 == PLANNED_CHANGES {
+        if changed.len() as i64 == MAX_CHANGES_PER_PLAN {
             shared.wake.planner.notify_one();
         }
 
-        let planned = Planned::of(lease, &fleet, now);
-        if !self.planned.get(&organisation_id).is_some_and(|last| last.is_good_for(&planned)) {
+        let current = FullPlanState::new(lease, &fleet, now);
+        if !self.last_full_plans.get(&organisation_id).is_some_and(|last| last.is_valid_for(&current)) {
             // Clear the state first, so that the next run starts over if this replan fails partway.
-            self.planned.remove(&organisation_id);
-            let monitors =
+            self.last_full_plans.remove(&organisation_id);
+            let monitor_count =
                 monitors::count(&mut shared.store.read().await?, organisation_id).await?;
-            let Some(sets) = everything(&site, monitors).await? else {
+            let Some(sets) = plan_all_monitors(&planner, monitor_count).await? else {
                 shared.wake.planner.notify_one();
                 return Ok(signed);
             };
             signed += sets;
-            self.planned.insert(organisation_id, Planned { monitors, ..planned });
+            self.last_full_plans.insert(organisation_id, FullPlanState { monitor_count, ..current });
         }
 
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
-        let old = now - RENEW_AFTER_MS;
-        let mut due = assignments::due_for_renewal(&mut tx, organisation_id, old, now).await?;
+        let renew_before = now - RENEW_SET_AFTER;
+        let mut due = assignments::due_for_renewal(&mut tx, organisation_id, renew_before, now).await?;
         let keys = shared.keys.active_fingerprints(KeyKind::Assignment);
         due.extend(assignments::find_stale_signatures(&mut tx, organisation_id, &keys).await?);
         due.sort_unstable();
         due.dedup();
         drop(tx);
-        Ok(signed + site.renew(due).await?.unwrap_or(0))
+        Ok(signed + planner.renew_sets(due).await?.unwrap_or(0))
     }
 }
 
 /// Plans all of an organisation's monitors in batches.
-async fn everything(site: &Site<'_>, count: i64) -> Result<Option<usize>, PlannerError> {
+async fn plan_all_monitors(planner: &OrganisationPlanner<'_>, count: i64) -> Result<Option<usize>, PlannerError> {
     let (mut after, mut signed) = (MonitorId::nil(), 0);
     let count = usize::try_from(count).unwrap_or(usize::MAX);
-    let mut renewed = clock::monotonic();
+    let mut renewed_at = clock::monotonic();
     loop {
         // Renew the lease explicitly, because batches without changes don't. If it expired, another
         // replica would take over and restart the replan.
-        if renewed.elapsed() >= RENEW_LEASE_AFTER {
-            if !site.renew_lease().await? {
+        if renewed_at.elapsed() >= RENEW_LEASE_AFTER {
+            if !planner.renew_lease().await? {
                 return Ok(None);
             }
-            renewed = clock::monotonic();
+            renewed_at = clock::monotonic();
         }
 
-        let mut tx = site.shared.store.read().await?;
-        let limit = PLANNED_MONITORS as i64;
-        let ids = assignments::list_monitor_ids(&mut tx, site.organisation_id, after, limit).await?;
+        let mut tx = planner.shared.store.read().await?;
+        let limit = PLANNER_BATCH_SIZE as i64;
+        let ids = assignments::list_monitor_ids(&mut tx, planner.organisation_id, after, limit).await?;
         drop(tx);
         let Some(last) = ids.last() else { return Ok(Some(signed)) };
         after = *last;
-        let Some(sets) = site.plan(&ids, &[], (count, count)).await? else { return Ok(None) };
+        let Some(sets) = planner.plan_batch(&ids, &[], (count, count)).await? else { return Ok(None) };
         signed += sets;
     }
 }
 
-impl Planned {
-    fn of(lease: &Lease, fleet: &Fleet, at: Timestamp) -> Self {
-        let mut agents = input::agents(fleet, at);
+impl FullPlanState {
+    fn new(lease: &Lease, fleet: &Fleet, planned_at: Timestamp) -> Self {
+        let mut agents = input::agents_at(fleet, planned_at);
         agents.iter_mut().for_each(|agent| agent.complete_through = None);
-        Self { fence: lease.fencing_token, regions: fleet.regions.clone(), agents, at, monitors: 0 }
+        Self { fence: lease.fencing_token, regions: fleet.regions.clone(), agents, planned_at, monitor_count: 0 }
     }
 
     /// Returns `true` if this full plan is recent and the fleet and lease are unchanged. The plan
     /// is also invalid if the clock has gone backwards.
-    fn is_good_for(&self, now: &Self) -> bool {
-        (self.at..self.at + EVERYTHING_MS.max(self.monitors * EACH_MONITOR_MS)).contains(&now.at)
-            && (self.fence, &self.regions, &self.agents) == (now.fence, &now.regions, &now.agents)
+    fn is_valid_for(&self, current: &Self) -> bool {
+        (self.planned_at..self.planned_at + FULL_PLAN_INTERVAL.max(self.monitor_count * FULL_PLAN_INTERVAL_PER_MONITOR)).contains(&current.planned_at)
+            && (self.fence, &self.regions, &self.agents) == (current.fence, &current.regions, &current.agents)
     }
 }

@@ -6,41 +6,41 @@
 use std::time::{Duration, Instant};
 
 /// Initial and maximum delay between planner runs.
-const REST: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
+const DELAY_RANGE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
 
 /// Computes the delay before the next planner run.
 #[derive(Debug, Default)]
-pub(super) struct Pace {
+pub(super) struct Debouncer {
     /// When the last run that signed sets finished, and the delay to apply after it.
-    last: Option<(Instant, Duration)>,
+    last_signing: Option<(Instant, Duration)>,
 }
 
-impl Pace {
+impl Debouncer {
     /// Returns how long to wait before the next run.
     ///
     /// The minimum is one millisecond per agent, because every run loads all agents and every agent
     /// that connects triggers a run.
-    pub(super) fn rest(&self, now: Instant, agents: usize) -> Duration {
-        let least = Duration::from_millis(agents as u64).min(REST.1);
-        self.last.map_or(least, |(ended, rest)| {
-            rest.saturating_sub(now.saturating_duration_since(ended)).max(least)
+    pub(super) fn delay(&self, now: Instant, agent_count: usize) -> Duration {
+        let min_delay = Duration::from_millis(agent_count as u64).min(DELAY_RANGE.1);
+        self.last_signing.map_or(min_delay, |(finished_at, delay)| {
+            delay.saturating_sub(now.saturating_duration_since(finished_at)).max(min_delay)
         })
     }
 
     /// Records that a run finished at `now`.
-    pub(super) fn note(&mut self, signed: bool, now: Instant) {
-        if !signed {
+    pub(super) fn record_run(&mut self, signed_any: bool, now: Instant) {
+        if !signed_any {
             return;
         }
 
-        let rest = match self.last {
+        let delay = match self.last_signing {
             // Sets were also signed very recently, so back off while changes keep arriving.
-            Some((ended, rest)) if now.saturating_duration_since(ended) < 2 * REST.1 => {
-                (2 * rest).min(REST.1)
+            Some((finished_at, previous_delay)) if now.saturating_duration_since(finished_at) < 2 * DELAY_RANGE.1 => {
+                (2 * previous_delay).min(DELAY_RANGE.1)
             }
-            _ => REST.0,
+            _ => DELAY_RANGE.0,
         };
-        self.last = Some((now, rest));
+        self.last_signing = Some((now, delay));
     }
 }
 
@@ -50,26 +50,26 @@ mod tests {
     use hyperverge_control_base::clock;
 
     #[test]
-    fn a_single_change_waits_for_nothing_and_many_wait_a_second_at_most() {
+    fn delay_starts_at_zero_and_caps_at_one_second() {
         let mut now = clock::monotonic();
-        let mut pace = Pace::default();
-        let mut rests = Vec::new();
+        let mut debouncer = Debouncer::default();
+        let mut delays = Vec::new();
         for _ in 0..6 {
-            let rest = pace.rest(now, 0);
-            rests.push(rest.as_millis());
-            now += rest;
-            pace.note(true, now);
+            let delay = debouncer.delay(now, 0);
+            delays.push(delay.as_millis());
+            now += delay;
+            debouncer.record_run(true, now);
         }
-        assert_eq!(rests, [0, 100, 200, 400, 800, 1_000]);
+        assert_eq!(delays, [0, 100, 200, 400, 800, 1_000]);
 
         now += Duration::from_secs(5);
-        assert_eq!(pace.rest(now, 0), Duration::ZERO);
-        assert_eq!(pace.rest(now, 5_000), REST.1);
-        pace.note(true, now);
-        assert_eq!(pace.rest(now, 0), REST.0, "a new burst begins from the start");
+        assert_eq!(debouncer.delay(now, 0), Duration::ZERO);
+        assert_eq!(debouncer.delay(now, 5_000), DELAY_RANGE.1);
+        debouncer.record_run(true, now);
+        assert_eq!(debouncer.delay(now, 0), DELAY_RANGE.0, "a new burst begins from the start");
 
-        let last = pace.last;
-        pace.note(false, now + REST.0);
-        assert_eq!(pace.last, last, "a round without a new set costs agents nothing");
+        let before = debouncer.last_signing;
+        debouncer.record_run(false, now + DELAY_RANGE.0);
+        assert_eq!(debouncer.last_signing, before, "a round without a new set costs agents nothing");
     }
 }

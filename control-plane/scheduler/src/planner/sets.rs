@@ -52,7 +52,7 @@ type Hash = [u8; 32];
 /// The parts of an assignment set: their boundaries, their hashes, and the payloads of any changed
 /// parts.
 #[derive(Default)]
-struct Parts {
+struct SetParts {
     layout: Layout,
     hashes: Vec<Hash>,
     changed: BTreeMap<usize, Vec<u8>>,
@@ -61,20 +61,20 @@ struct Parts {
 impl Signer<'_> {
     /// Signs a new set that reflects the agent's assignments for `changed_monitors`. Returns
     /// `false` if a newer set is already stored.
-    pub(super) async fn renew(
+    pub(super) async fn reissue(
         &self,
         tx: &mut Tx,
         agent: &FleetAgent,
-        touched: &BTreeSet<MonitorId>,
+        changed_monitors: &BTreeSet<MonitorId>,
     ) -> Result<bool, SetError> {
-        let last = assignments::load_set_header(tx, self.organisation_id, &agent.id).await?;
-        let version = last.as_ref().map_or(0, |head| head.version);
-        let mut parts = match last.and_then(Parts::stored) {
-            Some(stored) => self.change(tx, agent, stored, touched).await?,
-            None => self.make(tx, agent).await?,
+        let previous = assignments::load_set_header(tx, self.organisation_id, &agent.id).await?;
+        let version = previous.as_ref().map_or(0, |head| head.version);
+        let mut parts = match previous.and_then(SetParts::from_head) {
+            Some(stored) => self.update_parts(tx, agent, stored, changed_monitors).await?,
+            None => self.rebuild_parts(tx, agent).await?,
         };
         if parts.hashes.len() > limits::MAX_SET_PARTS {
-            parts = self.make(tx, agent).await?;
+            parts = self.rebuild_parts(tx, agent).await?;
         }
         if parts.hashes.len() > limits::MAX_SET_PARTS {
             return Err(SetError::TooLarge { agent: agent.id.clone() });
@@ -82,58 +82,58 @@ impl Signer<'_> {
 
         // Read the active keys before signing, so that a concurrent key rotation triggers another
         // set.
-        let active = self.keys.active_fingerprints(KeyKind::Assignment);
+        let active_keys = self.keys.active_fingerprints(KeyKind::Assignment);
         let head = self.sign(agent, &parts, version)?;
         let changed = &parts.changed;
         let (keys, organisation_id) = (self.keys, self.organisation_id);
         let is_stored =
             assignments::update_set(tx, keys, organisation_id, &agent.id, &head, changed).await?;
         let trusted = &agent.trusted_keys;
-        assignments::record_signing_keys(tx, (organisation_id, &agent.id), &active, trusted).await?;
+        assignments::record_signing_keys(tx, (organisation_id, &agent.id), &active_keys, trusted).await?;
         Ok(is_stored)
     }
 
-    async fn change(
+    async fn update_parts(
         &self,
         tx: &mut Tx,
         agent: &FleetAgent,
-        mut parts: Parts,
-        touched: &BTreeSet<MonitorId>,
-    ) -> Result<Parts, SetError> {
-        let numbers: BTreeSet<usize> =
-            touched.iter().map(|monitor_id| parts.layout.part_index(*monitor_id)).collect();
-        for part in numbers {
-            let assigned = self.assigned(tx, agent, parts.layout.range(part)).await?;
+        mut parts: SetParts,
+        changed_monitors: &BTreeSet<MonitorId>,
+    ) -> Result<SetParts, SetError> {
+        let part_indices: BTreeSet<usize> =
+            changed_monitors.iter().map(|monitor_id| parts.layout.part_index(*monitor_id)).collect();
+        for part in part_indices {
+            let assigned = self.load_assignments(tx, agent, parts.layout.range(part)).await?;
             let limit = parts.layout.max_part_bytes();
-            parts.put(part, assigned, limit);
+            parts.replace_part(part, assigned, limit);
         }
         Ok(parts)
     }
 
     /// Rebuilds all of the set's parts from scratch.
-    async fn make(&self, tx: &mut Tx, agent: &FleetAgent) -> Result<Parts, SetError> {
-        let mut parts = Parts::default();
-        let assigned = self.assigned(tx, agent, MonitorId::nil()..MonitorId::max()).await?;
+    async fn rebuild_parts(&self, tx: &mut Tx, agent: &FleetAgent) -> Result<SetParts, SetError> {
+        let mut parts = SetParts::default();
+        let assigned = self.load_assignments(tx, agent, MonitorId::nil()..MonitorId::max()).await?;
         if !assigned.is_empty() {
             let first = parts.layout.push(MonitorId::nil());
-            let limit = initial_max_part_bytes(assigned.iter().map(size).sum());
-            parts.put(first, assigned, limit);
+            let limit = initial_max_part_bytes(assigned.iter().map(encoded_size).sum());
+            parts.replace_part(first, assigned, limit);
         }
         Ok(parts)
     }
 
-    async fn assigned(
+    async fn load_assignments(
         &self,
         tx: &mut Tx,
         agent: &FleetAgent,
         ids: Range<MonitorId>,
     ) -> Result<Vec<(MonitorId, wire::Assignment)>, StoreError> {
         let (keys, organisation_id) = (self.keys, self.organisation_id);
-        let asked = assignments::load_assigned_monitors(tx, keys, organisation_id, &agent.id, ids).await?;
-        Ok(asked.into_iter().filter_map(assignment).collect())
+        let monitors = assignments::load_assigned_monitors(tx, keys, organisation_id, &agent.id, ids).await?;
+        Ok(monitors.into_iter().filter_map(to_wire).collect())
     }
 
-    fn sign(&self, agent: &FleetAgent, parts: &Parts, last: i64) -> Result<SetHeader, SetError> {
+    fn sign(&self, agent: &FleetAgent, parts: &SetParts, last_version: i64) -> Result<SetHeader, SetError> {
         let id: Fingerprint = agent
             .id
             .parse()
@@ -141,7 +141,7 @@ impl Signer<'_> {
         let region = self.regions.iter().find(|region| region.id == agent.region_id);
         // Base the version on the clock, so that it still increases after restoring a backup that
         // lacks the latest set.
-        let version = self.now.as_millis().max(last + 1);
+        let version = self.now.as_millis().max(last_version + 1);
 
         let key = self.keys.assignment_key(&agent.trusted_keys).ok_or(SetError::NoKey)?;
         let mut keys = self.keys.public_keys(KeyKind::Assignment);
@@ -149,7 +149,7 @@ impl Signer<'_> {
         keys.extend(Some(key.verifying_key()).filter(|signer| !keys.contains(signer)));
 
         let set = wire::AssignmentSet {
-            assignment_keys: keys.iter().map(|it| Bytes::copy_from_slice(it.as_bytes())).collect(),
+            assignment_keys: keys.iter().map(|public_key| Bytes::copy_from_slice(public_key.as_bytes())).collect(),
             agent_id: Bytes::copy_from_slice(id.as_bytes()),
             version: version.unsigned_abs(),
             issued_ms: self.now.as_millis(),
@@ -169,34 +169,34 @@ impl Signer<'_> {
     }
 }
 
-impl Parts {
+impl SetParts {
     /// Recovers the parts of a stored set, or returns `None` if they must be rebuilt.
-    fn stored(head: SetHeader) -> Option<Self> {
+    fn from_head(head: SetHeader) -> Option<Self> {
         // An `issued_at` of zero marks a set that must be rebuilt.
         let layout = Layout::from_lower_bounds(head.first_monitor_ids.filter(|_| head.issued_at > Timestamp::UNIX_EPOCH)?)?;
         let envelope = wire::Envelope::decode(head.envelope.as_slice()).ok()?;
         let set = wire::AssignmentSet::decode(envelope.payload).ok()?;
         let hashes: Vec<Hash> =
             set.part_hashes.iter().filter_map(|hash| hash.as_ref().try_into().ok()).collect();
-        let is_whole = hashes.len() == layout.lower_bounds().len();
-        is_whole.then_some(Self { layout, hashes, changed: BTreeMap::new() })
+        let is_complete = hashes.len() == layout.lower_bounds().len();
+        is_complete.then_some(Self { layout, hashes, changed: BTreeMap::new() })
     }
 
     /// Replaces the contents of `part`, moving assignments beyond `limit` bytes into new parts.
-    fn put(&mut self, part: usize, assigned: Vec<(MonitorId, wire::Assignment)>, limit: usize) {
-        let sizes: Vec<usize> = assigned.iter().map(size).collect();
+    fn replace_part(&mut self, part: usize, assigned: Vec<(MonitorId, wire::Assignment)>, limit: usize) {
+        let sizes: Vec<usize> = assigned.iter().map(encoded_size).collect();
         let mut assigned = assigned.into_iter();
-        for (piece, range) in split_by_size(&sizes, limit).into_iter().enumerate() {
-            let piece_of: Vec<_> = assigned.by_ref().take(range.len()).collect();
-            let first = piece_of.first().map_or(MonitorId::nil(), |(monitor_id, _)| *monitor_id);
-            let part = if piece == 0 { part } else { self.layout.push(first) };
-            let assignments = piece_of.into_iter().map(|(_, assignment)| assignment).collect();
+        for (index, range) in split_by_size(&sizes, limit).into_iter().enumerate() {
+            let chunk: Vec<_> = assigned.by_ref().take(range.len()).collect();
+            let first_monitor = chunk.first().map_or(MonitorId::nil(), |(monitor_id, _)| *monitor_id);
+            let part = if index == 0 { part } else { self.layout.push(first_monitor) };
+            let assignments = chunk.into_iter().map(|(_, assignment)| assignment).collect();
             let payload = wire::AssignmentPart { assignments }.encode_to_vec();
             let hash: Hash = Sha256::digest(&payload).into();
 
             match self.hashes.get_mut(part) {
-                Some(known) if *known == hash => continue,
-                Some(known) => *known = hash,
+                Some(existing) if *existing == hash => continue,
+                Some(existing) => *existing = hash,
                 None => self.hashes.push(hash),
             }
             self.changed.insert(part, payload);
@@ -205,7 +205,7 @@ impl Parts {
 }
 
 /// Returns an assignment's encoded size, including up to six bytes for the field's tag and length.
-fn size((_, assignment): &(MonitorId, wire::Assignment)) -> usize {
+fn encoded_size((_, assignment): &(MonitorId, wire::Assignment)) -> usize {
     assignment.encoded_len() + 6
 }
 
@@ -213,17 +213,17 @@ fn size((_, assignment): &(MonitorId, wire::Assignment)) -> usize {
 ///
 /// Returns `None` if the monitor's secrets can't be decrypted. The planner logs this and leaves the
 /// monitor unassigned.
-fn assignment(asked: AssignedMonitor) -> Option<(MonitorId, wire::Assignment)> {
-    let spec = asked.spec.ok()?;
+fn to_wire(monitor: AssignedMonitor) -> Option<(MonitorId, wire::Assignment)> {
+    let spec = monitor.spec.ok()?;
     let assignment = wire::Assignment {
-        monitor_id: Bytes::copy_from_slice(asked.monitor_id.as_bytes()),
-        revision: asked.revision.unsigned_abs(),
+        monitor_id: Bytes::copy_from_slice(monitor.monitor_id.as_bytes()),
+        revision: monitor.revision.unsigned_abs(),
         traceparent: sends_traceparent(&spec),
         spec_json: to_agent_json(spec).into(),
-        anchor_ms: asked.anchor.as_millis(),
-        interval_ms: asked.interval.as_millis().unsigned_abs(),
-        first_slot: asked.first_slot,
-        first_due_ms: asked.first_due.map(Timestamp::as_millis),
+        anchor_ms: monitor.anchor.as_millis(),
+        interval_ms: monitor.interval.as_millis().unsigned_abs(),
+        first_slot: monitor.first_slot,
+        first_due_ms: monitor.first_due.map(Timestamp::as_millis),
     };
-    Some((asked.monitor_id, assignment))
+    Some((monitor.monitor_id, assignment))
 }

@@ -15,14 +15,14 @@ use hyperverge_logging::info;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Plans assignments for a single organisation.
-pub(super) struct Site<'a> {
+pub(super) struct OrganisationPlanner<'a> {
     pub(super) shared: &'a Shared,
     pub(super) lease: &'a Lease,
     pub(super) organisation_id: OrganisationId,
     pub(super) fleet: &'a Fleet,
 }
 
-impl Site<'_> {
+impl OrganisationPlanner<'_> {
     /// Plans the given monitors and removes `changed` from the queue of unplanned monitors. A
     /// monitor that changes again in the meantime stays queued.
     ///
@@ -31,65 +31,65 @@ impl Site<'_> {
     /// to change.
     ///
     /// Returns the number of sets signed, or `None` if the lease was lost.
-    pub(super) async fn plan(
+    pub(super) async fn plan_batch(
         &self,
         ids: &[MonitorId],
         changed: &[UnplannedMonitor],
-        (together, monitor_count): (usize, usize),
+        (planned_count, monitor_count): (usize, usize),
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, fleet, .. } = *self;
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
-        let input = input::read(&mut tx, &shared.keys, organisation_id, fleet, ids, now).await?;
-        let input = PlannerInput { batch_size: together, monitor_count, ..input };
-        let first = plan(&input, now);
-        let without_votes = monitors_without_votes(&input, &first).into_iter().collect();
-        let silent = states::find_up_monitors(&mut tx, organisation_id, without_votes).await?;
+        let input = input::load(&mut tx, &shared.keys, organisation_id, fleet, ids, now).await?;
+        let input = PlannerInput { batch_size: planned_count, monitor_count, ..input };
+        let draft = plan(&input, now);
+        let without_votes = monitors_without_votes(&input, &draft).into_iter().collect();
+        let unchecked_but_up = states::find_up_monitors(&mut tx, organisation_id, without_votes).await?;
         drop(tx);
 
-        if first.is_empty() && silent.is_empty() && changed.is_empty() {
+        if draft.is_empty() && unchecked_but_up.is_empty() && changed.is_empty() {
             return Ok(Some(0));
         }
-        self.carry_out(&input, changed).await
+        self.commit_plan(&input, changed).await
     }
 
-    async fn carry_out(
+    async fn commit_plan(
         &self,
         input: &PlannerInput,
         changed: &[UnplannedMonitor],
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, .. } = *self;
         let group_wait_ms = shared.settings().correlator.group_wait();
-        let Some(mut tx) = self.begin().await? else { return Ok(None) };
+        let Some(mut tx) = self.begin_with_lease().await? else { return Ok(None) };
 
         // Plan again, because slots depend on the current time and starting the transaction may
         // have blocked.
         let now = tx.now().await?;
         let plan = plan(input, now);
-        write(&mut tx, organisation_id, &plan, now).await?;
+        write_assignments(&mut tx, organisation_id, &plan, now).await?;
 
-        let touched = touched(&plan);
-        let signed = self.sign(&mut tx, &touched, now).await?;
-        states::request_evaluation(&mut tx, organisation_id, touched.into_values().flatten().collect())
+        let changes_by_agent = changed_monitors_by_agent(&plan);
+        let signed = self.sign_sets(&mut tx, &changes_by_agent, now).await?;
+        states::request_evaluation(&mut tx, organisation_id, changes_by_agent.into_values().flatten().collect())
             .await?;
 
         let without_votes = monitors_without_votes(input, &plan);
-        let turned = silence(&mut tx, organisation_id, without_votes, group_wait_ms, now).await?;
+        let summary = evaluate_unchecked_monitors(&mut tx, organisation_id, without_votes, group_wait_ms, now).await?;
         assignments::remove_unplanned(&mut tx, organisation_id, changed).await?;
         tx.commit().await?;
 
-        self.tell(&plan, signed, &turned);
+        self.report_changes(&plan, signed, &summary);
         Ok(Some(signed))
     }
 
     /// Re-signs the sets of the given agents, each in its own transaction.
-    pub(super) async fn renew(&self, due: Vec<String>) -> Result<Option<usize>, PlannerError> {
+    pub(super) async fn renew_sets(&self, agent_ids: Vec<String>) -> Result<Option<usize>, PlannerError> {
         let mut signed = 0;
-        for agent in due {
-            let Some(mut tx) = self.begin().await? else { return Ok(None) };
+        for agent in agent_ids {
+            let Some(mut tx) = self.begin_with_lease().await? else { return Ok(None) };
             let now = tx.now().await?;
             let agents = BTreeMap::from([(agent.as_str(), BTreeSet::new())]);
-            signed += self.sign(&mut tx, &agents, now).await?;
+            signed += self.sign_sets(&mut tx, &agents, now).await?;
             tx.commit().await?;
         }
         Ok(Some(signed))
@@ -97,23 +97,23 @@ impl Site<'_> {
 
     /// Renews the lease, returning `false` if it has been lost.
     pub(super) async fn renew_lease(&self) -> Result<bool, StoreError> {
-        let Some(tx) = self.begin().await? else { return Ok(false) };
+        let Some(tx) = self.begin_with_lease().await? else { return Ok(false) };
         tx.commit().await.map(|()| true)
     }
 
     /// Starts a transaction and renews the lease within it. Returns `None` if the lease has been
     /// lost.
-    async fn begin(&self) -> Result<Option<Tx>, StoreError> {
+    async fn begin_with_lease(&self) -> Result<Option<Tx>, StoreError> {
         let mut tx = self.shared.store.begin().await?;
-        let Lease { holder, fencing_token: fence, .. } = *self.lease;
-        let lease = PLANNER.lease(&mut tx, holder).await?;
-        Ok(lease.is_some_and(|lease| lease.fencing_token == fence).then_some(tx))
+        let Lease { holder, fencing_token, .. } = *self.lease;
+        let lease = PLANNER.acquire_lease(&mut tx, holder).await?;
+        Ok(lease.is_some_and(|lease| lease.fencing_token == fencing_token).then_some(tx))
     }
 
-    async fn sign(
+    async fn sign_sets(
         &self,
         tx: &mut Tx,
-        touched: &BTreeMap<&str, BTreeSet<MonitorId>>,
+        changes_by_agent: &BTreeMap<&str, BTreeSet<MonitorId>>,
         now: Timestamp,
     ) -> Result<usize, PlannerError> {
         let signer = Signer {
@@ -124,44 +124,44 @@ impl Site<'_> {
         };
         let mut signed = 0;
         for agent in self.fleet.agents.iter().filter(|agent| agent.is_enrolled()) {
-            if let Some(monitors) = touched.get(agent.id.as_str()) {
-                signed += usize::from(signer.renew(tx, agent, monitors).await?);
+            if let Some(monitors) = changes_by_agent.get(agent.id.as_str()) {
+                signed += usize::from(signer.reissue(tx, agent, monitors).await?);
             }
         }
         Ok(signed)
     }
 
     /// Records metrics, logs the changes and wakes dependent tasks. Call this after the commit.
-    fn tell(&self, plan: &Plan, signed: usize, turned: &EvaluationSummary) {
+    fn report_changes(&self, plan: &Plan, signed: usize, summary: &EvaluationSummary) {
         let Self { shared, organisation_id, .. } = *self;
-        turned.record_metrics(&shared.metrics);
-        if turned.intents > 0 {
+        summary.record_metrics(&shared.metrics);
+        if summary.intents > 0 {
             shared.wake.correlator.notify_one();
         }
 
         let assigned = plan.to_start.len() as u64;
         shared.metrics.scheduler_jobs_scheduled_total.inc_by(assigned);
-        if !plan.is_empty() || *turned != EvaluationSummary::default() {
+        if !plan.is_empty() || *summary != EvaluationSummary::default() {
             info!(
                 organisation = %organisation_id, ended = plan.to_end.len(), assigned, sets = signed,
-                verdicts = turned.changed_verdicts, "assignments changed"
+                verdicts = summary.changed_verdicts, "assignments changed"
             );
         }
     }
 }
 
 /// Returns the monitors whose assignments change, keyed by agent ID.
-fn touched(plan: &Plan) -> BTreeMap<&str, BTreeSet<MonitorId>> {
+fn changed_monitors_by_agent(plan: &Plan) -> BTreeMap<&str, BTreeSet<MonitorId>> {
     let ends = plan.to_end.iter().map(|end| (end.agent_id.as_str(), end.monitor_id));
     let assigns = plan.to_start.iter().map(|assign| (assign.agent_id.as_str(), assign.monitor_id));
-    let mut touched: BTreeMap<&str, BTreeSet<MonitorId>> = BTreeMap::new();
+    let mut by_agent: BTreeMap<&str, BTreeSet<MonitorId>> = BTreeMap::new();
     for (agent, monitor_id) in ends.chain(assigns) {
-        touched.entry(agent).or_default().insert(monitor_id);
+        by_agent.entry(agent).or_default().insert(monitor_id);
     }
-    touched
+    by_agent
 }
 
-async fn write(
+async fn write_assignments(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     plan: &Plan,
@@ -170,7 +170,7 @@ async fn write(
     let ends: Vec<_> =
         plan.to_end.iter().map(|end| (end.monitor_id, end.region_id, end.last_slot)).collect();
     assignments::unassign(tx, organisation_id, &ends, now).await?;
-    doubt(tx, organisation_id, plan).await?;
+    discard_distrusted_votes(tx, organisation_id, plan).await?;
 
     let rows = plan.to_start.iter().map(|assign| assignments::Assignment {
         monitor_id: assign.monitor_id,
@@ -192,18 +192,18 @@ async fn write(
 }
 
 /// Discards a distrusted agent's observations, so that its replacement starts from a clean state.
-async fn doubt(tx: &mut Tx, organisation_id: OrganisationId, plan: &Plan) -> Result<(), StoreError> {
-    let doubted = plan.to_end.iter().filter(|end| end.agent_distrusted);
-    let places: BTreeSet<_> = doubted.map(|end| (end.monitor_id, end.region_id)).collect();
-    if places.is_empty() {
+async fn discard_distrusted_votes(tx: &mut Tx, organisation_id: OrganisationId, plan: &Plan) -> Result<(), StoreError> {
+    let distrusted = plan.to_end.iter().filter(|end| end.agent_distrusted);
+    let monitor_regions: BTreeSet<_> = distrusted.map(|end| (end.monitor_id, end.region_id)).collect();
+    if monitor_regions.is_empty() {
         return Ok(());
     }
 
-    let monitors: BTreeSet<MonitorId> = places.iter().map(|(monitor_id, _)| *monitor_id).collect();
+    let monitors: BTreeSet<MonitorId> = monitor_regions.iter().map(|(monitor_id, _)| *monitor_id).collect();
     let monitors: Vec<MonitorId> = monitors.into_iter().collect();
     states::lock(tx, organisation_id, monitors.clone()).await?;
     for (monitor_id, region_id, row) in states::load_region_states(tx, organisation_id, monitors).await? {
-        if places.contains(&(monitor_id, region_id)) {
+        if monitor_regions.contains(&(monitor_id, region_id)) {
             let row = row.reset_after_distrust();
             states::upsert_region_state(tx, organisation_id, monitor_id, region_id, &row).await?;
         }
@@ -214,16 +214,16 @@ async fn doubt(tx: &mut Tx, organisation_id: OrganisationId, plan: &Plan) -> Res
 /// Re-evaluates monitors that are stored as up but are checked by too few regions.
 ///
 /// The liveness task wouldn't find these monitors, because they have no other stored state.
-async fn silence(
+async fn evaluate_unchecked_monitors(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     monitors: BTreeSet<MonitorId>,
-    group_wait_ms: TimeDelta,
+    group_wait: TimeDelta,
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
-    let up = states::find_up_monitors(tx, organisation_id, monitors.into_iter().collect()).await?;
-    if up.is_empty() {
+    let still_up = states::find_up_monitors(tx, organisation_id, monitors.into_iter().collect()).await?;
+    if still_up.is_empty() {
         return Ok(EvaluationSummary::default());
     }
-    evaluation::evaluate(tx, organisation_id, up, group_wait_ms, now).await
+    evaluation::evaluate(tx, organisation_id, still_up, group_wait, now).await
 }

@@ -1,7 +1,7 @@
 //! Recalculates the next segment of verdict history for a batch of monitors, from a single database
 //! snapshot.
 
-use super::parts::{Part, choose};
+use super::parts::{PendingSegment, select_segments};
 use hyperverge_control_core::history::{History, Revision};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::record::{
@@ -13,117 +13,117 @@ use hyperverge_control_store::record::{self, ClaimedMark};
 use hyperverge_control_store::{StoreError, Tx, states, uptime};
 use std::ops::Range;
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 /// Maximum time to defer recalculation while a monitor fails intermittently.
 ///
 /// Later checks may show that its short outages are part of an elevated failure rate, and don't
 /// need separate incidents.
-const DOUBT_WAIT_MS: TimeDelta = TimeDelta::from_mins(10);
+const MAX_INTERMITTENT_WAIT: TimeDelta = TimeDelta::from_mins(10);
 
 /// The result of trying to recalculate a monitor's invalidated history.
 #[derive(Debug)]
-pub(super) enum Step {
+pub(super) enum RecalculationStep {
     /// Not all of the required results have arrived yet.
-    Waits,
+    Pending,
     /// There is nothing to recalculate, because this is a heartbeat monitor or it has no stored
     /// results.
     Empty,
-    Computed(Box<Computed>),
+    Computed(Box<ComputedSegment>),
     /// Calculated from incomplete results, and used only to correct the duration of an incident
     /// whose recovery notification is due.
-    Preview(Box<Computed>),
+    Preview(Box<ComputedSegment>),
 }
 
 /// A recalculated segment of a monitor's verdict history.
 #[derive(Debug)]
-pub(super) struct Computed {
+pub(super) struct ComputedSegment {
     pub(super) window: Window,
     /// The time range that `rewrite` covers. With an elevated failure rate, this starts before
     /// `window`.
-    pub(super) written: Range<Timestamp>,
+    pub(super) rewrite_range: Range<Timestamp>,
     pub(super) rewrite: HistoryRewrite,
     pub(super) outages: Vec<Outage>,
     pub(super) failures: Vec<RegionFailure>,
-    pub(super) newest: Revision,
+    pub(super) latest_revision: Revision,
 }
 
 /// Recalculates a non-empty prefix of `claims`, which must all belong to the same organisation.
-pub(super) async fn steps(
+pub(super) async fn compute_steps(
     shared: &Shared,
     organisation_id: OrganisationId,
-    claimed: &[ClaimedMark],
-) -> Result<Vec<(ClaimedMark, Step)>, StoreError> {
+    claims: &[ClaimedMark],
+) -> Result<Vec<(ClaimedMark, RecalculationStep)>, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let kept_from = now - i64::from(shared.settings().retention.results_days) * DAY_MS;
-    let (mut steps, parts) = choose(&mut tx, organisation_id, claimed, kept_from, now).await?;
+    let retained_from = now - i64::from(shared.settings().retention.results_days) * DAY;
+    let (mut steps, parts) = select_segments(&mut tx, organisation_id, claims, retained_from, now).await?;
 
-    let (mut scattered, mut plain): (Vec<Part>, Vec<Part>) = read(&mut tx, organisation_id, parts)
+    let (mut intermittent, mut ready): (Vec<PendingSegment>, Vec<PendingSegment>) = load_inputs(&mut tx, organisation_id, parts)
         .await?
         .into_iter()
-        .partition(|part| may_have_failure_rate(&part.history, &part.stored, part.claimed.mark.cause));
-    let ids: Vec<MonitorId> = scattered.iter().map(|part| part.claimed.monitor_id).collect();
+        .partition(|part| may_have_failure_rate(&part.history, &part.stored_verdicts, part.claim.mark.cause));
+    let ids: Vec<MonitorId> = intermittent.iter().map(|part| part.claim.monitor_id).collect();
     let recent = states::load_recent_checks(&mut tx, organisation_id, &ids).await?;
 
-    scattered.retain_mut(|part| {
-        let ClaimedMark { monitor_id, mark, .. } = part.claimed;
-        let is_new = mark.cause != RecomputeCause::Upgrade && now - mark.marked_at < DOUBT_WAIT_MS;
-        if is_new && !part.is_preview && recent.get(&monitor_id).is_some_and(|it| it.is_rate_suspected())
+    intermittent.retain_mut(|part| {
+        let ClaimedMark { monitor_id, mark, .. } = part.claim;
+        let can_wait = mark.cause != RecomputeCause::Upgrade && now - mark.marked_at < MAX_INTERMITTENT_WAIT;
+        if can_wait && !part.is_preview && recent.get(&monitor_id).is_some_and(|checks| checks.is_rate_suspected())
         {
-            steps.push((part.claimed, Step::Waits));
+            steps.push((part.claim, RecalculationStep::Pending));
             return false;
         }
 
-        let wide = part.window.extend_for_failure_rate(&part.history.revisions, part.kept_from, now);
-        part.narrow = Some(std::mem::replace(&mut part.window, wide));
+        let widened = part.window.extend_for_failure_rate(&part.history.revisions, part.retained_from, now);
+        part.original_window = Some(std::mem::replace(&mut part.window, widened));
         true
     });
-    plain.extend(read(&mut tx, organisation_id, scattered).await?);
+    ready.extend(load_inputs(&mut tx, organisation_id, intermittent).await?);
     drop(tx);
 
-    steps.extend(plain.into_iter().map(|part| (part.claimed, compute(part))));
+    steps.extend(ready.into_iter().map(|part| (part.claim, compute_segment(part))));
     Ok(steps)
 }
 
-fn compute(Part { history, stored, window: written, narrow, is_preview, .. }: Part) -> Step {
-    let Some(newest) = history.revisions.last().cloned() else { return Step::Empty };
-    let mut window = narrow.unwrap_or_else(|| written.clone());
-    window.range.end = written.range.end.max(window.range.start + TimeDelta::MILLISECOND);
+fn compute_segment(PendingSegment { history, stored_verdicts, window: rewrite_window, original_window, is_preview, .. }: PendingSegment) -> RecalculationStep {
+    let Some(latest_revision) = history.revisions.last().cloned() else { return RecalculationStep::Empty };
+    let mut window = original_window.unwrap_or_else(|| rewrite_window.clone());
+    window.range.end = rewrite_window.range.end.max(window.range.start + TimeDelta::MILLISECOND);
 
-    let VerdictHistory { changes, mut outages, failures } = compute_history(history, &stored, &written);
-    outages.retain(|outage| outage.ended_at.is_none_or(|at| at > window.range.start));
-    let rewrite = plan_rewrite(&stored, &changes, &written.range);
+    let VerdictHistory { changes, mut outages, failures } = compute_history(history, &stored_verdicts, &rewrite_window);
+    outages.retain(|outage| outage.ended_at.is_none_or(|ended_at| ended_at > window.range.start));
+    let rewrite = plan_rewrite(&stored_verdicts, &changes, &rewrite_window.range);
     let computed =
-        Box::new(Computed { window, written: written.range, rewrite, outages, failures, newest });
-    if is_preview { Step::Preview(computed) } else { Step::Computed(computed) }
+        Box::new(ComputedSegment { window, rewrite_range: rewrite_window.range, rewrite, outages, failures, latest_revision });
+    if is_preview { RecalculationStep::Preview(computed) } else { RecalculationStep::Computed(computed) }
 }
 
 /// Loads the checks and stored verdicts that each segment depends on.
-async fn read(
+async fn load_inputs(
     tx: &mut Tx,
     organisation_id: OrganisationId,
-    mut parts: Vec<Part>,
-) -> Result<Vec<Part>, StoreError> {
-    let needed =
-        |it: &Window| it.read_range.start..it.read_range.end.max(it.range.end) + TimeDelta::MILLISECOND;
-    let all = parts.iter().map(|part| needed(&part.window));
-    let Some(all) = all.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
+    mut parts: Vec<PendingSegment>,
+) -> Result<Vec<PendingSegment>, StoreError> {
+    let required_range =
+        |window: &Window| window.read_range.start..window.read_range.end.max(window.range.end) + TimeDelta::MILLISECOND;
+    let ranges = parts.iter().map(|part| required_range(&part.window));
+    let Some(overall_range) = ranges.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
         return Ok(parts);
     };
 
-    let ids = parts.iter().map(|part| part.claimed.monitor_id).collect();
-    let mut stored = uptime::load_changes(tx, organisation_id, ids, &all).await?;
+    let ids = parts.iter().map(|part| part.claim.monitor_id).collect();
+    let mut stored = uptime::load_changes(tx, organisation_id, ids, &overall_range).await?;
     let mut windows: Vec<_> =
-        parts.iter_mut().map(|it| (it.claimed.monitor_id, &mut it.window)).collect();
+        parts.iter_mut().map(|part| (part.claim.monitor_id, &mut part.window)).collect();
     let inputs = record::load_inputs(tx, organisation_id, &mut windows).await?;
 
     for (part, inputs) in parts.iter_mut().zip(inputs) {
         part.history = History { revisions: std::mem::take(&mut part.history.revisions), ..inputs };
-        let range = needed(&part.window);
-        let mut changes = stored.remove(&part.claimed.monitor_id).unwrap_or_default();
+        let range = required_range(&part.window);
+        let mut changes = stored.remove(&part.claim.monitor_id).unwrap_or_default();
         changes.retain(|(at, _)| *at < range.end);
-        let begun = changes.partition_point(|(at, _)| *at <= range.start);
-        part.stored = changes.split_off(begun.saturating_sub(1));
+        let first_after_start = changes.partition_point(|(at, _)| *at <= range.start);
+        part.stored_verdicts = changes.split_off(first_after_start.saturating_sub(1));
     }
     Ok(parts)
 }

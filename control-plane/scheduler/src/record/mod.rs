@@ -9,10 +9,10 @@ mod compute;
 mod parts;
 mod repair;
 
-use crate::limits::{RECORD_MARKS, RECORD_ROUND, UPGRADE_ROUND};
+use crate::limits::{RECALCULATION_BATCH_SIZE, RECALCULATION_TIME_BUDGET, UPGRADE_TIME_BUDGET};
 use crate::table::RECORD;
 use crate::task::Backlog;
-use compute::Step;
+use compute::RecalculationStep;
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_services::evaluation::EvaluationSummary;
@@ -22,15 +22,15 @@ use hyperverge_control_store::{StoreError, leases};
 use hyperverge_logging::error;
 
 /// Maximum number of monitors loaded by each batched query.
-const AT_ONCE: usize = 50;
+const QUERY_BATCH_SIZE: usize = 50;
 
 /// Recalculates a batch of history if this process holds the lease. Returns `true` if there was any
 /// work.
-pub async fn round(shared: &Shared, holder: ProcessId) -> Result<bool, StoreError> {
-    Ok(work(shared, holder).await? != Backlog::Empty)
+pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<bool, StoreError> {
+    Ok(recalculate_batch(shared, holder).await? != Backlog::Empty)
 }
 
-pub(crate) async fn work(shared: &Shared, holder: ProcessId) -> Result<Backlog, StoreError> {
+pub(crate) async fn recalculate_batch(shared: &Shared, holder: ProcessId) -> Result<Backlog, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let is_upgrade = !record::any_due(&mut tx, false, now).await?;
@@ -40,22 +40,22 @@ pub(crate) async fn work(shared: &Shared, holder: ProcessId) -> Result<Backlog, 
     drop(tx);
 
     let mut tx = shared.store.begin().await?;
-    let lease = RECORD.lease(&mut tx, holder).await?;
+    let lease = RECORD.acquire_lease(&mut tx, holder).await?;
     let Some(lease) = lease else { return Ok(Backlog::Empty) };
-    let claimed = record::claim(&mut tx, is_upgrade, RECORD_MARKS, now).await?;
+    let claims = record::claim(&mut tx, is_upgrade, RECALCULATION_BATCH_SIZE, now).await?;
     tx.commit().await?;
 
-    let mut steps = compute_some(shared, &claimed, is_upgrade).await?;
+    let mut steps = compute_within_budget(shared, &claims, is_upgrade).await?;
 
     let mut tx = shared.store.begin().await?;
     if !leases::lock_if_held(&mut tx, &lease).await? {
         return Ok(Backlog::Empty);
     }
-    steps.sort_by_key(|(claimed, _)| (claimed.organisation_id, claimed.monitor_id));
+    steps.sort_by_key(|(claim, _)| (claim.organisation_id, claim.monitor_id));
     let mut summary = EvaluationSummary::default();
-    let wait = shared.settings().correlator.group_wait();
+    let group_wait_ms = shared.settings().correlator.group_wait();
     for steps in steps.chunk_by(|a, b| a.0.organisation_id == b.0.organisation_id) {
-        summary.merge(apply::apply(&mut tx, steps, is_upgrade, wait).await?);
+        summary.merge(apply::write_steps(&mut tx, steps, is_upgrade, group_wait_ms).await?);
     }
     tx.commit().await?;
 
@@ -63,32 +63,32 @@ pub(crate) async fn work(shared: &Shared, holder: ProcessId) -> Result<Backlog, 
     if summary.intents > 0 {
         shared.wake.correlator.notify_one();
     }
-    Ok(if is_upgrade || summary.intents > 0 { Backlog::Urgent } else { Backlog::CanWait })
+    Ok(if is_upgrade || summary.intents > 0 { Backlog::Urgent } else { Backlog::Deferrable })
 }
 
 /// Recalculates as many of the claims as fit within the run's time budget.
-async fn compute_some(
+async fn compute_within_budget(
     shared: &Shared,
-    claimed: &[ClaimedMark],
+    claims: &[ClaimedMark],
     is_upgrade: bool,
-) -> Result<Vec<(ClaimedMark, Step)>, StoreError> {
-    let (time, mut at_once) = if is_upgrade { (UPGRADE_ROUND, 1) } else { (RECORD_ROUND, AT_ONCE) };
-    let (began, mut steps) = (clock::monotonic(), Vec::new());
-    while let rest @ [first, ..] = &claimed[steps.len()..] {
+) -> Result<Vec<(ClaimedMark, RecalculationStep)>, StoreError> {
+    let (budget, mut batch_size) = if is_upgrade { (UPGRADE_TIME_BUDGET, 1) } else { (RECALCULATION_TIME_BUDGET, QUERY_BATCH_SIZE) };
+    let (started, mut steps) = (clock::monotonic(), Vec::new());
+    while let remaining @ [first, ..] = &claims[steps.len()..] {
         let organisation_id = first.organisation_id;
-        let count = rest.iter().take_while(|it| it.organisation_id == organisation_id).count();
-        match compute::steps(shared, organisation_id, &rest[..count.min(at_once)]).await {
+        let count = remaining.iter().take_while(|claim| claim.organisation_id == organisation_id).count();
+        match compute::compute_steps(shared, organisation_id, &remaining[..count.min(batch_size)]).await {
             // Retry one monitor at a time, so that a monitor with unreadable data doesn't block the
             // others.
-            Err(StoreError::Column { .. }) if at_once > 1 => at_once = 1,
+            Err(StoreError::Column { .. }) if batch_size > 1 => batch_size = 1,
             Err(error @ StoreError::Column { .. }) => {
                 let error = telemetry::error_chain(&error);
                 error!(monitor = %first.monitor_id, error, "history cannot be computed");
-                steps.push((*first, Step::Waits));
+                steps.push((*first, RecalculationStep::Pending));
             }
-            some => steps.extend(some?),
+            result => steps.extend(result?),
         }
-        if !steps.is_empty() && began.elapsed() >= time {
+        if !steps.is_empty() && started.elapsed() >= budget {
             break;
         }
     }

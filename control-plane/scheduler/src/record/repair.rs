@@ -1,6 +1,6 @@
 //! Corrects a monitor's incidents to match its recalculated verdict history.
 
-use super::compute::Computed;
+use super::compute::ComputedSegment;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::incident::{
@@ -21,38 +21,38 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-pub(super) struct Repairer<'a> {
-    pub(super) claimed: &'a ClaimedMark,
-    pub(super) computed: &'a Computed,
+pub(super) struct IncidentRepairer<'a> {
+    pub(super) claim: &'a ClaimedMark,
+    pub(super) computed: &'a ComputedSegment,
     /// The existing incidents as they were before any repairs, keyed by ID.
-    pub(super) stored: &'a BTreeMap<IncidentId, Incident>,
-    pub(super) group_wait_ms: TimeDelta,
+    pub(super) stored_incidents: &'a BTreeMap<IncidentId, Incident>,
+    pub(super) group_wait: TimeDelta,
     pub(super) now: Timestamp,
     pub(super) summary: &'a mut EvaluationSummary,
 }
 
-impl<'a> Repairer<'a> {
-    fn planned(&self, known: &[ExistingIncident]) -> Vec<IncidentRepair<'a>> {
-        let (Computed { window, outages, failures, .. }, cause) =
-            (self.computed, self.claimed.mark.cause);
-        let mut planned: Vec<IncidentRepair<'a>> = end_time_repairs((failures, outages), known, window, cause);
-        planned.extend(plan_repairs(outages, known, window, cause));
+impl<'a> IncidentRepairer<'a> {
+    fn plan_repairs(&self, existing: &[ExistingIncident]) -> Vec<IncidentRepair<'a>> {
+        let (ComputedSegment { window, outages, failures, .. }, cause) =
+            (self.computed, self.claim.mark.cause);
+        let mut planned: Vec<IncidentRepair<'a>> = end_time_repairs((failures, outages), existing, window, cause);
+        planned.extend(plan_repairs(outages, existing, window, cause));
         planned
     }
 
     pub(super) async fn repair(
         mut self,
         tx: &mut Tx,
-        known: &[ExistingIncident],
+        existing: &[ExistingIncident],
     ) -> Result<(), StoreError> {
-        for repair in self.planned(known) {
+        for repair in self.plan_repairs(existing) {
             match repair {
-                IncidentRepair::CreateMissing(outage) => self.add(tx, outage).await?,
+                IncidentRepair::CreateMissing(outage) => self.add_missed_incident(tx, outage).await?,
                 IncidentRepair::Split { recovered_at, end, next } => {
-                    self.split(tx, (recovered_at, end), next).await?
+                    self.split_incident(tx, (recovered_at, end), next).await?
                 }
                 IncidentRepair::UpdateSpan { incident_id, started_at, recovered_at } => {
-                    self.correct(tx, incident_id, (started_at, recovered_at)).await?;
+                    self.correct_span(tx, incident_id, (started_at, recovered_at)).await?;
                 }
             }
         }
@@ -60,38 +60,38 @@ impl<'a> Repairer<'a> {
     }
 
     /// Corrects the start and end times of resolved incidents, skipping all other repairs.
-    pub(super) async fn repair_ended(
+    pub(super) async fn repair_resolved(
         self,
         tx: &mut Tx,
-        known: &[ExistingIncident],
+        existing: &[ExistingIncident],
     ) -> Result<(), StoreError> {
-        for repair in self.planned(known) {
+        for repair in self.plan_repairs(existing) {
             if let IncidentRepair::UpdateSpan { incident_id, started_at, recovered_at } = repair
-                && known.iter().any(|one| one.id == incident_id && one.ended_at.is_some())
+                && existing.iter().any(|incident| incident.id == incident_id && incident.ended_at.is_some())
             {
-                self.correct(tx, incident_id, (started_at, recovered_at)).await?;
+                self.correct_span(tx, incident_id, (started_at, recovered_at)).await?;
             }
         }
         Ok(())
     }
 
-    async fn correct(
+    async fn correct_span(
         &self,
         tx: &mut Tx,
         id: IncidentId,
         (started_at, recovered_at): (Option<Timestamp>, Option<Timestamp>),
     ) -> Result<(), StoreError> {
-        let ClaimedMark { organisation_id, mark, .. } = *self.claimed;
-        let Some(incident) = self.stored.get(&id) else { return Ok(()) };
+        let ClaimedMark { organisation_id, mark, .. } = *self.claim;
+        let Some(incident) = self.stored_incidents.get(&id) else { return Ok(()) };
         if incident.resolved_at.is_none() && let Some(recovery_time) = recovered_at {
-            record::set_recovered_at(tx, self.claimed, recovery_time).await?;
+            record::set_recovered_at(tx, self.claim, recovery_time).await?;
         }
 
         let span = incident.started_at..recovered_at.unwrap_or(self.now);
-        let delay = self.delay(tx, &span).await?;
+        let delay = self.delay_reason(tx, &span).await?;
         let mut outages = self.computed.outages.iter();
-        let is_all_up = outages.any(|it| it.ended_at == recovered_at && it.all_up_at.is_some());
-        let Some(mut span) = correct_span(incident, (started_at, recovered_at), is_all_up, delay)
+        let all_regions_up = outages.any(|outage| outage.ended_at == recovered_at && outage.all_up_at.is_some());
+        let Some(mut span) = correct_span(incident, (started_at, recovered_at), all_regions_up, delay)
         else {
             return Ok(());
         };
@@ -106,51 +106,51 @@ impl<'a> Repairer<'a> {
     }
 
     /// Creates an already resolved incident for an outage that live evaluation missed.
-    async fn add(&mut self, tx: &mut Tx, outage: &Outage) -> Result<(), StoreError> {
-        let Outage { started_at, ended_at, ref worst, end: Some(end), .. } = *outage else {
+    async fn add_missed_incident(&mut self, tx: &mut Tx, outage: &Outage) -> Result<(), StoreError> {
+        let Outage { started_at, ended_at, worst: ref worst_evaluation, end: Some(end), .. } = *outage else {
             return Ok(());
         };
 
-        let (spec, span) = (&self.computed.newest.spec, started_at..ended_at.unwrap_or(self.now));
-        let delay = self.delay(tx, &span).await?.or(outage.is_notifiable().then_some(DetectionDelay::RecoveredFirst));
+        let (spec, span) = (&self.computed.latest_revision.spec, started_at..ended_at.unwrap_or(self.now));
+        let delay = self.delay_reason(tx, &span).await?.or(outage.is_notifiable().then_some(DetectionDelay::RecoveredFirst));
         let is_deleted =
-            self.computed.newest.deleted && self.computed.newest.created_at == span.end;
+            self.computed.latest_revision.deleted && self.computed.latest_revision.created_at == span.end;
         let end = if is_deleted { ResolutionOutcome::Unrecovered(ClosureReason::Deleted) } else { end };
-        let found = MissedOutage { spec, span, worst_evaluation: worst, delay, end };
-        let Some((input, opened, resolved)) = backfill_incident(&found, self.group_wait_ms, self.now)
+        let missed_outage = MissedOutage { spec, span, worst_evaluation, delay, end };
+        let Some((input, opened, resolved)) = backfill_incident(&missed_outage, self.group_wait, self.now)
         else {
             return Ok(());
         };
 
-        let id = self.write(tx, (Track::Verdict, None), (opened, json!(input)), ended_at).await?;
-        let incident = incidents::get(tx, self.claimed.organisation_id, id).await?;
-        self.write(tx, (Track::Verdict, incident), (resolved, recorded()), ended_at).await.map(drop)
+        let id = self.store_change(tx, (Track::Verdict, None), (opened, json!(input)), ended_at).await?;
+        let incident = incidents::get(tx, self.claim.organisation_id, id).await?;
+        self.store_change(tx, (Track::Verdict, incident), (resolved, history_evidence()), ended_at).await.map(drop)
     }
 
     /// Resolves the open incident and opens a new incident for `next`, which live evaluation then
     /// takes over.
-    async fn split(
+    async fn split_incident(
         &mut self,
         tx: &mut Tx,
-        (at, end): (Timestamp, ResolutionOutcome),
+        (recovered_at, end): (Timestamp, ResolutionOutcome),
         next: &Outage,
     ) -> Result<(), StoreError> {
-        let ClaimedMark { organisation_id, monitor_id, .. } = *self.claimed;
-        let (spec, id) = (&self.computed.newest.spec, monitor_id.to_string());
+        let ClaimedMark { organisation_id, monitor_id, .. } = *self.claim;
+        let (spec, id) = (&self.computed.latest_revision.spec, monitor_id.to_string());
         let open = incidents::lock_open(tx, organisation_id, SubjectKind::Monitor, &id).await?;
-        let opened = open_retroactively(spec, &next.worst, next.started_at, self.group_wait_ms, self.now);
+        let opened = open_retroactively(spec, &next.worst, next.started_at, self.group_wait, self.now);
         let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
-        let Some(ended) = resolve_retroactively(spec, &open, (&(at..next.started_at), end), self.now) else {
+        let Some(resolved) = resolve_retroactively(spec, &open, (&(recovered_at..next.started_at), end), self.now) else {
             return Ok(());
         };
 
         let track = incident.track;
-        self.write(tx, (track, Some(incident)), (ended, recorded()), Some(at)).await?;
-        self.write(tx, (track, None), (opened, json!(input)), None).await.map(drop)
+        self.store_change(tx, (track, Some(incident)), (resolved, history_evidence()), Some(recovered_at)).await?;
+        self.store_change(tx, (track, None), (opened, json!(input)), None).await.map(drop)
     }
 
     /// Stores an incident change with its evidence, and returns the incident's ID.
-    async fn write(
+    async fn store_change(
         &mut self,
         tx: &mut Tx,
         (track, incident): (Track, Option<Incident>),
@@ -158,25 +158,25 @@ impl<'a> Repairer<'a> {
         recovered_at: Option<Timestamp>,
     ) -> Result<IncidentId, StoreError> {
         let (id, name) =
-            (self.claimed.monitor_id.to_string(), self.computed.newest.spec.name.clone());
+            (self.claim.monitor_id.to_string(), self.computed.latest_revision.spec.name.clone());
         self.summary.record_change(&name, &change);
         let subject = Subject { kind: SubjectKind::Monitor, id, name };
-        let new = NewChange { subject, track, incident, change, evidence, recovered_at };
-        incidents::record_one(tx, self.claimed.organisation_id, &new, self.now).await
+        let new_change = NewChange { subject, track, incident, change, evidence, recovered_at };
+        incidents::record_one(tx, self.claim.organisation_id, &new_change, self.now).await
     }
 
     /// Returns the reason why the results in `span` arrived late, or `None` if they were on time.
-    async fn delay(&self, tx: &mut Tx, span: &Range<Timestamp>) -> Result<Option<DetectionDelay>, StoreError> {
-        if self.claimed.mark.cause != RecomputeCause::LateResults {
+    async fn delay_reason(&self, tx: &mut Tx, span: &Range<Timestamp>) -> Result<Option<DetectionDelay>, StoreError> {
+        if self.claim.mark.cause != RecomputeCause::LateResults {
             return Ok(None);
         }
-        let absences = presence::downtime_periods(tx, Role::Gateway, span.start, self.now).await?;
-        let was_absent = absences.iter().any(|it| it.start < span.end && span.start < it.end);
-        Ok(Some(if was_absent { DetectionDelay::ControlPlaneDown } else { DetectionDelay::AgentsDisconnected }))
+        let downtimes = presence::downtime_periods(tx, Role::Gateway, span.start, self.now).await?;
+        let was_gateway_down = downtimes.iter().any(|downtime| downtime.start < span.end && span.start < downtime.end);
+        Ok(Some(if was_gateway_down { DetectionDelay::ControlPlaneDown } else { DetectionDelay::AgentsDisconnected }))
     }
 }
 
 /// Returns the evidence for a change derived from the verdict history.
-fn recorded() -> Value {
+fn history_evidence() -> Value {
     json!({ "recorded": true })
 }

@@ -1,18 +1,18 @@
 //! Tests that a monitor no agent can run is saved but left unassigned, with a warning in the
 //! response.
 
-use crate::replay::ApiScene;
+use crate::replay::ApiFixture;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
 #[tokio::test]
-async fn an_answer_names_the_regions_whose_agents_are_too_old() {
+async fn response_warns_about_regions_with_outdated_agents() {
     on_both(async |store| {
         // The fixture's agent only supports basic HTTP checks, like agents from the first release.
-        let asked = ApiScene::new(store, 1).await;
+        let api = ApiFixture::new(store, 1).await;
         let target = "https://shop.example/";
         let login = json!({ "username": "u", "password": "p" });
-        for (name, spec, missing) in [
+        for (name, spec, expected_warning) in [
             ("plain", json!({}), None),
             (
                 "digest",
@@ -30,14 +30,14 @@ async fn an_answer_names_the_regions_whose_agents_are_too_old() {
                 Some("probe:icmp: `hyperverge-agent doctor` says why"),
             ),
         ] {
-            let mut wanted = json!({ "name": name, "target": target });
-            wanted.as_object_mut().unwrap().extend(spec.as_object().unwrap().clone());
-            let made = asked.post("monitors", wanted).await;
-            let warning = made["warnings"][0].as_str();
-            assert_eq!(warning.is_some(), missing.is_some(), "{made}");
-            let said = warning.unwrap_or_default();
-            assert!(said.contains(missing.unwrap_or_default()), "{said}");
-            assert!(said.is_empty() || said.starts_with("no agent in eu-west can run"), "{said}");
+            let mut request = json!({ "name": name, "target": target });
+            request.as_object_mut().unwrap().extend(spec.as_object().unwrap().clone());
+            let created = api.post("monitors", request).await;
+            let warning = created["warnings"][0].as_str();
+            assert_eq!(warning.is_some(), expected_warning.is_some(), "{created}");
+            let message = warning.unwrap_or_default();
+            assert!(message.contains(expected_warning.unwrap_or_default()), "{message}");
+            assert!(message.is_empty() || message.starts_with("no agent in eu-west can run"), "{message}");
         }
     })
     .await;

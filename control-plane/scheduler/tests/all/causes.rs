@@ -12,8 +12,8 @@ use serde_json::json;
 
 /// Stores results in which each region most recently reached `address` and was served the
 /// certificate `leaf`.
-async fn reached(scene: &Scene, monitor: MonitorId, address: &str, leaf: Option<u8>) {
-    let mut tx = scene.begin().await;
+async fn store_results(env: &Scene, monitor: MonitorId, address: &str, leaf: Option<u8>) {
+    let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
     let details = leaf.map(|leaf| {
         let tls =
@@ -22,9 +22,9 @@ async fn reached(scene: &Scene, monitor: MonitorId, address: &str, leaf: Option<
     });
 
     for index in 0..2 {
-        let (region_id, agent) = scene.seat(index);
+        let (region_id, agent) = env.seat(index);
         let origin = Origin {
-            organisation_id: scene.organisation(),
+            organisation_id: env.organisation(),
             region_id,
             agent_id: agent.to_owned(),
             undated: false,
@@ -33,13 +33,13 @@ async fn reached(scene: &Scene, monitor: MonitorId, address: &str, leaf: Option<
         };
 
         // The older result has a different address, which grouping must ignore.
-        let result = |ago: i64, address: &str| NewResult {
+        let result = |minutes_ago: i64, address: &str| NewResult {
             monitor_id: monitor,
             revision: 1,
-            slot: now.as_millis() / 60_000 - ago,
-            due: (now - TimeDelta::from_mins(ago)).to_micros(),
-            started: (now - TimeDelta::from_mins(ago)).to_micros(),
-            ended: (now - TimeDelta::from_mins(ago)).to_micros() + Micros::MICROSECOND,
+            slot: now.as_millis() / 60_000 - minutes_ago,
+            due: (now - TimeDelta::from_mins(minutes_ago)).to_micros(),
+            started: (now - TimeDelta::from_mins(minutes_ago)).to_micros(),
+            ended: (now - TimeDelta::from_mins(minutes_ago)).to_micros() + Micros::MICROSECOND,
             outcome: 1,
             address: Some(address.to_owned()),
             details: details.clone(),
@@ -51,30 +51,30 @@ async fn reached(scene: &Scene, monitor: MonitorId, address: &str, leaf: Option<
     tx.commit().await.unwrap();
 }
 
-async fn monitors<const N: usize>(scene: &Scene, sites: [&str; N]) -> [MonitorId; N] {
-    let mut all = [MonitorId::nil(); N];
-    for (id, site) in all.iter_mut().zip(sites) {
-        *id = scene.monitor(site, &format!("www.{site}.example"), json!({})).await;
+async fn add_monitors<const N: usize>(env: &Scene, sites: [&str; N]) -> [MonitorId; N] {
+    let mut ids = [MonitorId::nil(); N];
+    for (id, site) in ids.iter_mut().zip(sites) {
+        *id = env.monitor(site, &format!("www.{site}.example"), json!({})).await;
     }
-    all
+    ids
 }
 
-async fn titles(scene: &Scene) -> Vec<String> {
-    let notified = scene.outbox().await.into_iter();
+async fn notification_titles(env: &Scene) -> Vec<String> {
+    let outbox = env.outbox().await.into_iter();
     let title = |notice: hyperverge_control_core::notification::Notice| match notice.group {
         Some(group) => group.title,
         None => notice.subject.name,
     };
-    let mut titles: Vec<String> = notified.map(|(_, notice)| title(notice)).collect();
+    let mut titles: Vec<String> = outbox.map(|(_, notice)| title(notice)).collect();
     titles.sort_unstable();
     titles
 }
 
 #[tokio::test]
-async fn one_address_or_one_network_behind_several_names_is_one_cause() {
+async fn monitors_are_grouped_by_shared_address_or_network() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 2).await;
-        let [a, b, c, d, e] = monitors(&scene, ["a", "b", "c", "d", "e"]).await;
+        let mut env = Scene::new(store, 2).await;
+        let [a, b, c, d, e] = add_monitors(&env, ["a", "b", "c", "d", "e"]).await;
         for (monitor, address) in [
             (a, "192.0.2.7"),
             (b, "192.0.2.7"),
@@ -82,76 +82,76 @@ async fn one_address_or_one_network_behind_several_names_is_one_cause() {
             (d, "2001:db8:1:9::4"),
             (e, "198.51.100.1"),
         ] {
-            reached(&scene, monitor, address, None).await;
+            store_results(&env, monitor, address, None).await;
         }
 
-        scene.see(&[a, b, c, d, e], &[0, 1]).await;
-        scene.round().await;
+        env.see(&[a, b, c, d, e], &[0, 1]).await;
+        env.round().await;
         let expected = [
             "2 monitors at the address 192.0.2.7",
             "2 monitors in the network 2001:db8:1::/48",
             "e",
         ];
-        assert_eq!(titles(&scene).await, expected);
+        assert_eq!(notification_titles(&env).await, expected);
     })
     .await;
 }
 
 #[tokio::test]
-async fn what_a_single_region_sees_fail_together_is_seen_from_there() {
+async fn single_region_failures_are_grouped_by_region() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        let all = monitors(&scene, ["a", "b", "c", "d"]).await;
-        scene.see(&all, &[0]).await;
-        scene.round().await;
-        assert_eq!(titles(&scene).await, ["4 monitors seen from eu-west"]);
+        let mut env = Scene::new(store, 1).await;
+        let ids = add_monitors(&env, ["a", "b", "c", "d"]).await;
+        env.see(&ids, &[0]).await;
+        env.round().await;
+        assert_eq!(notification_titles(&env).await, ["4 monitors seen from eu-west"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_network_of_which_most_is_seen_well_is_no_cause() {
+async fn mostly_healthy_network_is_not_common_cause() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 2).await;
-        let all = monitors(&scene, ["a", "b", "c", "d", "e"]).await;
-        for (number, monitor) in all.iter().enumerate() {
-            reached(&scene, *monitor, &format!("192.0.2.{number}"), None).await;
+        let mut env = Scene::new(store, 2).await;
+        let ids = add_monitors(&env, ["a", "b", "c", "d", "e"]).await;
+        for (number, monitor) in ids.iter().enumerate() {
+            store_results(&env, *monitor, &format!("192.0.2.{number}"), None).await;
         }
 
-        let mut tx = scene.begin().await;
-        scene.saw(&mut tx, &all[2..], &[]).await;
-        scene.saw(&mut tx, &all[..2], &[0, 1]).await;
+        let mut tx = env.begin().await;
+        env.saw(&mut tx, &ids[2..], &[]).await;
+        env.saw(&mut tx, &ids[..2], &[0, 1]).await;
         // Backdate the incidents, so that every region has checked the healthy monitors since the
         // failures started.
         let sql = "UPDATE incidents SET started_at = started_at - 120000";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        scene.round().await;
-        assert_eq!(titles(&scene).await, ["a", "b"]);
+        env.round().await;
+        assert_eq!(notification_titles(&env).await, ["a", "b"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn one_certificate_is_a_cause_where_the_failure_is_about_it() {
+async fn only_certificate_failures_are_grouped_by_certificate() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 2).await;
-        let [a, b, c, d] = monitors(&scene, ["a", "b", "c", "d"]).await;
+        let mut env = Scene::new(store, 2).await;
+        let [a, b, c, d] = add_monitors(&env, ["a", "b", "c", "d"]).await;
         for (number, monitor) in [a, b, c, d].into_iter().enumerate() {
-            reached(&scene, monitor, &format!("192.0.{number}.7"), Some(0xab)).await;
+            store_results(&env, monitor, &format!("192.0.{number}.7"), Some(0xab)).await;
         }
 
-        let mut tx = scene.begin().await;
-        scene.saw_fail(&mut tx, &[a, b], &[0, 1], "tls_expired").await;
-        scene.saw_fail(&mut tx, &[c, d], &[0, 1], "connect_refused").await;
+        let mut tx = env.begin().await;
+        env.saw_fail(&mut tx, &[a, b], &[0, 1], "tls_expired").await;
+        env.saw_fail(&mut tx, &[c, d], &[0, 1], "connect_refused").await;
         tx.commit().await.unwrap();
 
-        scene.round().await;
+        env.round().await;
         let expected = ["2 monitors that serve the certificate abababababababab…", "c", "d"];
-        assert_eq!(titles(&scene).await, expected);
-        let notified = scene.outbox().await;
-        let group = notified.iter().find_map(|(_, notice)| notice.group.clone()).unwrap();
+        assert_eq!(notification_titles(&env).await, expected);
+        let outbox = env.outbox().await;
+        let group = outbox.iter().find_map(|(_, notice)| notice.group.clone()).unwrap();
         assert_eq!(group.cause, format!("certificate {}", "ab".repeat(32)));
     })
     .await;
@@ -192,9 +192,9 @@ async fn store_failure(scene: &Scene, monitor_id: Uuid, message: &str, trace_see
 async fn differently_worded_failures_are_grouped_by_certificate() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 2).await;
-        let [a, b] = monitors(&scene, ["a", "b"]).await;
-        reached(&scene, a, "192.0.2.7", Some(0xab)).await;
-        reached(&scene, b, "198.51.100.7", Some(0xab)).await;
+        let [a, b] = add_monitors(&scene, ["a", "b"]).await;
+        store_results(&scene, a, "192.0.2.7", Some(0xab)).await;
+        store_results(&scene, b, "198.51.100.7", Some(0xab)).await;
         store_failure(&scene, a, "the certificate has expired", 0).await;
         store_failure(&scene, b, "Expired TLS certificate", 7).await;
 
@@ -204,7 +204,7 @@ async fn differently_worded_failures_are_grouped_by_certificate() {
         scene.round().await;
 
         let expected = ["2 monitors that serve the certificate abababababababab…"];
-        assert_eq!(titles(&scene).await, expected);
+        assert_eq!(notification_titles(&scene).await, expected);
     })
     .await;
 }

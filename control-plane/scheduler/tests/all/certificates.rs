@@ -15,16 +15,16 @@ use serde_json::json;
 
 const HOUR: i64 = 3_600;
 const DAY: i64 = 24 * HOUR;
-const NOTHING: [&str; 0] = [];
+const NO_NOTIFICATIONS: [&str; 0] = [];
 
 /// Stores three checks of a certificate that expires in `remaining_s` seconds, and returns the
 /// resulting notifications.
-async fn serve(scene: &mut Scene, monitors: &[MonitorId], left: i64, life: i64) -> Vec<String> {
-    let before = scene.outbox().await.len();
-    let mut tx = scene.begin().await;
-    let (now, (region_id, agent)) = (tx.now().await.unwrap(), scene.seat(0));
+async fn observe_certificate(env: &mut Scene, monitors: &[MonitorId], remaining_s: i64, lifetime_s: i64) -> Vec<String> {
+    let sent_before = env.outbox().await.len();
+    let mut tx = env.begin().await;
+    let (now, (region_id, agent)) = (tx.now().await.unwrap(), env.seat(0));
     let origin = Origin {
-        organisation_id: scene.organisation(),
+        organisation_id: env.organisation(),
         region_id,
         agent_id: agent.to_owned(),
         undated: false,
@@ -33,7 +33,7 @@ async fn serve(scene: &mut Scene, monitors: &[MonitorId], left: i64, life: i64) 
     };
 
     let tls =
-        TlsDetails { fingerprint: vec![7; 32].into(), lifetime_s: life, ..TlsDetails::default() };
+        TlsDetails { fingerprint: vec![7; 32].into(), lifetime_s, ..TlsDetails::default() };
     let details = Details { tls: Some(tls), ..Details::default() }.encode_to_vec();
     let result = |monitor_id, slot: i64| NewResult {
         monitor_id,
@@ -43,7 +43,7 @@ async fn serve(scene: &mut Scene, monitors: &[MonitorId], left: i64, life: i64) 
         started: TimestampMicros::from_micros(slot),
         ended: TimestampMicros::from_micros(slot),
         outcome: Outcome::Ok as i64,
-        certificate_expires_s: Some(now.as_secs() + left),
+        certificate_expires_s: Some(now.as_secs() + remaining_s),
         details: Some(details.clone()),
         ..NewResult::default()
     };
@@ -53,81 +53,81 @@ async fn serve(scene: &mut Scene, monitors: &[MonitorId], left: i64, life: i64) 
         .flat_map(|id| (0..3).map(|n| result(*id, now.as_millis() * 1_000 + n)))
         .collect();
     results::insert(&mut tx, &origin, &rows).await.unwrap();
-    watched::track_expiring(&mut tx, scene.organisation(), &rows, now).await.unwrap();
+    watched::track_expiring(&mut tx, env.organisation(), &rows, now).await.unwrap();
     tx.commit().await.unwrap();
 
     for _ in 0..2 {
-        certificates::round(&scene.fixture.shared, &mut Default::default()).await.unwrap();
-        scene.everything_is_due().await;
-        scene.round().await;
+        certificates::run_once(&env.fixture.shared, &mut Default::default()).await.unwrap();
+        env.everything_is_due().await;
+        env.round().await;
     }
-    let sent = scene.sent(before).await;
-    scene.time_passes(TimeDelta::from_mins(10)).await;
+    let sent = env.sent(sent_before).await;
+    env.time_passes(TimeDelta::from_mins(10)).await;
     sent
 }
 
 #[tokio::test]
-async fn certificate_warns_twice_for_all_its_monitors_and_a_renewal_resolves() {
+async fn shared_certificate_warns_twice_and_resolves_on_renewal() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        let own = json!({ "warn": { "certificate_days": 3 } });
-        let all = [
-            scene.monitor("shop", "shop.example", json!({})).await,
-            scene.monitor("blog", "blog.example", json!({})).await,
-            scene.monitor("own", "own.example", own).await,
+        let mut env = Scene::new(store, 1).await;
+        let custom_threshold = json!({ "warn": { "certificate_days": 3 } });
+        let ids = [
+            env.monitor("shop", "shop.example", json!({})).await,
+            env.monitor("blog", "blog.example", json!({})).await,
+            env.monitor("own", "own.example", custom_threshold).await,
         ];
-        scene.see(&all, &[]).await;
+        env.see(&ids, &[]).await;
 
-        assert_eq!(serve(&mut scene, &all, 10 * DAY, 90 * DAY).await, NOTHING);
-        assert_eq!(serve(&mut scene, &all, 8 * DAY, 90 * DAY).await, ["hook opened shop"]);
-        let (_, warning) = scene.outbox().await.remove(0);
+        assert_eq!(observe_certificate(&mut env, &ids, 10 * DAY, 90 * DAY).await, NO_NOTIFICATIONS);
+        assert_eq!(observe_certificate(&mut env, &ids, 8 * DAY, 90 * DAY).await, ["hook opened shop"]);
+        let (_, warning) = env.outbox().await.remove(0);
         assert_eq!((&*warning.severity, &*warning.verdict), ("warning", "degraded"));
         assert_eq!(warning.group.unwrap().members, ["shop", "blog"]);
         let verdicts =
-            states::load_verdicts(&mut scene.begin().await, scene.organisation(), all.to_vec()).await;
+            states::load_verdicts(&mut env.begin().await, env.organisation(), ids.to_vec()).await;
         assert!(verdicts.unwrap().values().all(|state| state.verdict == Verdict::Up));
 
-        assert_eq!(serve(&mut scene, &all, 3 * DAY, 90 * DAY).await, NOTHING);
-        assert_eq!(serve(&mut scene, &all, 36 * HOUR, 90 * DAY).await, ["hook widened shop"]);
-        assert_eq!(serve(&mut scene, &all, HOUR, 90 * DAY).await, NOTHING);
-        assert_eq!(serve(&mut scene, &all, 90 * DAY, 90 * DAY).await, ["hook resolved shop"]);
+        assert_eq!(observe_certificate(&mut env, &ids, 3 * DAY, 90 * DAY).await, NO_NOTIFICATIONS);
+        assert_eq!(observe_certificate(&mut env, &ids, 36 * HOUR, 90 * DAY).await, ["hook widened shop"]);
+        assert_eq!(observe_certificate(&mut env, &ids, HOUR, 90 * DAY).await, NO_NOTIFICATIONS);
+        assert_eq!(observe_certificate(&mut env, &ids, 90 * DAY, 90 * DAY).await, ["hook resolved shop"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn outage_comes_first_and_leaves_the_warning_open() {
+async fn outage_does_not_resolve_certificate_warning() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 3).await;
-        let shop = [scene.monitor("shop", "shop.example", json!({})).await];
-        scene.see(&shop, &[0]).await;
-        assert_eq!(serve(&mut scene, &shop, 13 * DAY, 365 * DAY).await, ["hook opened shop"]);
-        scene.see(&shop, &[0, 1, 2]).await;
-        assert_eq!(scene.incident("shop").await.verdict, Verdict::Down);
-        scene.see(&shop, &[]).await;
-        let open = scene.incidents().await.into_iter().filter(|it| it.resolved_at.is_none());
-        assert_eq!(open.map(|it| it.cause.unwrap()).collect::<Vec<_>>(), ["certificate_days"]);
+        let mut env = Scene::new(store, 3).await;
+        let shop = [env.monitor("shop", "shop.example", json!({})).await];
+        env.see(&shop, &[0]).await;
+        assert_eq!(observe_certificate(&mut env, &shop, 13 * DAY, 365 * DAY).await, ["hook opened shop"]);
+        env.see(&shop, &[0, 1, 2]).await;
+        assert_eq!(env.incident("shop").await.verdict, Verdict::Down);
+        env.see(&shop, &[]).await;
+        let open = env.incidents().await.into_iter().filter(|incident| incident.resolved_at.is_none());
+        assert_eq!(open.map(|incident| incident.cause.unwrap()).collect::<Vec<_>>(), ["certificate_days"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn upgraded_installation_warns_only_after_its_switch() {
+async fn upgraded_installation_warns_only_after_opt_in() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        let mut tx = scene.begin().await;
+        let mut env = Scene::new(store, 1).await;
+        let mut tx = env.begin().await;
         tx.execute("INSERT INTO upgrades VALUES ('certificate-warnings', 1)", Vec::new())
             .await
             .unwrap();
         tx.commit().await.unwrap();
 
-        let shop = [scene.monitor("shop", "shop.example", json!({})).await];
-        assert_eq!(serve(&mut scene, &shop, DAY, 90 * DAY).await, NOTHING);
+        let shop = [env.monitor("shop", "shop.example", json!({})).await];
+        assert_eq!(observe_certificate(&mut env, &shop, DAY, 90 * DAY).await, NO_NOTIFICATIONS);
 
         let mut settings = Settings::default();
         settings.certificates.is_set = true;
-        scene.fixture.shared.set_settings(settings);
-        assert_eq!(serve(&mut scene, &shop, DAY, 90 * DAY).await, ["hook opened shop"]);
+        env.fixture.shared.set_settings(settings);
+        assert_eq!(observe_certificate(&mut env, &shop, DAY, 90 * DAY).await, ["hook opened shop"]);
     })
     .await;
 }

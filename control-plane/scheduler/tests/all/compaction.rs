@@ -16,18 +16,18 @@ use hyperverge_test_servers::back_ends::on_both;
 use std::sync::Mutex;
 use uuid::Uuid;
 
-const HOUR_US: Micros = Micros::from_micros(3_600_000_000);
-const DAY_US: Micros = HOUR_US.saturating_mul(24);
+const HOUR: Micros = Micros::from_micros(3_600_000_000);
+const DAY: Micros = HOUR.saturating_mul(24);
 
 /// A fixture with a monitor that has been checked every minute up to the current time.
-struct Watched {
+struct CompactionFixture {
     fixture: Fixture,
     monitor: MonitorId,
     region: RegionId,
-    now_us: TimestampMicros,
+    now: TimestampMicros,
 }
 
-impl Watched {
+impl CompactionFixture {
     async fn new(store: hyperverge_control_store::Store, hours: i64) -> Self {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -35,15 +35,15 @@ impl Watched {
         let region = tx.fetch_all("SELECT region_id FROM agents", params![]).await.unwrap();
         let region = region[0].get("region_id").unwrap();
         tx.commit().await.unwrap();
-        let watched = Self { fixture, monitor: clock::new_id(), region, now_us };
+        let env = Self { fixture, monitor: clock::new_id(), region, now: now_us };
         let slots: Vec<i64> = (0..hours * 60).rev().collect();
-        watched.arrive(&slots).await;
-        watched
+        env.insert_checks(&slots).await;
+        env
     }
 
     /// Stores a check for each offset in `minutes_ago`, and returns how many were new.
-    async fn arrive(&self, minutes_ago: &[i64]) -> u64 {
-        let rows: Vec<NewResult> = minutes_ago.iter().map(|ago| self.check(*ago)).collect();
+    async fn insert_checks(&self, minutes_ago: &[i64]) -> u64 {
+        let rows: Vec<NewResult> = minutes_ago.iter().map(|ago| self.make_check(*ago)).collect();
         let mut tx = self.fixture.shared.store.begin().await.unwrap();
         let origin = Origin {
             organisation_id: self.fixture.organisation,
@@ -58,16 +58,16 @@ impl Watched {
         stored
     }
 
-    fn check(&self, minutes_ago: i64) -> NewResult {
-        let due_us = self.now_us - TimeDelta::from_mins(minutes_ago).to_micros();
+    fn make_check(&self, minutes_ago: i64) -> NewResult {
+        let due = self.now - TimeDelta::from_mins(minutes_ago).to_micros();
         let failed = minutes_ago % 50 == 7;
         NewResult {
             monitor_id: self.monitor,
             revision: 1,
-            slot: due_us.div_euclid(Micros::from_secs(60)),
-            due: due_us,
-            started: due_us + Micros::from_micros(3_000),
-            ended: due_us + Micros::from_micros(53_000),
+            slot: due.div_euclid(Micros::from_secs(60)),
+            due,
+            started: due + Micros::from_micros(3_000),
+            ended: due + Micros::from_micros(53_000),
             outcome: if failed { 3 } else { 1 },
             reason: failed.then(|| "timeout_connect".to_owned()),
             ..NewResult::default()
@@ -81,46 +81,46 @@ impl Watched {
         tx.execute("UPDATE series SET compacted_at = 0", params![]).await.unwrap();
         tx.commit().await.unwrap();
         let (holder, progress) = (clock::new_id(), Mutex::new(Progress::default()));
-        while compaction::round(&self.fixture.shared, holder, &progress).await.unwrap() {}
+        while compaction::run_once(&self.fixture.shared, holder, &progress).await.unwrap() {}
     }
 
     /// Returns all of the monitor's results, fetched page by page.
-    async fn listed(&self) -> Vec<StoredResult> {
+    async fn list_results(&self) -> Vec<StoredResult> {
         let mut tx = self.fixture.shared.store.read().await.unwrap();
-        let (mut seen, mut before) = (Vec::new(), None);
+        let (mut all_results, mut cursor) = (Vec::new(), None);
         loop {
             let (organisation, monitor) = (self.fixture.organisation, self.monitor);
             let page =
-                results::list_page(&mut tx, organisation, monitor, None, before, 97).await.unwrap();
-            let Some(last) = page.last() else { return seen };
-            before = Some(last.position);
-            seen.extend(page);
+                results::list_page(&mut tx, organisation, monitor, None, cursor, 97).await.unwrap();
+            let Some(last) = page.last() else { return all_results };
+            cursor = Some(last.position);
+            all_results.extend(page);
         }
     }
 
     /// Searches for failed checks and returns each page of results.
-    async fn failures(&self, limit: usize) -> Vec<Vec<StoredResult>> {
+    async fn failure_pages(&self, limit: usize) -> Vec<Vec<StoredResult>> {
         let mut tx = self.fixture.shared.store.read().await.unwrap();
         let (organisation, outcomes) = (self.fixture.organisation, OutcomeSet::new([Outcome::Fail]));
-        let (mut pages, mut before) = (Vec::new(), None);
+        let (mut pages, mut cursor) = (Vec::new(), None);
         loop {
             let filter = Filter {
                 region: None,
                 outcomes,
                 due: TimestampMicros::MIN..=TimestampMicros::MAX,
             };
-            let found = results::search(&mut tx, organisation, self.monitor, filter, before, limit);
-            let found = found.await.unwrap();
-            pages.push(found.results);
+            let query = results::search(&mut tx, organisation, self.monitor, filter, cursor, limit);
+            let page = query.await.unwrap();
+            pages.push(page.results);
             assert!(pages.len() < 100, "the search does not end");
-            before = found.next;
-            if before.is_none() {
+            cursor = page.next;
+            if cursor.is_none() {
                 return pages;
             }
         }
     }
 
-    async fn count(&self, table: &str) -> i64 {
+    async fn row_count(&self, table: &str) -> i64 {
         let sql = match table {
             "checks" => "SELECT COUNT(*) AS n FROM checks",
             "segments" => "SELECT COUNT(*) AS n FROM segments",
@@ -131,103 +131,103 @@ impl Watched {
     }
 }
 
-fn described(results: &[StoredResult]) -> Vec<(TimestampMicros, i64, Option<&str>)> {
-    results.iter().map(|one| (one.due, one.outcome, one.reason.as_deref())).collect()
+fn summarise(results: &[StoredResult]) -> Vec<(TimestampMicros, i64, Option<&str>)> {
+    results.iter().map(|result| (result.due, result.outcome, result.reason.as_deref())).collect()
 }
 
 #[tokio::test]
-async fn search_finds_every_failure_in_rows_and_packed_days_over_empty_pages() {
+async fn search_finds_all_failures_across_rows_and_segments() {
     on_both(async |store| {
-        let watched = Watched::new(store, 3).await;
+        let env = CompactionFixture::new(store, 3).await;
         // Store a failure, followed by one success per day for 250 days.
         let days: Vec<i64> = (1..=250).map(|day| day * 1_440).chain([250 * 1_440 + 7]).collect();
-        watched.arrive(&days).await;
-        let mut expected = watched.listed().await;
+        env.insert_checks(&days).await;
+        let mut expected = env.list_results().await;
         expected.retain(|result| result.reason.is_some());
-        assert_eq!(described(&watched.failures(3).await.concat()), described(&expected));
+        assert_eq!(summarise(&env.failure_pages(3).await.concat()), summarise(&expected));
 
-        let mut tx = watched.fixture.shared.store.begin().await.unwrap();
-        let (organisation, monitor) = (watched.fixture.organisation, watched.monitor);
+        let mut tx = env.fixture.shared.store.begin().await.unwrap();
+        let (organisation, monitor) = (env.fixture.organisation, env.monitor);
         let series = series::list_for_monitor(&mut tx, organisation, monitor, None).await.unwrap();
-        let old = TimestampMicros::MIN..=watched.now_us - DAY_US;
-        let checks = results::load_range(&mut tx, &series[0], old.clone(), Direction::OldestFirst, 999);
+        let old_range = TimestampMicros::MIN..=env.now - DAY;
+        let checks = results::load_range(&mut tx, &series[0], old_range.clone(), Direction::OldestFirst, 999);
         for checks in checks
             .await
             .unwrap()
-            .chunk_by(|a, b| a.sort_key().0.div_euclid(DAY_US) == b.sort_key().0.div_euclid(DAY_US))
+            .chunk_by(|a, b| a.sort_key().0.div_euclid(DAY) == b.sort_key().0.div_euclid(DAY))
         {
             let mut day = DaySegment::default();
             day.add(checks.to_vec());
-            let packed = PackedDay::new(checks[0].sort_key().0.div_euclid(DAY_US), &day);
+            let packed = PackedDay::new(checks[0].sort_key().0.div_euclid(DAY), &day);
             segments::upsert(&mut tx, series[0].id, packed).await.unwrap();
         }
-        tx.execute("DELETE FROM checks WHERE due_us <= $1", params![*old.end()]).await.unwrap();
+        tx.execute("DELETE FROM checks WHERE due_us <= $1", params![*old_range.end()]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let pages = watched.failures(3).await;
-        assert_eq!(described(&pages.concat()), described(&expected));
+        let pages = env.failure_pages(3).await;
+        assert_eq!(summarise(&pages.concat()), summarise(&expected));
         assert!(pages[..pages.len() - 1].iter().any(Vec::is_empty), "a page has limited work");
     })
     .await;
 }
 
 #[tokio::test]
-async fn results_read_the_same_before_and_after() {
+async fn compaction_preserves_query_results() {
     on_both(async |store| {
-        let watched = Watched::new(store, 50).await;
-        let before = watched.listed().await;
+        let env = CompactionFixture::new(store, 50).await;
+        let before = env.list_results().await;
         assert_eq!(before.len(), 3_000);
 
-        watched.compact().await;
-        assert!(watched.count("checks").await <= 62, "only the last hour is left as rows");
-        assert!(watched.count("segments").await >= 2);
-        let after = watched.listed().await;
-        assert_eq!(described(&after), described(&before));
+        env.compact().await;
+        assert!(env.row_count("checks").await <= 62, "only the last hour is left as rows");
+        assert!(env.row_count("segments").await >= 2);
+        let after = env.list_results().await;
+        assert_eq!(summarise(&after), summarise(&before));
 
-        let mut tx = watched.fixture.shared.store.read().await.unwrap();
-        let (organisation, monitor) = (watched.fixture.organisation, watched.monitor);
-        let range = watched.now_us - 30 * HOUR_US..=watched.now_us;
+        let mut tx = env.fixture.shared.store.read().await.unwrap();
+        let (organisation, monitor) = (env.fixture.organisation, env.monitor);
+        let range = env.now - 30 * HOUR..=env.now;
         assert_eq!(results::count(&mut tx, organisation, monitor, &range).await.unwrap(), 1_801);
         let series = series::list_for_monitor(&mut tx, organisation, monitor, None).await.unwrap();
-        let from = watched.now_us - 24 * HOUR_US;
-        let chart = charts::load_chart(&mut tx, &series[0], from, HOUR_US, 24).await.unwrap();
+        let from = env.now - 24 * HOUR;
+        let chart = charts::load_chart(&mut tx, &series[0], from, HOUR, 24).await.unwrap();
         assert!(chart.into_points().iter().all(|point| point.checks == 60));
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_late_result_finds_its_day_and_a_second_copy_is_not_shown() {
+async fn late_results_merge_into_segments_without_duplicates() {
     on_both(async |store| {
-        let watched = Watched::new(store, 30).await;
+        let env = CompactionFixture::new(store, 30).await;
         let missing: Vec<i64> = (0..100).map(|number| 1_800 + number).collect();
-        watched.compact().await;
-        let before = watched.listed().await.len();
-        assert_eq!(watched.arrive(&missing).await, 100);
+        env.compact().await;
+        let before = env.list_results().await.len();
+        assert_eq!(env.insert_checks(&missing).await, 100);
 
         // These checks are already compacted, so inserting them again must not produce duplicates.
-        watched.arrive(&[1_000, 1_001]).await;
-        assert_eq!(watched.listed().await.len(), before + 100);
-        watched.compact().await;
-        assert_eq!(watched.listed().await.len(), before + 100);
-        assert!(watched.count("checks").await <= 62);
+        env.insert_checks(&[1_000, 1_001]).await;
+        assert_eq!(env.list_results().await.len(), before + 100);
+        env.compact().await;
+        assert_eq!(env.list_results().await.len(), before + 100);
+        assert!(env.row_count("checks").await <= 62);
     })
     .await;
 }
 
 #[tokio::test]
-async fn what_is_older_than_the_retention_goes() {
+async fn compaction_deletes_results_past_retention() {
     on_both(async |store| {
-        let watched = Watched::new(store, 2).await;
-        watched.arrive(&[91 * 1_440, 89 * 1_440]).await;
-        watched.compact().await;
-        assert_eq!(watched.listed().await.len(), 121);
-        let mut tx = watched.fixture.shared.store.read().await.unwrap();
+        let env = CompactionFixture::new(store, 2).await;
+        env.insert_checks(&[91 * 1_440, 89 * 1_440]).await;
+        env.compact().await;
+        assert_eq!(env.list_results().await.len(), 121);
+        let mut tx = env.fixture.shared.store.read().await.unwrap();
         let rows = tx.fetch_all("SELECT day FROM summaries ORDER BY day", params![]).await.unwrap();
-        let first: i64 = rows[0].get("day").unwrap();
+        let oldest_day: i64 = rows[0].get("day").unwrap();
         assert_eq!(
-            first,
-            (watched.now_us - 91 * DAY_US).div_euclid(DAY_US),
+            oldest_day,
+            (env.now - 91 * DAY).div_euclid(DAY),
             "uptime is kept longer"
         );
     })
@@ -235,20 +235,20 @@ async fn what_is_older_than_the_retention_goes() {
 }
 
 /// Inserts one result per minute into the legacy `results` table.
-async fn as_older_version(tx: &mut Tx, watched: &Watched, minutes: i64) {
+async fn insert_legacy_results(tx: &mut Tx, env: &CompactionFixture, minutes: i64) {
     const SQL: &str = "INSERT INTO results (organisation_id, monitor_id, region_id, revision, slot,
             burst_id, burst_index, agent_id, lane, batch_number, due_us, started_us, ended_us,
             outcome, reason, redirects, body_bytes, undated, received_at)
         VALUES ($1, $2, $3, 1, $4, $5, 0, $6, 1, 1, $7, $8, $9, $10, $11, 0, 0, FALSE, $12)";
     for ago in 0..minutes {
-        let row = watched.check(ago);
+        let row = env.make_check(ago);
         let values = params![
-            watched.fixture.organisation,
-            watched.monitor,
-            watched.region,
+            env.fixture.organisation,
+            env.monitor,
+            env.region,
             row.slot,
             Uuid::nil(),
-            &watched.fixture.agent,
+            &env.fixture.agent,
             row.due,
             row.started,
             row.ended,
@@ -261,22 +261,22 @@ async fn as_older_version(tx: &mut Tx, watched: &Watched, minutes: i64) {
 }
 
 #[tokio::test]
-async fn results_of_an_older_version_are_read_and_converted() {
+async fn legacy_results_stay_readable_during_conversion() {
     on_both(async |store| {
-        let watched = Watched::new(store, 1).await;
-        let mut tx = watched.fixture.shared.store.begin().await.unwrap();
+        let env = CompactionFixture::new(store, 1).await;
+        let mut tx = env.fixture.shared.store.begin().await.unwrap();
         tx.execute("DELETE FROM checks", params![]).await.unwrap();
-        as_older_version(&mut tx, &watched, 2_500).await;
+        insert_legacy_results(&mut tx, &env, 2_500).await;
         tx.commit().await.unwrap();
-        let before = watched.listed().await;
+        let before = env.list_results().await;
         assert_eq!(before.len(), 2_500);
 
         let (holder, progress) = (clock::new_id(), Mutex::new(Progress::default()));
-        assert!(compaction::round(&watched.fixture.shared, holder, &progress).await.unwrap());
-        assert_eq!(described(&watched.listed().await), described(&before), "in the middle of it");
-        watched.compact().await;
-        assert_eq!(watched.count("results").await, 0);
-        assert_eq!(described(&watched.listed().await), described(&before));
+        assert!(compaction::run_once(&env.fixture.shared, holder, &progress).await.unwrap());
+        assert_eq!(summarise(&env.list_results().await), summarise(&before), "in the middle of it");
+        env.compact().await;
+        assert_eq!(env.row_count("results").await, 0);
+        assert_eq!(summarise(&env.list_results().await), summarise(&before));
     })
     .await;
 }

@@ -13,13 +13,13 @@ use hyperverge_test_fixtures::fixture::Fixture;
 use hyperverge_test_servers::back_ends::on_both;
 use prost::Message;
 
-async fn ask(fixture: &Fixture, expires_in: TimeDelta) -> NewConfirmation {
+async fn request_confirmation(fixture: &Fixture, expires_in: TimeDelta) -> NewConfirmation {
     let monitor_id = fixture.monitor(&format!("m{expires_in}")).await;
     let mut tx = fixture.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let region = tx.fetch_optional("SELECT id FROM regions", params![]).await.unwrap().unwrap();
     let region_id: RegionId = region.get("id").unwrap();
-    let new = NewConfirmation {
+    let confirmation = NewConfirmation {
         id: clock::new_id(),
         monitor_id,
         revision: 1,
@@ -31,49 +31,49 @@ async fn ask(fixture: &Fixture, expires_in: TimeDelta) -> NewConfirmation {
         expires_at: now + expires_in,
     };
     let regions = [(region_id, fixture.agent.clone())];
-    confirmations::start_round(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
+    confirmations::start_round(&mut tx, fixture.organisation, &confirmation, &regions).await.unwrap();
     tx.commit().await.unwrap();
-    new
+    confirmation
 }
 
-async fn open(fixture: &Fixture) -> Vec<OpenOrder> {
+async fn load_open_orders(fixture: &Fixture) -> Vec<OpenOrder> {
     let mut tx = fixture.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
     confirmations::list_open_orders(&mut tx, vec![fixture.agent.clone()], now, 10).await.unwrap()
 }
 
 #[tokio::test]
-async fn an_order_is_signed_once_and_an_old_one_never() {
+async fn order_is_signed_once_unless_expired() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
-        let new = ask(&fixture, TimeDelta::from_mins(1)).await;
-        let old = ask(&fixture, TimeDelta::ZERO).await;
-        assert!(open(&fixture).await.is_empty(), "unsigned, so nobody sends it");
+        let active = request_confirmation(&fixture, TimeDelta::from_mins(1)).await;
+        let expired = request_confirmation(&fixture, TimeDelta::ZERO).await;
+        assert!(load_open_orders(&fixture).await.is_empty(), "unsigned, so nobody sends it");
         for _ in 0..2 {
-            tasks::confirmations::round(&fixture.shared).await.unwrap();
+            tasks::confirmations::run_once(&fixture.shared).await.unwrap();
         }
         let metrics = &fixture.shared.metrics;
         assert_eq!(metrics.confirmation_orders_signed_total.get(), 1);
-        let orders = open(&fixture).await;
+        let orders = load_open_orders(&fixture).await;
         assert_eq!(orders.len(), 1);
-        assert_eq!((orders[0].id, &orders[0].agent_id), (new.id.as_uuid(), &fixture.agent));
+        assert_eq!((orders[0].id, &orders[0].agent_id), (active.id.as_uuid(), &fixture.agent));
 
-        let sealed = Envelope::decode(Bytes::from(orders[0].envelope.clone())).unwrap();
+        let signed = Envelope::decode(Bytes::from(orders[0].envelope.clone())).unwrap();
         let key = fixture.shared.keys.enrolment_keys().assignment;
-        let payload = envelope::open(Purpose::BurstOrder, &sealed, &key).unwrap();
+        let payload = envelope::open(Purpose::BurstOrder, &signed, &key).unwrap();
         let order = BurstOrder::decode(payload.clone()).unwrap();
         assert_eq!(hex::encode(&order.agent_id), fixture.agent);
-        assert_eq!(order.monitor_id, new.monitor_id.as_bytes().as_slice());
+        assert_eq!(order.monitor_id, active.monitor_id.as_bytes().as_slice());
         let times = (order.asked_ms, order.expires_ms);
-        assert_eq!(times, (new.requested_at.as_millis(), new.expires_at.as_millis()));
+        assert_eq!(times, (active.requested_at.as_millis(), active.expires_at.as_millis()));
         assert_eq!((order.revision, order.failures), (1, 2));
 
         let mut tx = fixture.shared.store.read().await.unwrap();
         let range = (Timestamp::UNIX_EPOCH, Timestamp::MAX);
-        let (organisation, monitor) = (fixture.organisation, old.monitor_id);
-        let over =
+        let (organisation, monitor) = (fixture.organisation, expired.monitor_id);
+        let stored =
             confirmations::load_history(&mut tx, organisation, monitor, range, 9).await.unwrap();
-        assert_eq!(over.rounds[0].outcome.as_deref(), Some("expired"));
+        assert_eq!(stored.rounds[0].outcome.as_deref(), Some("expired"));
     })
     .await;
 }

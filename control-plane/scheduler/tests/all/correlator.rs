@@ -13,60 +13,60 @@ use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
-fn kinds(
+fn channels_and_kinds(
     outbox: &[(String, hyperverge_control_core::notification::Notice)],
 ) -> Vec<(&str, NoticeKind)> {
     outbox.iter().map(|(channel, notice)| (channel.as_str(), notice.kind)).collect()
 }
 
 #[tokio::test]
-async fn unrelated_incidents_notify_one_by_one_until_resolved() {
+async fn unrelated_incidents_notify_separately() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 2).await;
-        scene.channel("payments", false).await;
-        let own = json!({ "notify": ["payments"], "policy": { "quorum": "any" } });
-        let one = scene.monitor("one", "one.example", own).await;
-        let two = scene.monitor("two", "two.example", json!({})).await;
+        let mut env = Scene::new(store, 2).await;
+        env.channel("payments", false).await;
+        let overrides = json!({ "notify": ["payments"], "policy": { "quorum": "any" } });
+        let first = env.monitor("one", "one.example", overrides).await;
+        let second = env.monitor("two", "two.example", json!({})).await;
 
-        scene.see(&[one], &[0]).await;
-        scene.see(&[two], &[0, 1]).await;
-        scene.round().await;
-        scene.round().await;
-        assert_eq!(kinds(&scene.outbox().await), [("payments", Opened), ("hook", Opened)]);
-        let notified = scene.incident("one").await;
-        assert!(notified.paged && notified.group_id.is_none());
-        let notice = &scene.outbox().await[0].1;
+        env.see(&[first], &[0]).await;
+        env.see(&[second], &[0, 1]).await;
+        env.round().await;
+        env.round().await;
+        assert_eq!(channels_and_kinds(&env.outbox().await), [("payments", Opened), ("hook", Opened)]);
+        let incident = env.incident("one").await;
+        assert!(incident.paged && incident.group_id.is_none());
+        let notice = &env.outbox().await[0].1;
         assert_eq!(notice.target.as_deref(), Some("https://one.example/"));
-        assert!(notice.incident_url.ends_with(&notified.id.to_string()));
+        assert!(notice.incident_url.ends_with(&incident.id.to_string()));
 
-        scene.see(&[one], &[0, 1]).await;
-        scene.round().await;
-        scene.see(&[one, two], &[]).await;
-        scene.round().await;
-        scene.round().await;
-        let after = &scene.outbox().await[2..];
+        env.see(&[first], &[0, 1]).await;
+        env.round().await;
+        env.see(&[first, second], &[]).await;
+        env.round().await;
+        env.round().await;
+        let later_notices = &env.outbox().await[2..];
         let expected = [("payments", Widened), ("payments", Resolved), ("hook", Resolved)];
-        let mut found = kinds(after);
-        found[1..].sort_by_key(|(channel, _)| *channel != "payments");
-        assert_eq!(found, expected);
+        let mut actual = channels_and_kinds(later_notices);
+        actual[1..].sort_by_key(|(channel, _)| *channel != "payments");
+        assert_eq!(actual, expected);
     })
     .await;
 }
 
 #[tokio::test]
-async fn an_end_that_overtakes_its_beginning_tells_both_and_nobody_else_hears_of_an_end() {
+async fn outage_resolved_before_notifying_sends_one_combined_notice() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 3).await;
-        let brief = scene.monitor("brief", "brief.example", json!({})).await;
-        let local = scene.monitor("local", "local.example", json!({})).await;
-        scene.see(&[local], &[0]).await;
-        scene.see(&[brief], &[0, 1]).await;
-        scene.see(&[brief, local], &[]).await;
-        scene.round().await;
-        let notified = scene.outbox().await;
-        assert_eq!(notified.len(), 1);
-        assert_eq!((notified[0].1.kind, notified[0].1.opening_included), (Resolved, true));
-        assert_eq!(notified[0].1.subject.name, "brief");
+        let mut env = Scene::new(store, 3).await;
+        let brief = env.monitor("brief", "brief.example", json!({})).await;
+        let local = env.monitor("local", "local.example", json!({})).await;
+        env.see(&[local], &[0]).await;
+        env.see(&[brief], &[0, 1]).await;
+        env.see(&[brief, local], &[]).await;
+        env.round().await;
+        let outbox = env.outbox().await;
+        assert_eq!(outbox.len(), 1);
+        assert_eq!((outbox[0].1.kind, outbox[0].1.opening_included), (Resolved, true));
+        assert_eq!(outbox[0].1.subject.name, "brief");
     })
     .await;
 }
@@ -74,15 +74,15 @@ async fn an_end_that_overtakes_its_beginning_tells_both_and_nobody_else_hears_of
 #[tokio::test]
 async fn alert_without_quorum_is_suppressed_and_noted_in_timeline() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 3).await;
-        let narrow = scene.monitor("narrow", "narrow.example", json!({})).await;
-        scene.see(&[narrow], &[0, 1]).await;
-        scene.see(&[narrow], &[0]).await;
-        scene.round().await;
-        assert!(scene.outbox().await.is_empty());
-        let incident = scene.incident("narrow").await;
+        let mut env = Scene::new(store, 3).await;
+        let monitor = env.monitor("narrow", "narrow.example", json!({})).await;
+        env.see(&[monitor], &[0, 1]).await;
+        env.see(&[monitor], &[0]).await;
+        env.round().await;
+        assert!(env.outbox().await.is_empty());
+        let incident = env.incident("narrow").await;
         assert!(!incident.paged);
-        let timeline = scene.timeline(incident.id).await;
+        let timeline = env.timeline(incident.id).await;
         let (kind, summary, _) = timeline.last().unwrap();
         assert_eq!(kind, "held");
         assert!(summary.contains("it fell below its quorum"), "{summary}");
@@ -91,105 +91,105 @@ async fn alert_without_quorum_is_suppressed_and_noted_in_timeline() {
 }
 
 #[tokio::test]
-async fn outage_that_narrows_just_after_an_edit_is_notified_with_its_end() {
+async fn outage_narrowing_after_edit_defers_notification() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 3).await;
-        let edited = scene.monitor("edited", "edited.example", json!({})).await;
-        scene.see(&[edited], &[0, 1]).await;
-        scene.see(&[edited], &[0]).await;
-        let mut tx = scene.begin().await;
+        let mut env = Scene::new(store, 3).await;
+        let edited = env.monitor("edited", "edited.example", json!({})).await;
+        env.see(&[edited], &[0, 1]).await;
+        env.see(&[edited], &[0]).await;
+        let mut tx = env.begin().await;
         for table in ["monitors", "monitor_revisions", "assignments", "region_states"] {
             tx.execute(format!("UPDATE {table} SET revision = 2").leak(), params![]).await.unwrap();
         }
         tx.commit().await.unwrap();
-        scene.round().await;
-        let timeline = scene.timeline(scene.incident("edited").await.id).await;
+        env.round().await;
+        let timeline = env.timeline(env.incident("edited").await.id).await;
         assert_eq!(timeline.last().unwrap().1, "No notification yet: its regions are recovering");
     })
     .await;
 }
 
 #[tokio::test]
-async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
+async fn group_notifies_each_channel_and_resolves_once() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        scene.channel("shop", false).await;
-        let shop = json!({ "notify": ["shop"] });
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", shop.clone()).await;
-        scene.see(&[one, two], &[0]).await;
-        scene.round().await;
+        let mut env = Scene::new(store, 1).await;
+        env.channel("shop", false).await;
+        let notify_shop = json!({ "notify": ["shop"] });
+        let first = env.monitor("one", "edge.example", json!({})).await;
+        let second = env.monitor("two", "edge.example", notify_shop.clone()).await;
+        env.see(&[first, second], &[0]).await;
+        env.round().await;
 
-        let notified = scene.outbox().await;
+        let outbox = env.outbox().await;
         let mut channels: Vec<&str> =
-            notified.iter().map(|(channel, _)| channel.as_str()).collect();
+            outbox.iter().map(|(channel, _)| channel.as_str()).collect();
         channels.sort_unstable();
         assert_eq!(channels, ["hook", "shop"]);
-        let group = notified[0].1.group.clone().unwrap();
+        let group = outbox[0].1.group.clone().unwrap();
         assert_eq!(group.summary, "2 monitors on the host edge.example are down");
         assert_eq!((group.count, group.members.len()), (2, 2));
-        let lead = scene.incident("one").await;
-        let member = scene.incident("two").await;
+        let lead = env.incident("one").await;
+        let member = env.incident("two").await;
         assert_eq!((lead.group_id, member.group_id), (Some(group.id), Some(group.id)));
         assert!(lead.paged && member.paged);
 
         // When a member joins later, its new channel is notified immediately. Channels that were
         // already notified get an update after a minute.
-        scene.channel("late", false).await;
-        let late = json!({ "notify": ["late", "hook"] });
-        let three = scene.monitor("three", "edge.example", late).await;
-        scene.see(&[three], &[0]).await;
-        scene.round().await;
-        let notified = scene.outbox().await;
-        assert_eq!(kinds(&notified[2..]), [("late", Opened)]);
-        scene.a_minute_passes().await;
-        scene.round().await;
-        let notified = scene.outbox().await;
-        assert_eq!(kinds(&notified[3..]), [("hook", Widened)]);
-        assert_eq!(notified[3].1.group.as_ref().unwrap().new_members, ["three"]);
-        let grown = notified[2].1.group.clone().unwrap();
-        assert_eq!((notified[2].1.incident_id, grown.count), (lead.id, 3));
-        assert_eq!(grown.title, "3 monitors on the host edge.example");
+        env.channel("late", false).await;
+        let notify_late = json!({ "notify": ["late", "hook"] });
+        let third = env.monitor("three", "edge.example", notify_late).await;
+        env.see(&[third], &[0]).await;
+        env.round().await;
+        let outbox = env.outbox().await;
+        assert_eq!(channels_and_kinds(&outbox[2..]), [("late", Opened)]);
+        env.a_minute_passes().await;
+        env.round().await;
+        let outbox = env.outbox().await;
+        assert_eq!(channels_and_kinds(&outbox[3..]), [("hook", Widened)]);
+        assert_eq!(outbox[3].1.group.as_ref().unwrap().new_members, ["three"]);
+        let updated_group = outbox[2].1.group.clone().unwrap();
+        assert_eq!((outbox[2].1.incident_id, updated_group.count), (lead.id, 3));
+        assert_eq!(updated_group.title, "3 monitors on the host edge.example");
 
         // The lead incident resolves first, but the recovery is only notified once all members have
         // resolved.
-        scene.see(&[one], &[]).await;
-        scene.round().await;
-        assert_eq!(scene.outbox().await.len(), 4);
-        scene.see(&[two, three], &[]).await;
-        scene.round().await;
-        scene.everything_is_due().await;
-        scene.round().await;
-        let notified = scene.outbox().await;
-        let mut ends: Vec<_> = kinds(&notified[4..]);
-        ends.sort_unstable();
-        assert_eq!(ends, [("hook", Resolved), ("late", Resolved), ("shop", Resolved)]);
-        assert_eq!(notified[4].1.group.as_ref().unwrap().count, 3);
-        let mut tx = scene.begin().await;
-        let stored = groups::get(&mut tx, scene.organisation(), group.id).await.unwrap().unwrap();
+        env.see(&[first], &[]).await;
+        env.round().await;
+        assert_eq!(env.outbox().await.len(), 4);
+        env.see(&[second, third], &[]).await;
+        env.round().await;
+        env.everything_is_due().await;
+        env.round().await;
+        let outbox = env.outbox().await;
+        let mut resolutions: Vec<_> = channels_and_kinds(&outbox[4..]);
+        resolutions.sort_unstable();
+        assert_eq!(resolutions, [("hook", Resolved), ("late", Resolved), ("shop", Resolved)]);
+        assert_eq!(outbox[4].1.group.as_ref().unwrap().count, 3);
+        let mut tx = env.begin().await;
+        let stored = groups::get(&mut tx, env.organisation(), group.id).await.unwrap().unwrap();
         assert!(stored.resolved_at.is_some() && stored.paged);
     })
     .await;
 }
 
 #[tokio::test]
-async fn the_evidence_of_a_notice_decides_the_same_again() {
+async fn notification_evidence_reproduces_plan() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 2).await;
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", json!({})).await;
-        let other = scene.monitor("other", "other.example", json!({})).await;
-        scene.see(&[one, two, other], &[0, 1]).await;
-        scene.round().await;
+        let mut env = Scene::new(store, 2).await;
+        let first = env.monitor("one", "edge.example", json!({})).await;
+        let second = env.monitor("two", "edge.example", json!({})).await;
+        let unrelated = env.monitor("other", "other.example", json!({})).await;
+        env.see(&[first, second, unrelated], &[0, 1]).await;
+        env.round().await;
 
-        let lead = scene.incident("one").await;
-        let timeline = scene.timeline(lead.id).await;
+        let lead = env.incident("one").await;
+        let timeline = env.timeline(lead.id).await;
         let evidence = &timeline.iter().find(|(kind, ..)| kind == "paged").unwrap().2;
         let input: paging::Input = serde_json::from_value(evidence["input"].clone()).unwrap();
         assert_eq!(input.candidates.len(), 2, "the third shares nothing");
-        let then: Plan = serde_json::from_value(evidence["plan"].clone()).unwrap();
-        let again = paging::plan(&input, Timestamp::from_millis(evidence["now"].as_i64().unwrap()));
-        assert_eq!(again.for_incident(lead.id), then);
+        let original: Plan = serde_json::from_value(evidence["plan"].clone()).unwrap();
+        let replayed = paging::plan(&input, Timestamp::from_millis(evidence["now"].as_i64().unwrap()));
+        assert_eq!(replayed.for_incident(lead.id), original);
     })
     .await;
 }
@@ -197,28 +197,28 @@ async fn the_evidence_of_a_notice_decides_the_same_again() {
 #[tokio::test]
 async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        let quick = json!({ "depends_on": ["gateway"], "interval": "1s", "timeout": "1s",
+        let mut env = Scene::new(store, 1).await;
+        let child_spec = json!({ "depends_on": ["gateway"], "interval": "1s", "timeout": "1s",
             "policy": { "recover_after": 1 } });
-        let gateway = scene.monitor("gateway", "gateway.example", json!({})).await;
-        let child = scene.monitor("child", "child.example", quick).await;
+        let gateway = env.monitor("gateway", "gateway.example", json!({})).await;
+        let child = env.monitor("child", "child.example", child_spec).await;
 
-        scene.see(&[gateway, child], &[0]).await;
-        scene.round().await;
-        let notified = scene.outbox().await;
-        assert_eq!(kinds(&notified), [("hook", Opened)]);
-        assert_eq!(notified[0].1.subject.name, "gateway");
-        let held = scene.incident("child").await;
-        assert!(!held.paged && held.group_id.is_some(), "listed with its parent");
+        env.see(&[gateway, child], &[0]).await;
+        env.round().await;
+        let outbox = env.outbox().await;
+        assert_eq!(channels_and_kinds(&outbox), [("hook", Opened)]);
+        assert_eq!(outbox[0].1.subject.name, "gateway");
+        let child_incident = env.incident("child").await;
+        assert!(!child_incident.paged && child_incident.group_id.is_some(), "listed with its parent");
         let reasons = || async {
-            let timeline = scene.timeline(held.id).await;
-            let held = timeline.into_iter().filter(|(kind, ..)| kind == "held");
-            held.map(|(_, summary, _)| summary).collect::<Vec<_>>()
+            let timeline = env.timeline(child_incident.id).await;
+            let suppressions = timeline.into_iter().filter(|(kind, ..)| kind == "held");
+            suppressions.map(|(_, summary, _)| summary).collect::<Vec<_>>()
         };
         assert_eq!(reasons().await.len(), 1);
 
-        scene.see(&[gateway], &[]).await;
-        let mut tx = scene.begin().await;
+        env.see(&[gateway], &[]).await;
+        let mut tx = env.begin().await;
         // Backdate the parent's recovery, so that the child has been checked again since.
         let sql = "UPDATE incidents SET resolved_at = started_at WHERE subject_id = $1";
         tx.execute(sql, params![gateway.to_string()]).await.unwrap();
@@ -227,20 +227,20 @@ async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
         tx.execute(sql, params![child.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
 
-        scene.see(&[child], &[0]).await;
-        scene.everything_is_due().await;
-        scene.round().await;
-        let notified = scene.outbox().await;
-        let child_notified: Vec<_> =
-            notified.iter().filter(|(_, notice)| notice.subject.name == "child").collect();
-        assert_eq!(child_notified.len(), 1, "{notified:?}");
-        assert!(scene.incident("child").await.paged);
+        env.see(&[child], &[0]).await;
+        env.everything_is_due().await;
+        env.round().await;
+        let outbox = env.outbox().await;
+        let child_notices: Vec<_> =
+            outbox.iter().filter(|(_, notice)| notice.subject.name == "child").collect();
+        assert_eq!(child_notices.len(), 1, "{outbox:?}");
+        assert!(env.incident("child").await.paged);
     })
     .await;
 }
 
-pub(crate) async fn silence(scene: &Scene, monitor: &str) -> StoredSuppression {
-    let mut tx = scene.begin().await;
+pub(crate) async fn add_silence(env: &Scene, monitor: &str) -> StoredSuppression {
+    let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
     let monitors = vec![monitor.to_owned()];
     let stored = StoredSuppression {
@@ -259,48 +259,48 @@ pub(crate) async fn silence(scene: &Scene, monitor: &str) -> StoredSuppression {
         created_by: clock::new_id(),
         created_at: now,
     };
-    SILENCES.insert(&mut tx, scene.organisation(), &stored).await.unwrap();
+    SILENCES.insert(&mut tx, env.organisation(), &stored).await.unwrap();
     tx.commit().await.unwrap();
     stored
 }
 
 #[tokio::test]
-async fn silence_that_begins_after_an_outage_does_not_hide_it() {
+async fn silence_does_not_suppress_earlier_outage() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        let brief = scene.monitor("brief", "brief.example", json!({})).await;
-        scene.see(&[brief], &[0]).await;
-        scene.see(&[brief], &[]).await;
+        let mut env = Scene::new(store, 1).await;
+        let brief = env.monitor("brief", "brief.example", json!({})).await;
+        env.see(&[brief], &[0]).await;
+        env.see(&[brief], &[]).await;
 
-        let mut tx = scene.begin().await;
+        let mut tx = env.begin().await;
         let sql = "UPDATE incidents SET started_at = started_at - 70000, recovered_at = resolved_at - 60000";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        silence(&scene, "brief").await;
-        scene.round().await;
-        assert_eq!(kinds(&scene.outbox().await), [("hook", Resolved)]);
+        add_silence(&env, "brief").await;
+        env.round().await;
+        assert_eq!(channels_and_kinds(&env.outbox().await), [("hook", Resolved)]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn silence_suppresses_with_one_event_and_its_end_notifies_if_still_failing() {
+async fn silenced_outage_notifies_when_silence_ends() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        let mut stored = silence(&scene, "noisy").await;
-        let noisy = scene.monitor("noisy", "noisy.example", json!({})).await;
-        scene.see(&[noisy], &[0]).await;
+        let mut env = Scene::new(store, 1).await;
+        let mut stored = add_silence(&env, "noisy").await;
+        let noisy = env.monitor("noisy", "noisy.example", json!({})).await;
+        env.see(&[noisy], &[0]).await;
         for _ in 0..3 {
-            scene.everything_is_due().await;
-            scene.round().await;
+            env.everything_is_due().await;
+            env.round().await;
         }
-        assert!(scene.outbox().await.is_empty());
-        let incident = scene.incident("noisy").await;
-        let timeline = scene.timeline(incident.id).await;
-        let held: Vec<_> = timeline.iter().filter(|(kind, ..)| kind == "held").collect();
-        assert_eq!(held.len(), 1, "{held:?}");
+        assert!(env.outbox().await.is_empty());
+        let incident = env.incident("noisy").await;
+        let timeline = env.timeline(incident.id).await;
+        let suppressions: Vec<_> = timeline.iter().filter(|(kind, ..)| kind == "held").collect();
+        assert_eq!(suppressions.len(), 1, "{suppressions:?}");
 
-        let mut tx = scene.begin().await;
+        let mut tx = env.begin().await;
         let sql = "SELECT due_at FROM page_intents";
         let row = tx.fetch_optional(sql, params![]).await.unwrap().unwrap();
         let now = tx.now().await.unwrap();
@@ -310,59 +310,59 @@ async fn silence_suppresses_with_one_event_and_its_end_notifies_if_still_failing
         );
 
         stored.suppression.ends_at = now;
-        SILENCES.update(&mut tx, scene.organisation(), &stored).await.unwrap();
+        SILENCES.update(&mut tx, env.organisation(), &stored).await.unwrap();
         tx.commit().await.unwrap();
-        scene.everything_is_due().await;
-        scene.round().await;
-        assert_eq!(kinds(&scene.outbox().await), [("hook", Opened)]);
+        env.everything_is_due().await;
+        env.round().await;
+        assert_eq!(channels_and_kinds(&env.outbox().await), [("hook", Opened)]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn votes_that_grew_old_while_nobody_looked_page_nobody() {
+async fn stale_votes_do_not_notify() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        let old = scene.monitor("old", "old.example", json!({})).await;
-        scene.see(&[old], &[0]).await;
+        let mut env = Scene::new(store, 1).await;
+        let monitor = env.monitor("old", "old.example", json!({})).await;
+        env.see(&[monitor], &[0]).await;
 
-        let mut tx = scene.begin().await;
-        let ago = "UPDATE agents SET complete_through = complete_through - 3600000";
-        tx.execute(ago, params![]).await.unwrap();
-        let ago = "UPDATE region_states SET observed_at = observed_at - 3600000";
-        tx.execute(ago, params![]).await.unwrap();
+        let mut tx = env.begin().await;
+        let backdate = "UPDATE agents SET complete_through = complete_through - 3600000";
+        tx.execute(backdate, params![]).await.unwrap();
+        let backdate = "UPDATE region_states SET observed_at = observed_at - 3600000";
+        tx.execute(backdate, params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        scene.round().await;
-        assert!(scene.outbox().await.is_empty());
-        let incident = scene.incident("old").await;
-        assert!(scene.timeline(incident.id).await.last().unwrap().1.contains("too old"));
+        env.round().await;
+        assert!(env.outbox().await.is_empty());
+        let incident = env.incident("old").await;
+        assert!(env.timeline(incident.id).await.last().unwrap().1.contains("too old"));
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_lost_lease_writes_nothing() {
+async fn correlator_without_lease_writes_nothing() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        let one = scene.monitor("one", "one.example", json!({})).await;
-        scene.see(&[one], &[0]).await;
+        let mut env = Scene::new(store, 1).await;
+        let monitor = env.monitor("one", "one.example", json!({})).await;
+        env.see(&[monitor], &[0]).await;
 
-        let mut tx = scene.begin().await;
-        let (organisation, other) = (scene.organisation(), clock::new_id());
+        let mut tx = env.begin().await;
+        let (organisation, other_holder) = (env.organisation(), clock::new_id());
         let lease =
-            leases::acquire(&mut tx, organisation, "correlator", other, TimeDelta::from_secs(30))
+            leases::acquire(&mut tx, organisation, "correlator", other_holder, TimeDelta::from_secs(30))
                 .await;
         let lease = lease.unwrap().unwrap();
         tx.commit().await.unwrap();
-        scene.round().await;
-        assert!(scene.outbox().await.is_empty());
+        env.round().await;
+        assert!(env.outbox().await.is_empty());
 
         // A correlator whose lease has been taken over detects this inside its transaction.
-        let mut tx = scene.begin().await;
+        let mut tx = env.begin().await;
         leases::release(&mut tx, lease.holder).await.unwrap();
         let successor = clock::new_id();
-        let newer = leases::acquire(
+        let new_lease = leases::acquire(
             &mut tx,
             organisation,
             "correlator",
@@ -370,78 +370,78 @@ async fn a_lost_lease_writes_nothing() {
             TimeDelta::from_secs(30),
         )
         .await;
-        let newer = newer.unwrap().unwrap();
-        assert!(newer.fencing_token > lease.fencing_token);
+        let new_lease = new_lease.unwrap().unwrap();
+        assert!(new_lease.fencing_token > lease.fencing_token);
         tx.commit().await.unwrap();
-        correlator::settle(&scene.fixture.shared, &lease, true).await.unwrap();
-        assert!(scene.outbox().await.is_empty());
-        assert_eq!(scene.incident("one").await.last_event, 1);
+        correlator::correlate_organisation(&env.fixture.shared, &lease, true).await.unwrap();
+        assert!(env.outbox().await.is_empty());
+        assert_eq!(env.incident("one").await.last_event, 1);
 
-        correlator::settle(&scene.fixture.shared, &newer, true).await.unwrap();
-        assert_eq!(scene.outbox().await.len(), 1);
+        correlator::correlate_organisation(&env.fixture.shared, &new_lease, true).await.unwrap();
+        assert_eq!(env.outbox().await.len(), 1);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_crash_before_the_commit_leaves_nothing_half() {
+async fn failure_before_commit_rolls_back_all_changes() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", json!({})).await;
-        scene.see(&[one, two], &[0]).await;
+        let mut env = Scene::new(store, 1).await;
+        let first = env.monitor("one", "edge.example", json!({})).await;
+        let second = env.monitor("two", "edge.example", json!({})).await;
+        env.see(&[first, second], &[0]).await;
 
         // Make the transaction's last statement fail, so that all earlier statements are rolled
         // back.
-        let mut tx = scene.begin().await;
+        let mut tx = env.begin().await;
         let sql = "ALTER TABLE page_intents RENAME COLUMN outcome TO result";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        let failed = correlator::round(&scene.fixture.shared, &mut scene.correlator).await;
-        assert!(failed.is_err());
-        assert!(scene.outbox().await.is_empty());
-        for incident in scene.incidents().await {
+        let result = correlator::run_once(&env.fixture.shared, &mut env.correlator).await;
+        assert!(result.is_err());
+        assert!(env.outbox().await.is_empty());
+        for incident in env.incidents().await {
             assert!(incident.group_id.is_none() && !incident.paged && incident.last_event == 1);
         }
 
-        let mut tx = scene.begin().await;
-        assert!(groups::list_open(&mut tx, scene.organisation(), 9).await.unwrap().is_empty());
+        let mut tx = env.begin().await;
+        assert!(groups::list_open(&mut tx, env.organisation(), 9).await.unwrap().is_empty());
         let sql = "ALTER TABLE page_intents RENAME COLUMN result TO outcome";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        scene.round().await;
-        assert_eq!(scene.outbox().await.len(), 1);
+        env.round().await;
+        assert_eq!(env.outbox().await.len(), 1);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_shared_upstream_with_2800_monitors_is_one_notice() {
+async fn shared_upstream_with_2800_monitors_notifies_once() {
     on_both(async |store| {
-        let mut scene = Scene::new(store, 1).await;
-        let mut tx = scene.begin().await;
-        let mut all = Vec::new();
+        let mut env = Scene::new(store, 1).await;
+        let mut tx = env.begin().await;
+        let mut ids = Vec::new();
         for number in 0..2_800 {
             let name = format!("m{number}");
-            all.push(scene.add(&mut tx, &name, "upstream.example", json!({})).await);
+            ids.push(env.add(&mut tx, &name, "upstream.example", json!({})).await);
         }
-        scene.saw(&mut tx, &all, &[0]).await;
+        env.saw(&mut tx, &ids, &[0]).await;
         tx.commit().await.unwrap();
 
-        scene.round().await;
-        let notified = scene.outbox().await;
-        assert_eq!(notified.len(), 1, "one page");
-        let group = notified[0].1.group.clone().unwrap();
+        env.round().await;
+        let outbox = env.outbox().await;
+        assert_eq!(outbox.len(), 1, "one page");
+        let group = outbox[0].1.group.clone().unwrap();
         assert_eq!(group.title, "2800 monitors on the host upstream.example");
-        let mut tx = scene.begin().await;
-        let groups = groups::list_page(&mut tx, scene.organisation(), None, None, 9).await.unwrap();
+        let mut tx = env.begin().await;
+        let groups = groups::list_page(&mut tx, env.organisation(), None, None, 9).await.unwrap();
         assert_eq!(groups.len(), 1, "one group");
         drop(tx);
 
-        let seconds = scene.fixture.shared.metrics.correlator_duration_seconds.get_sample_sum();
+        let seconds = env.fixture.shared.metrics.correlator_duration_seconds.get_sample_sum();
         eprintln!("2,800 incidents of one cause were judged in {seconds:.2} s");
         assert!(
-            scene.incidents().await.iter().all(|one| one.paged && one.group_id == Some(group.id))
+            env.incidents().await.iter().all(|incident| incident.paged && incident.group_id == Some(group.id))
         );
     })
     .await;

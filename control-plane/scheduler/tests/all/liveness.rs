@@ -5,69 +5,69 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_scheduler::liveness::{Cursor, everywhere, round};
+use hyperverge_control_scheduler::liveness::{Cursor, check_organisations, run_once};
 use hyperverge_control_scheduler::planner;
 use hyperverge_control_store::{heartbeats, leases, params, presence};
 use hyperverge_test_fixtures::fixture::Fixture;
 use hyperverge_test_servers::back_ends::on_both;
 
-const VERDICT: &str = "SELECT verdict AS answer FROM monitor_states";
-const REGION_INCIDENT: &str = "SELECT summary AS answer FROM incidents
+const SELECT_VERDICT: &str = "SELECT verdict AS answer FROM monitor_states";
+const SELECT_REGION_INCIDENT: &str = "SELECT summary AS answer FROM incidents
     WHERE subject_kind = 'region' AND resolved_at IS NULL";
-const LOST: &str = "SELECT id AS answer FROM agents WHERE lost_at IS NOT NULL";
-const INTENT: &str = "SELECT kind AS answer FROM page_intents WHERE NOT quiet";
+const SELECT_OFFLINE_AGENT: &str = "SELECT id AS answer FROM agents WHERE lost_at IS NOT NULL";
+const SELECT_INTENT: &str = "SELECT kind AS answer FROM page_intents WHERE NOT quiet";
 
 #[tokio::test]
-async fn silence_is_ours_for_a_minute_and_unknown_after() {
+async fn agent_goes_offline_only_after_gateway_grace_period() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let holder = clock::new_id();
         fixture.monitor("checkout").await;
-        planner::round(&fixture.shared, holder).await.unwrap();
-        let reported = "UPDATE assignments SET first_slot = first_slot - 10";
-        fixture.run(reported, params![]).await;
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        let backdate_assignments = "UPDATE assignments SET first_slot = first_slot - 10";
+        fixture.run(backdate_assignments, params![]).await;
         let mut tx = fixture.shared.store.read().await.unwrap();
         let now = tx.now().await.unwrap();
         drop(tx);
         fixture.run("UPDATE agents SET complete_through = $1", params![now]).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
 
-        let mut patient = Cursor::default();
+        let mut cursor = Cursor::default();
         fixture.listened(TimeDelta::ZERO, TimeDelta::ZERO).await;
-        round(&fixture.shared, holder, &mut patient).await.unwrap();
-        assert_eq!(fixture.text(LOST).await, None, "we began to listen just now");
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await, None, "we began to listen just now");
 
         // End the grace period by simulating a gateway that has been running for over a minute.
         fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
-        round(&fixture.shared, holder, &mut patient).await.unwrap();
-        assert_eq!(fixture.text(LOST).await.as_deref(), Some(fixture.agent.as_str()));
-        let summary = fixture.text(REGION_INCIDENT).await.unwrap();
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
+        let summary = fixture.text(SELECT_REGION_INCIDENT).await.unwrap();
         assert!(summary.starts_with("region eu-west is offline"), "{summary}");
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("up"), "its last report is fresh");
+        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("up"), "its last report is fresh");
 
-        let old = "UPDATE agents SET complete_through = complete_through - 600000";
-        fixture.run(old, params![]).await;
-        round(&fixture.shared, holder, &mut patient).await.unwrap();
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"));
-        assert_eq!(fixture.text(INTENT).await, None, "nobody is paged about the monitor");
+        let age_results = "UPDATE agents SET complete_through = complete_through - 600000";
+        fixture.run(age_results, params![]).await;
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("unknown"));
+        assert_eq!(fixture.text(SELECT_INTENT).await, None, "nobody is paged about the monitor");
 
         fixture.run("UPDATE agents SET last_heartbeat_at = lost_at + 1", params![]).await;
         fixture.run("UPDATE agents SET complete_through = $1", params![now]).await;
-        round(&fixture.shared, holder, &mut patient).await.unwrap();
-        assert_eq!(fixture.text(LOST).await, None);
-        assert_eq!(fixture.text(REGION_INCIDENT).await, None);
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("up"));
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await, None);
+        assert_eq!(fixture.text(SELECT_REGION_INCIDENT).await, None);
+        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("up"));
     })
     .await;
 }
 
 #[tokio::test]
-async fn delayed_heartbeats_keep_the_agent_but_not_an_old_verdict() {
+async fn delayed_heartbeats_keep_agent_online_but_expire_verdict() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
         fixture.monitor("checkout").await;
-        planner::round(&fixture.shared, holder).await.unwrap();
+        planner::run_once(&fixture.shared, holder).await.unwrap();
         fixture.run("UPDATE monitor_states SET verdict = 'up'", params![]).await;
         fixture.run("UPDATE assignments SET first_slot = first_slot - 100", params![]).await;
         fixture
@@ -79,13 +79,13 @@ async fn delayed_heartbeats_keep_the_agent_but_not_an_old_verdict() {
         presence::record_heartbeat_delay(&mut tx).await.unwrap();
         tx.commit().await.unwrap();
 
-        round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"));
-        assert_eq!(fixture.text(LOST).await, None);
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("unknown"));
+        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await, None);
 
         fixture.run("UPDATE leases SET held_until = held_until - 61000", params![]).await;
-        round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(LOST).await.as_deref(), Some(fixture.agent.as_str()));
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
     })
     .await;
 }
@@ -93,96 +93,96 @@ async fn delayed_heartbeats_keep_the_agent_but_not_an_old_verdict() {
 /// When roles run in separate processes, the scheduler can keep running while all gateways are
 /// down.
 #[tokio::test]
-async fn nobody_is_late_while_no_gateway_is_there_to_hear() {
+async fn agents_are_not_marked_offline_while_gateways_are_down() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
-        let mut lost = async |why: &str| {
-            round(&fixture.shared, holder, &mut cursor).await.unwrap();
-            let region = fixture.text(REGION_INCIDENT).await;
-            assert_eq!(region.is_some(), fixture.text(LOST).await.is_some(), "{why}");
-            region.is_some()
+        let mut is_marked_offline = async |case: &str| {
+            run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+            let region_incident = fixture.text(SELECT_REGION_INCIDENT).await;
+            assert_eq!(region_incident.is_some(), fixture.text(SELECT_OFFLINE_AGENT).await.is_some(), "{case}");
+            region_incident.is_some()
         };
 
         fixture.age_heartbeat(TimeDelta::from_secs(90)).await;
-        assert!(!lost("no gateway was ever there").await);
+        assert!(!is_marked_offline("no gateway was ever there").await);
         fixture.listened(TimeDelta::from_secs(500), TimeDelta::from_secs(89)).await;
-        assert!(!lost("the only one went before the agent").await);
+        assert!(!is_marked_offline("the only one went before the agent").await);
         fixture.listened(TimeDelta::from_secs(3), TimeDelta::ZERO).await;
-        assert!(!lost("another came after a gap").await);
+        assert!(!is_marked_offline("another came after a gap").await);
         fixture.listened(TimeDelta::from_secs(95), TimeDelta::from_secs(2)).await;
-        assert!(lost("one was there all along").await);
+        assert!(is_marked_offline("one was there all along").await);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_round_that_outlasts_its_lease_goes_on() {
+async fn run_renews_expired_lease_unless_taken_over() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let (holder, nil) = (clock::new_id(), OrganisationId::nil());
-        let over = leases::acquire(&mut tx, nil, "liveness", holder, TimeDelta::ZERO)
+        let expired = leases::acquire(&mut tx, nil, "liveness", holder, TimeDelta::ZERO)
             .await
             .unwrap()
             .unwrap();
         tx.commit().await.unwrap();
-        let everyone = vec![fixture.organisation];
+        let organisation_ids = vec![fixture.organisation];
         let mut cursor = Cursor::default();
-        everywhere(&fixture.shared, over.clone(), everyone.clone(), &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(LOST).await.as_deref(), Some(fixture.agent.as_str()));
+        check_organisations(&fixture.shared, expired.clone(), organisation_ids.clone(), &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
 
         // The run must stop if another process has taken the lease in the meantime.
         fixture.age_heartbeat(TimeDelta::from_secs(-65)).await;
         fixture.run("UPDATE leases SET held_until = 1", params![]).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let other =
+        let other_lease =
             leases::acquire(&mut tx, nil, "liveness", clock::new_id(), TimeDelta::from_mins(1))
                 .await;
-        assert!(other.unwrap().is_some());
+        assert!(other_lease.unwrap().is_some());
         tx.commit().await.unwrap();
-        everywhere(&fixture.shared, over, everyone, &mut cursor).await.unwrap();
-        assert!(fixture.text(LOST).await.is_some(), "it is the other's to find it");
+        check_organisations(&fixture.shared, expired, organisation_ids, &mut cursor).await.unwrap();
+        assert!(fixture.text(SELECT_OFFLINE_AGENT).await.is_some(), "it is the other's to find it");
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_silent_region_with_an_incident_already_is_not_counted_again() {
+async fn offline_region_with_open_incident_is_not_counted_again() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
-        let opened = || {
+        let opened_count = || {
             let created = &fixture.shared.metrics.incidents_created_total;
             created.with_label_values(&["regional"]).get()
         };
 
-        round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(opened(), 1);
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(opened_count(), 1);
 
         // Simulate a region that was distrusted before it went offline.
         fixture.run("UPDATE incidents SET cause = 'discredited'", params![]).await;
-        let fence = "SELECT CAST(COUNT(*) AS TEXT) AS answer FROM incident_events";
-        let before = fixture.text(fence).await;
+        let count_events = "SELECT CAST(COUNT(*) AS TEXT) AS answer FROM incident_events";
+        let before = fixture.text(count_events).await;
         for _ in 0..3 {
-            round(&fixture.shared, holder, &mut cursor).await.unwrap();
+            run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
         }
-        assert_eq!((opened(), fixture.text(fence).await), (1, before));
+        assert_eq!((opened_count(), fixture.text(count_events).await), (1, before));
 
         // Once the distrust incident resolves, an offline incident is opened.
         fixture.run("UPDATE incidents SET resolved_at = 1", params![]).await;
-        round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(opened(), 2);
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(opened_count(), 2);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_region_whose_only_agent_is_quarantined_is_silent() {
+async fn region_is_offline_when_only_agent_is_quarantined() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
@@ -191,21 +191,21 @@ async fn a_region_whose_only_agent_is_quarantined_is_silent() {
         fixture.run("UPDATE agents SET state = 'quarantined'", params![]).await;
 
         for _ in 0..2 {
-            round(&fixture.shared, holder, &mut cursor).await.unwrap();
-            let summary = fixture.text(REGION_INCIDENT).await.expect("it stays open");
+            run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+            let summary = fixture.text(SELECT_REGION_INCIDENT).await.expect("it stays open");
             assert!(summary.starts_with("region eu-west is offline"), "{summary}");
-            assert_eq!(fixture.text(LOST).await, None, "an agent that is barred is not lost too");
+            assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await, None, "an agent that is barred is not lost too");
         }
 
         fixture.run("UPDATE agents SET state = 'revoked'", params![]).await;
-        round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(REGION_INCIDENT).await, None, "nobody is left to wait for");
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_REGION_INCIDENT).await, None, "nobody is left to wait for");
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_job_that_does_not_report_is_missed() {
+async fn missed_ping_marks_heartbeat_monitor_down_after_grace() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
@@ -218,29 +218,29 @@ async fn a_job_that_does_not_report_is_missed() {
         tx.commit().await.unwrap();
 
         fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
-        planner::round(&fixture.shared, holder).await.unwrap();
-        round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"));
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("unknown"));
 
-        let back =
+        let backdate =
             "UPDATE heartbeats SET watched_since = watched_since - $1, look_at = look_at - $1";
-        fixture.run(back, params![64 * 60_000]).await;
-        round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"), "it has a grace");
+        fixture.run(backdate, params![64 * 60_000]).await;
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("unknown"), "it has a grace");
 
-        fixture.run(back, params![2 * 60_000]).await;
-        round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("down"));
+        fixture.run(backdate, params![2 * 60_000]).await;
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("down"));
         let summary = "SELECT summary AS answer FROM incidents";
         let summary = fixture.text(summary).await;
         assert_eq!(summary.as_deref(), Some("backup is down: no report yet"));
-        assert_eq!(fixture.text(INTENT).await.as_deref(), Some("opened"));
+        assert_eq!(fixture.text(SELECT_INTENT).await.as_deref(), Some("opened"));
     })
     .await;
 }
 
 #[tokio::test]
-async fn job_is_unknown_as_soon_as_an_absence_has_ended() {
+async fn ping_missed_during_api_downtime_gives_unknown_verdict() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
@@ -250,19 +250,19 @@ async fn job_is_unknown_as_soon_as_an_absence_has_ended() {
         let now = tx.now().await.unwrap();
         let job = (fixture.organisation, id);
         heartbeats::register(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
-        for at in [now - TimeDelta::from_mins(30), now] {
-            presence::record_alive(&mut tx, Role::Api, clock::new_id(), at).await.unwrap();
+        for seen_at in [now - TimeDelta::from_mins(30), now] {
+            presence::record_alive(&mut tx, Role::Api, clock::new_id(), seen_at).await.unwrap();
         }
         tx.commit().await.unwrap();
 
-        let reported = "UPDATE heartbeats SET watched_since = $1, ended_at = $1, look_at = $1";
-        fixture.run(reported, params![now - TimeDelta::from_mins(1)]).await;
-        round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("up"));
+        let set_last_ping = "UPDATE heartbeats SET watched_since = $1, ended_at = $1, look_at = $1";
+        fixture.run(set_last_ping, params![now - TimeDelta::from_mins(1)]).await;
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("up"));
 
-        fixture.run(reported, params![now - TimeDelta::from_mins(70)]).await;
-        round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"));
+        fixture.run(set_last_ping, params![now - TimeDelta::from_mins(70)]).await;
+        run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("unknown"));
     })
     .await;
 }

@@ -1,7 +1,7 @@
 //! Tests that retention deletes old revisions, verdicts and notifications unless they are still
 //! needed.
 
-use crate::replay::ApiScene;
+use crate::replay::ApiFixture;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::retention;
@@ -10,19 +10,19 @@ use hyperverge_test_fixtures::fixture::Fixture;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 
-async fn texts(store: &Store, sql: &'static str) -> Vec<String> {
+async fn query_strings(store: &Store, sql: &'static str) -> Vec<String> {
     store.read().await.unwrap().fetch_as(sql, params![], |row| row.get("found")).await.unwrap()
 }
 
 #[tokio::test]
-async fn revision_and_verdict_stay_while_they_describe_a_time_that_is_kept() {
+async fn revisions_and_verdicts_covering_retained_period_are_kept() {
     on_both(async |store| {
         let fixture = Fixture::new(store.clone()).await;
         let (organisation, keys) = (fixture.organisation, &fixture.shared.keys);
-        let ago = |days| clock::wall() - days * DAY_MS;
-        for (name, deleted) in [("present", None), ("recent", Some(399)), ("old", Some(401))] {
+        let days_ago = |days| clock::wall() - days * DAY;
+        for (name, deleted_days_ago) in [("present", None), ("recent", Some(399)), ("old", Some(401))] {
             let id = fixture.monitor(name).await;
             let mut tx = store.begin().await.unwrap();
             let mut monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
@@ -35,38 +35,38 @@ async fn revision_and_verdict_stay_while_they_describe_a_time_that_is_kept() {
                     id,
                     monitor.revision,
                     &monitor.spec,
-                    ago(days),
+                    days_ago(days),
                 )
                 .await
                 .unwrap();
-                let values = params![organisation, id, ago(days), format!("{name} {days}")];
+                let values = params![organisation, id, days_ago(days), format!("{name} {days}")];
                 tx.execute("INSERT INTO verdicts VALUES ($1, $2, $3, $4)", values).await.unwrap();
             }
-            if let Some(days) = deleted {
-                monitors::delete(&mut tx, organisation, &monitor, ago(days)).await.unwrap();
+            if let Some(days) = deleted_days_ago {
+                monitors::delete(&mut tx, organisation, &monitor, days_ago(days)).await.unwrap();
             }
             tx.commit().await.unwrap();
         }
 
-        retention::round(&fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
         let revisions = "SELECT CAST(revision AS TEXT) AS found FROM monitor_revisions ORDER BY 1";
-        assert_eq!(texts(&store, revisions).await, ["3", "3", "4"]);
+        assert_eq!(query_strings(&store, revisions).await, ["3", "3", "4"]);
         let verdicts = "SELECT verdict AS found FROM verdicts ORDER BY 1";
-        assert_eq!(texts(&store, verdicts).await, ["present 500", "recent 500"]);
+        assert_eq!(query_strings(&store, verdicts).await, ["present 500", "recent 500"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn notifications_go_long_after_their_incident_and_the_explanation_says_so() {
+async fn expired_notifications_are_deleted_and_noted_in_explanation() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store.clone(), 3).await;
+        let mut api = ApiFixture::new(store.clone(), 3).await;
         for name in ["dead", "old", "open"] {
-            let id = asked.scene.monitor(name, &format!("{name}.example"), json!({})).await;
-            asked.scene.see(&[id], &[0, 1, 2]).await;
+            let id = api.env.monitor(name, &format!("{name}.example"), json!({})).await;
+            api.env.see(&[id], &[0, 1, 2]).await;
         }
-        asked.settle().await;
-        let old = asked.scene.incident("old").await.id;
+        api.flush_notifications().await;
+        let old_incident = api.env.incident("old").await.id;
 
         let mut tx = store.begin().await.unwrap();
         for sql in [
@@ -75,18 +75,18 @@ async fn notifications_go_long_after_their_incident_and_the_explanation_says_so(
             "UPDATE deliveries SET settled_at = $1, state = CASE WHEN incident_id IN
                 (SELECT id FROM incidents WHERE subject_name = 'dead') THEN 'dead' ELSE 'delivered' END",
         ] {
-            tx.execute(sql, params![clock::wall() - 401 * DAY_MS]).await.unwrap();
+            tx.execute(sql, params![clock::wall() - 401 * DAY]).await.unwrap();
         }
         tx.commit().await.unwrap();
 
-        retention::round(&asked.scene.fixture.shared, clock::new_id()).await.unwrap();
-        let delivered = "SELECT subject_name AS found FROM incidents
+        retention::run_once(&api.env.fixture.shared, clock::new_id()).await.unwrap();
+        let with_deliveries = "SELECT subject_name AS found FROM incidents
             WHERE id IN (SELECT incident_id FROM deliveries) ORDER BY 1";
-        assert_eq!(texts(&store, delivered).await, ["dead", "open"]);
-        let planned = "SELECT subject_name AS found FROM incidents
+        assert_eq!(query_strings(&store, with_deliveries).await, ["dead", "open"]);
+        let with_intents = "SELECT subject_name AS found FROM incidents
             WHERE id IN (SELECT incident_id FROM page_intents)";
-        assert_eq!(texts(&store, planned).await, ["open"]);
-        let summary = asked.explain(old).await["summary"].to_string();
+        assert_eq!(query_strings(&store, with_intents).await, ["open"]);
+        let summary = api.explain(old_incident).await["summary"].to_string();
         assert!(summary.contains("deleted after 400 days"), "{summary}");
     })
     .await;

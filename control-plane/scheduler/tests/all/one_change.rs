@@ -12,10 +12,10 @@ use hyperverge_test_servers::back_ends::on_both;
 use prost::Message;
 use std::collections::BTreeMap;
 
-const MONITORS: usize = 2_000;
+const MONITOR_COUNT: usize = 2_000;
 
 /// Returns the encrypted parts of the agent's set. Rewriting a part always changes its ciphertext.
-async fn parts(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
+async fn stored_parts(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
     const SQL: &str = "SELECT part, sealed_payload FROM assignment_set_parts";
     let mut tx = fixture.shared.store.read().await.unwrap();
     let rows = tx.fetch_all(SQL, params![]).await.unwrap();
@@ -23,21 +23,21 @@ async fn parts(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
 }
 
 /// Returns the indices of the parts that differ between two snapshots.
-fn rewritten(before: &BTreeMap<i64, Vec<u8>>, after: &BTreeMap<i64, Vec<u8>>) -> Vec<i64> {
+fn rewritten_parts(before: &BTreeMap<i64, Vec<u8>>, after: &BTreeMap<i64, Vec<u8>>) -> Vec<i64> {
     let changed = after.iter().filter(|(part, bytes)| before.get(part) != Some(*bytes));
     changed.map(|(part, _)| *part).collect()
 }
 
 /// Returns the revision of each monitor in the agent's set.
-async fn held(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
+async fn assigned_revisions(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
     let (keys, organisation) = (&fixture.shared.keys, fixture.organisation);
     let mut tx = fixture.shared.store.read().await.unwrap();
     let set = assignments::load_set_if_newer(&mut tx, keys, organisation, &fixture.agent, 0).await;
     let parts = set.unwrap().unwrap().parts;
     let parts = parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
-    let one =
-        |held: wire::Assignment| (MonitorId::from_slice(&held.monitor_id).unwrap(), held.revision);
-    parts.flat_map(|part| part.assignments).map(one).collect()
+    let to_entry =
+        |assignment: wire::Assignment| (MonitorId::from_slice(&assignment.monitor_id).unwrap(), assignment.revision);
+    parts.flat_map(|part| part.assignments).map(to_entry).collect()
 }
 
 async fn execute(fixture: &Fixture, sql: &'static str) {
@@ -47,32 +47,32 @@ async fn execute(fixture: &Fixture, sql: &'static str) {
 }
 
 #[tokio::test]
-async fn a_change_among_2000_monitors_reads_one_specification_and_rewrites_one_part() {
+async fn single_change_reads_one_spec_and_rewrites_one_part() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let mut ids = Vec::new();
-        for index in 0..MONITORS {
+        for index in 0..MONITOR_COUNT {
             ids.push(fixture.monitor(&format!("m{index}")).await);
         }
 
         let mut planner = Planner::new(clock::new_id());
-        planner.round(&fixture.shared).await.unwrap();
-        let mut before = parts(&fixture).await;
+        planner.plan_pending(&fixture.shared).await.unwrap();
+        let mut before = stored_parts(&fixture).await;
         assert!(before.len() > 3, "{} parts", before.len());
 
         // Corrupt all other specifications, so that their monitors become unassigned if the planner
         // reads them.
-        let others = "UPDATE monitors SET open_spec = 'not to be read' WHERE name <> 'm1000'";
-        execute(&fixture, others).await;
+        let corrupt_others = "UPDATE monitors SET open_spec = 'not to be read' WHERE name <> 'm1000'";
+        execute(&fixture, corrupt_others).await;
 
-        let mut wanted: BTreeMap<MonitorId, u64> = ids.iter().map(|id| (*id, 1)).collect();
+        let mut expected: BTreeMap<MonitorId, u64> = ids.iter().map(|id| (*id, 1)).collect();
         let (organisation, keys) = (fixture.organisation, &fixture.shared.keys);
         let spec = br#"{"name": "changed", "target": "https://example.com/changed"}"#;
         let spec = MonitorSpec::from_json(spec).unwrap();
         for change in ["made", "changed", "deleted"] {
-            let middle = ids[MONITORS / 2];
+            let middle = ids[MONITOR_COUNT / 2];
             match change {
-                "made" => drop(wanted.insert(fixture.monitor("new").await, 1)),
+                "made" => drop(expected.insert(fixture.monitor("new").await, 1)),
                 "changed" => {
                     let mut tx = fixture.shared.store.begin().await.unwrap();
                     monitors::replace(
@@ -87,7 +87,7 @@ async fn a_change_among_2000_monitors_reads_one_specification_and_rewrites_one_p
                     .await
                     .unwrap();
                     tx.commit().await.unwrap();
-                    wanted.insert(middle, 2);
+                    expected.insert(middle, 2);
                 }
                 _ => {
                     let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -97,30 +97,30 @@ async fn a_change_among_2000_monitors_reads_one_specification_and_rewrites_one_p
                         .await
                         .unwrap();
                     tx.commit().await.unwrap();
-                    wanted.remove(&middle);
+                    expected.remove(&middle);
                 }
             }
 
-            assert_eq!(planner.round(&fixture.shared).await.unwrap(), 1, "{change}");
-            let after = parts(&fixture).await;
-            assert_eq!(rewritten(&before, &after).len(), 1, "{change}");
-            assert_eq!(held(&fixture).await, wanted, "{change}");
+            assert_eq!(planner.plan_pending(&fixture.shared).await.unwrap(), 1, "{change}");
+            let after = stored_parts(&fixture).await;
+            assert_eq!(rewritten_parts(&before, &after).len(), 1, "{change}");
+            assert_eq!(assigned_revisions(&fixture).await, expected, "{change}");
             before = after;
         }
-        assert_eq!(planner.round(&fixture.shared).await.unwrap(), 0, "nothing is left to do");
+        assert_eq!(planner.plan_pending(&fixture.shared).await.unwrap(), 0, "nothing is left to do");
     })
     .await;
 }
 
 #[tokio::test]
-async fn revision_loses_its_secrets_when_no_agent_has_it() {
+async fn revision_secrets_are_deleted_once_unassigned() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let (keys, organisation) = (&fixture.shared.keys, fixture.organisation);
         let json = r#"{"name": "a", "target": "https://example.com/?token=s3cret"}"#;
         let id = fixture.monitor_from(json).await;
         let mut planner = Planner::new(clock::new_id());
-        let with_secrets = async || {
+        let revisions_with_secrets = async || {
             let sql =
                 "SELECT revision FROM monitor_revisions WHERE sealed_spec IS NOT NULL ORDER BY 1";
             let mut tx = fixture.shared.store.read().await.unwrap();
@@ -128,23 +128,23 @@ async fn revision_loses_its_secrets_when_no_agent_has_it() {
             rows.iter().map(|row| row.get("revision").unwrap()).collect::<Vec<i64>>()
         };
 
-        planner.round(&fixture.shared).await.unwrap();
+        planner.plan_pending(&fixture.shared).await.unwrap();
         let spec = MonitorSpec::from_json(json.replace("s3cret", "another").as_bytes()).unwrap();
         let mut tx = fixture.shared.store.begin().await.unwrap();
         monitors::replace(&mut tx, keys, organisation, id, 2, &spec, Timestamp::from_millis(1))
             .await
             .unwrap();
         tx.commit().await.unwrap();
-        assert_eq!(with_secrets().await, [1, 2], "the agent still has the first");
-        planner.round(&fixture.shared).await.unwrap();
-        assert_eq!((with_secrets().await, held(&fixture).await[&id]), (vec![2], 2));
+        assert_eq!(revisions_with_secrets().await, [1, 2], "the agent still has the first");
+        planner.plan_pending(&fixture.shared).await.unwrap();
+        assert_eq!((revisions_with_secrets().await, assigned_revisions(&fixture).await[&id]), (vec![2], 2));
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
         monitors::delete(&mut tx, organisation, &monitor, Timestamp::from_millis(2)).await.unwrap();
         tx.commit().await.unwrap();
-        planner.round(&fixture.shared).await.unwrap();
-        assert_eq!(with_secrets().await, [0; 0]);
+        planner.plan_pending(&fixture.shared).await.unwrap();
+        assert_eq!(revisions_with_secrets().await, [0; 0]);
     })
     .await;
 }

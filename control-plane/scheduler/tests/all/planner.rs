@@ -19,7 +19,7 @@ use hyperverge_test_servers::back_ends::on_both;
 use prost::Message;
 use sha2::{Digest, Sha256};
 
-async fn newest(fixture: &Fixture) -> StoredSet {
+async fn latest_set(fixture: &Fixture) -> StoredSet {
     let mut tx = fixture.shared.store.read().await.unwrap();
     assignments::load_set_if_newer(&mut tx, &fixture.shared.keys, fixture.organisation, &fixture.agent, 0)
         .await
@@ -28,10 +28,10 @@ async fn newest(fixture: &Fixture) -> StoredSet {
 }
 
 /// Verifies and decodes a set as an agent would, checking the signature and then the part hashes.
-fn opened(fixture: &Fixture, set: &StoredSet) -> (wire::AssignmentSet, Vec<wire::Assignment>) {
-    let sealed = wire::Envelope::decode(Bytes::from(set.envelope.clone())).unwrap();
+fn verify_set(fixture: &Fixture, set: &StoredSet) -> (wire::AssignmentSet, Vec<wire::Assignment>) {
+    let signed = wire::Envelope::decode(Bytes::from(set.envelope.clone())).unwrap();
     let key = fixture.shared.keys.enrolment_keys().assignment;
-    let payload = envelope::open(Purpose::AssignmentSet, &sealed, &key).unwrap();
+    let payload = envelope::open(Purpose::AssignmentSet, &signed, &key).unwrap();
     let manifest = wire::AssignmentSet::decode(payload.clone()).unwrap();
     let hashes: Vec<Vec<u8>> = set.parts.iter().map(|part| Sha256::digest(part).to_vec()).collect();
     assert_eq!(manifest.part_hashes, hashes);
@@ -40,39 +40,39 @@ fn opened(fixture: &Fixture, set: &StoredSet) -> (wire::AssignmentSet, Vec<wire:
 }
 
 #[tokio::test]
-async fn a_monitor_reaches_the_agent_of_its_region_and_a_second_round_changes_nothing() {
+async fn monitor_is_assigned_and_replanning_is_idempotent() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let holder = clock::new_id();
-        planner::round(&fixture.shared, holder).await.unwrap();
-        let (empty, nothing) = opened(&fixture, &newest(&fixture).await);
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        let (empty_set, initial_rows) = verify_set(&fixture, &latest_set(&fixture).await);
         assert!(
-            nothing.is_empty(),
+            initial_rows.is_empty(),
             "an agent without monitors still gets a set: it is known and idle"
         );
 
         let monitor = fixture.monitor("checkout").await;
-        planner::round(&fixture.shared, holder).await.unwrap();
-        let set = newest(&fixture).await;
-        let (manifest, rows) = opened(&fixture, &set);
-        assert!(manifest.version > empty.version);
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        let set = latest_set(&fixture).await;
+        let (manifest, rows) = verify_set(&fixture, &set);
+        assert!(manifest.version > empty_set.version);
         assert_eq!(manifest.region, "eu-west");
         assert_eq!(rows.len(), 1);
         assert_eq!(rows[0].monitor_id, monitor.as_bytes().as_slice());
         assert_eq!((rows[0].interval_ms, rows[0].anchor_ms % 50), (60_000, 0));
 
-        planner::round(&fixture.shared, holder).await.unwrap();
-        assert_eq!(newest(&fixture).await, set);
-        planner::round(&fixture.shared, clock::new_id()).await.unwrap();
-        assert_eq!(newest(&fixture).await, set, "another process does not hold the lease");
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        assert_eq!(latest_set(&fixture).await, set);
+        planner::run_once(&fixture.shared, clock::new_id()).await.unwrap();
+        assert_eq!(latest_set(&fixture).await, set, "another process does not hold the lease");
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         tx.execute("UPDATE assignment_sets SET issued_at = issued_at - 3600000", params![])
             .await
             .unwrap();
         tx.commit().await.unwrap();
-        planner::round(&fixture.shared, holder).await.unwrap();
-        let renewed = newest(&fixture).await;
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        let renewed = latest_set(&fixture).await;
         assert!(renewed.version > set.version);
         assert_eq!(renewed.content_hash, set.content_hash);
     })
@@ -80,25 +80,25 @@ async fn a_monitor_reaches_the_agent_of_its_region_and_a_second_round_changes_no
 }
 
 #[tokio::test]
-async fn many_monitors_travel_in_parts_and_a_deleted_one_leaves() {
+async fn large_set_is_split_and_drops_deleted_monitors() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let holder = clock::new_id();
-        let long = format!("https://example.com/{}", "x".repeat(1_900));
+        let long_target = format!("https://example.com/{}", "x".repeat(1_900));
         for index in 0..320 {
-            fixture.monitor_of(&format!("m{index}"), &long).await;
+            fixture.monitor_of(&format!("m{index}"), &long_target).await;
         }
-        planner::round(&fixture.shared, holder).await.unwrap();
-        let set = newest(&fixture).await;
-        let (_, rows) = opened(&fixture, &set);
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        let set = latest_set(&fixture).await;
+        let (_, rows) = verify_set(&fixture, &set);
         assert_eq!(rows.len(), 320);
         assert!(set.parts.len() > 1, "{} parts", set.parts.len());
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         tx.execute("DELETE FROM monitors WHERE name <> 'm7'", params![]).await.unwrap();
         tx.commit().await.unwrap();
-        planner::round(&fixture.shared, holder).await.unwrap();
-        let (_, rows) = opened(&fixture, &newest(&fixture).await);
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        let (_, rows) = verify_set(&fixture, &latest_set(&fixture).await);
         assert_eq!(rows.len(), 1);
     })
     .await;
@@ -110,7 +110,7 @@ async fn successor_ignores_state_of_distrusted_agent() {
         let fixture = Fixture::new(store).await;
         let monitor = fixture.monitor("checkout").await;
         let holder = clock::new_id();
-        planner::round(&fixture.shared, holder).await.unwrap();
+        planner::run_once(&fixture.shared, holder).await.unwrap();
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
@@ -134,68 +134,68 @@ async fn successor_ignores_state_of_distrusted_agent() {
         let organisation = fixture.organisation;
         states::upsert_region_state(&mut tx, organisation, monitor, region, &down).await.unwrap();
 
-        let second = SigningKey::from_bytes(&[8; 32]).verifying_key();
-        let id = Fingerprint::from_key(&second).to_string();
-        let new = NewAgent {
+        let successor_key = SigningKey::from_bytes(&[8; 32]).verifying_key();
+        let id = Fingerprint::from_key(&successor_key).to_string();
+        let successor = NewAgent {
             organisation_id: organisation,
             id: &id,
-            public_key: second.as_bytes(),
+            public_key: successor_key.as_bytes(),
             region_id: region,
             host_name: "probe-2",
             version: "0.1.0",
         };
-        agents::enroll(&mut tx, &new, now).await.unwrap();
+        agents::enroll(&mut tx, &successor, now).await.unwrap();
 
-        let heard = "UPDATE agents SET last_heartbeat_at = $1, capabilities = '[\"probe:http\"]'";
-        tx.execute(heard, params![now]).await.unwrap();
-        let lost = "UPDATE agents SET discredited_at = $1, lost_at = $1, complete_through = $1
+        let mark_online = "UPDATE agents SET last_heartbeat_at = $1, capabilities = '[\"probe:http\"]'";
+        tx.execute(mark_online, params![now]).await.unwrap();
+        let mark_distrusted = "UPDATE agents SET discredited_at = $1, lost_at = $1, complete_through = $1
             WHERE host_name = 'probe-1'";
-        tx.execute(lost, params![now]).await.unwrap();
+        tx.execute(mark_distrusted, params![now]).await.unwrap();
         tx.commit().await.unwrap();
 
-        planner::round(&fixture.shared, holder).await.unwrap();
+        planner::run_once(&fixture.shared, holder).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
-        let seat = states::load_monitors(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
-        let seat = seat.regions.into_iter().next().unwrap();
-        assert_eq!(seat.assignment.unwrap().predecessor_complete_through, None);
-        assert_eq!(seat.row.unwrap().state, RegionState::Unknown);
+        let loaded = states::load_monitors(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
+        let vote = loaded.regions.into_iter().next().unwrap();
+        assert_eq!(vote.assignment.unwrap().predecessor_complete_through, None);
+        assert_eq!(vote.row.unwrap().state, RegionState::Unknown);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_monitor_waits_for_an_agent_that_offers_its_kind() {
+async fn monitor_is_unassigned_until_agent_supports_its_kind() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let holder = clock::new_id();
         let monitor = r#"{"name": "clock", "kind": "ntp", "target": "time.example.com"}"#;
         let monitor = fixture.monitor_from(monitor).await;
         let is_assigned = async || {
-            planner::round(&fixture.shared, holder).await.unwrap();
+            planner::run_once(&fixture.shared, holder).await.unwrap();
             let mut tx = fixture.shared.store.read().await.unwrap();
-            let found = states::load_monitors(&mut tx, fixture.organisation, &[monitor]).await.unwrap();
-            found.iter().flat_map(|monitor| &monitor.regions).any(|seat| seat.assignment.is_some())
+            let loaded = states::load_monitors(&mut tx, fixture.organisation, &[monitor]).await.unwrap();
+            loaded.iter().flat_map(|monitor| &monitor.regions).any(|vote| vote.assignment.is_some())
         };
         assert!(!is_assigned().await);
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let offer = "UPDATE agents SET capabilities = '[\"probe:http\",\"probe:ntp\"]'";
-        tx.execute(offer, params![]).await.unwrap();
+        let add_capability = "UPDATE agents SET capabilities = '[\"probe:http\",\"probe:ntp\"]'";
+        tx.execute(add_capability, params![]).await.unwrap();
         tx.commit().await.unwrap();
         assert!(is_assigned().await);
     })
     .await;
 }
 
-async fn verdict(fixture: &Fixture, monitor: MonitorId) -> MonitorState {
+async fn monitor_state(fixture: &Fixture, monitor: MonitorId) -> MonitorState {
     let mut tx = fixture.shared.store.read().await.unwrap();
-    let found = states::load_verdicts(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
-    found[&monitor].clone()
+    let by_id = states::load_verdicts(&mut tx, fixture.organisation, vec![monitor]).await.unwrap();
+    by_id[&monitor].clone()
 }
 
 /// Marks the monitor as up with recent results, then moves its only agent to `state`.
-async fn put_out(fixture: &Fixture, monitor: MonitorId, state: AgentState) {
-    let up = MonitorState { verdict: Verdict::Up, ..verdict(fixture, monitor).await };
+async fn deactivate_agent(fixture: &Fixture, monitor: MonitorId, state: AgentState) {
+    let up = MonitorState { verdict: Verdict::Up, ..monitor_state(fixture, monitor).await };
     let mut tx = fixture.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     states::set_verdict(&mut tx, fixture.organisation, &up).await.unwrap();
@@ -208,27 +208,27 @@ async fn put_out(fixture: &Fixture, monitor: MonitorId, state: AgentState) {
 }
 
 #[tokio::test]
-async fn revoked_agent_makes_a_lasting_outage_due() {
+async fn revoking_agent_reevaluates_ongoing_outage() {
     on_both(async |store| {
         let (fixture, holder) = (Fixture::new(store).await, clock::new_id());
         let monitor = fixture.monitor("shop").await;
-        planner::round(&fixture.shared, holder).await.unwrap();
-        put_out(&fixture, monitor, AgentState::Revoked).await;
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        deactivate_agent(&fixture, monitor, AgentState::Revoked).await;
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let until = tx.now().await.unwrap() + TimeDelta::from_secs(500);
-        let lasting = "UPDATE monitor_states SET verdict = 'down', unchanged_until = $1";
-        tx.execute(lasting, params![until]).await.unwrap();
+        let mark_ongoing = "UPDATE monitor_states SET verdict = 'down', unchanged_until = $1";
+        tx.execute(mark_ongoing, params![until]).await.unwrap();
         tx.commit().await.unwrap();
 
-        planner::round(&fixture.shared, holder).await.unwrap();
-        let (mut tx, all) =
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        let (mut tx, id_range) =
             (fixture.shared.store.read().await.unwrap(), (MonitorId::nil(), MonitorId::max()));
         let due = states::due_for_evaluation(
             &mut tx,
             fixture.organisation,
             Timestamp::UNIX_EPOCH..=until,
-            all,
+            id_range,
             9,
         )
         .await;
@@ -238,25 +238,25 @@ async fn revoked_agent_makes_a_lasting_outage_due() {
 }
 
 #[tokio::test]
-async fn what_nobody_may_look_at_any_more_is_unknown() {
+async fn monitor_without_eligible_agents_becomes_unknown() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let holder = clock::new_id();
         for state in [AgentState::Quarantined, AgentState::Revoked] {
             let monitor = fixture.monitor(state.as_str()).await;
-            planner::round(&fixture.shared, holder).await.unwrap();
-            put_out(&fixture, monitor, state).await;
-            assert_eq!(verdict(&fixture, monitor).await.verdict, Verdict::Up);
+            planner::run_once(&fixture.shared, holder).await.unwrap();
+            deactivate_agent(&fixture, monitor, state).await;
+            assert_eq!(monitor_state(&fixture, monitor).await.verdict, Verdict::Up);
 
-            planner::round(&fixture.shared, holder).await.unwrap();
-            let silent = verdict(&fixture, monitor).await;
-            assert_eq!(silent.verdict, Verdict::Unknown, "{state:?}");
-            planner::round(&fixture.shared, holder).await.unwrap();
-            assert_eq!(verdict(&fixture, monitor).await, silent, "and nothing more is done");
+            planner::run_once(&fixture.shared, holder).await.unwrap();
+            let unassigned = monitor_state(&fixture, monitor).await;
+            assert_eq!(unassigned.verdict, Verdict::Unknown, "{state:?}");
+            planner::run_once(&fixture.shared, holder).await.unwrap();
+            assert_eq!(monitor_state(&fixture, monitor).await, unassigned, "and nothing more is done");
 
             let mut tx = fixture.shared.store.begin().await.unwrap();
-            let back = AgentState::Enrolled;
-            agents::set_state(&mut tx, fixture.organisation, &fixture.agent, back, "a test")
+            let enrolled = AgentState::Enrolled;
+            agents::set_state(&mut tx, fixture.organisation, &fixture.agent, enrolled, "a test")
                 .await
                 .unwrap();
             tx.commit().await.unwrap();
@@ -266,12 +266,12 @@ async fn what_nobody_may_look_at_any_more_is_unknown() {
 }
 
 #[tokio::test]
-async fn regions_that_join_and_have_nobody_leave_it_unknown() {
+async fn new_regions_without_active_agents_make_verdict_unknown() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let monitor = fixture.monitor("checkout").await;
         let holder = clock::new_id();
-        planner::round(&fixture.shared, holder).await.unwrap();
+        planner::run_once(&fixture.shared, holder).await.unwrap();
 
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
@@ -283,21 +283,21 @@ async fn regions_that_join_and_have_nobody_leave_it_unknown() {
         for (region, key) in [("us-east", 9), ("ap-south", 10)] {
             let region_id = clock::new_id();
             regions::insert(&mut tx, fixture.organisation, region_id, region, now).await.unwrap();
-            let public = SigningKey::from_bytes(&[key; 32]).verifying_key();
-            let new = NewAgent {
+            let public_key = SigningKey::from_bytes(&[key; 32]).verifying_key();
+            let agent = NewAgent {
                 organisation_id: fixture.organisation,
-                id: &Fingerprint::from_key(&public).to_string(),
-                public_key: public.as_bytes(),
+                id: &Fingerprint::from_key(&public_key).to_string(),
+                public_key: public_key.as_bytes(),
                 region_id,
                 host_name: region,
                 version: "0.1.0",
             };
-            agents::enroll(&mut tx, &new, now).await.unwrap();
+            agents::enroll(&mut tx, &agent, now).await.unwrap();
         }
         tx.commit().await.unwrap();
 
-        planner::round(&fixture.shared, holder).await.unwrap();
-        assert_eq!(verdict(&fixture, monitor).await.verdict, Verdict::Unknown);
+        planner::run_once(&fixture.shared, holder).await.unwrap();
+        assert_eq!(monitor_state(&fixture, monitor).await.verdict, Verdict::Unknown);
     })
     .await;
 }

@@ -13,23 +13,23 @@ use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
-type Said = (String, NoticeKind, String);
+type SentNotice = (String, NoticeKind, String);
 
-async fn scene(store: Store) -> Scene {
+async fn setup(store: Store) -> Scene {
     Scene::new(store, 3).await
 }
 
 /// Creates a fixture that routes local incidents to the `near` channel.
-async fn near(store: Store) -> Scene {
-    let scene = Scene::new(store, 3).await;
-    scene.route("near", RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() }).await;
-    scene
+async fn setup_with_local_route(store: Store) -> Scene {
+    let env = Scene::new(store, 3).await;
+    env.route("near", RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() }).await;
+    env
 }
 
 /// Returns the channel, kind and monitor names of each notification after the first `skip`.
-async fn notified(scene: &Scene, before: usize) -> Vec<Said> {
-    let outbox = scene.outbox().await.into_iter().skip(before);
-    let mut notified: Vec<Said> = outbox
+async fn sent_notices(env: &Scene, skip: usize) -> Vec<SentNotice> {
+    let outbox = env.outbox().await.into_iter().skip(skip);
+    let mut sent: Vec<SentNotice> = outbox
         .map(|(channel, notice)| {
             let mut names = notice.group.map(|group| group.members).unwrap_or_default();
             names.sort_unstable();
@@ -37,265 +37,265 @@ async fn notified(scene: &Scene, before: usize) -> Vec<Said> {
             (channel, notice.kind, names)
         })
         .collect();
-    notified.sort();
-    notified
+    sent.sort();
+    sent
 }
 
-fn said(all: &[(&str, NoticeKind, &str)]) -> Vec<Said> {
-    all.iter().map(|(to, kind, of)| ((*to).to_owned(), *kind, (*of).to_owned())).collect()
+fn notices(entries: &[(&str, NoticeKind, &str)]) -> Vec<SentNotice> {
+    entries.iter().map(|(channel, kind, names)| ((*channel).to_owned(), *kind, (*names).to_owned())).collect()
 }
 
-async fn settle(scene: &mut Scene) {
+async fn run_until_settled(env: &mut Scene) {
     for _ in 0..3 {
-        scene.everything_is_due().await;
-        scene.round().await;
+        env.everything_is_due().await;
+        env.round().await;
     }
 }
 
-async fn all_groups(scene: &Scene) -> Vec<StoredGroup> {
-    let mut tx = scene.fixture.shared.store.read().await.unwrap();
-    groups::list_page(&mut tx, scene.organisation(), None, None, 99).await.unwrap()
+async fn all_groups(env: &Scene) -> Vec<StoredGroup> {
+    let mut tx = env.fixture.shared.store.read().await.unwrap();
+    groups::list_page(&mut tx, env.organisation(), None, None, 99).await.unwrap()
 }
 
 #[tokio::test]
-async fn an_outage_that_one_region_sees_first_is_one_page_and_one_end() {
+async fn outage_starting_in_one_region_alerts_and_resolves_once() {
     on_both(async |store| {
-        let mut scene = scene(store).await;
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", json!({})).await;
-        scene.see(&[one, two], &[0]).await;
-        settle(&mut scene).await;
-        let quiet = all_groups(&scene).await;
-        assert_eq!((quiet.len(), quiet[0].quiet, quiet[0].paged), (1, true, false));
+        let mut env = setup(store).await;
+        let first = env.monitor("one", "edge.example", json!({})).await;
+        let second = env.monitor("two", "edge.example", json!({})).await;
+        env.see(&[first, second], &[0]).await;
+        run_until_settled(&mut env).await;
+        let low_priority = all_groups(&env).await;
+        assert_eq!((low_priority.len(), low_priority[0].quiet, low_priority[0].paged), (1, true, false));
 
-        scene.see(&[one, two], &[0, 1]).await;
-        settle(&mut scene).await;
-        assert_eq!(notified(&scene, 0).await, said(&[("hook", Opened, "one+two")]));
-        let groups = all_groups(&scene).await;
+        env.see(&[first, second], &[0, 1]).await;
+        run_until_settled(&mut env).await;
+        assert_eq!(sent_notices(&env, 0).await, notices(&[("hook", Opened, "one+two")]));
+        let groups = all_groups(&env).await;
         assert_eq!((groups.len(), groups[0].quiet, groups[0].paged), (1, false, true));
-        for incident in scene.incidents().await {
+        for incident in env.incidents().await {
             assert!(incident.paged && !incident.stays_warning);
             assert_eq!(incident.group_id, Some(groups[0].id));
         }
 
-        scene.see(&[one, two], &[]).await;
-        settle(&mut scene).await;
-        assert_eq!(notified(&scene, 1).await, said(&[("hook", Resolved, "one+two")]));
-        assert!(all_groups(&scene).await[0].resolved_at.is_some());
+        env.see(&[first, second], &[]).await;
+        run_until_settled(&mut env).await;
+        assert_eq!(sent_notices(&env, 1).await, notices(&[("hook", Resolved, "one+two")]));
+        assert!(all_groups(&env).await[0].resolved_at.is_some());
     })
     .await;
 }
 
 #[tokio::test]
-async fn low_priority_group_and_outage_each_have_their_end() {
+async fn low_priority_group_and_outage_resolve_separately() {
     on_both(async |store| {
-        let mut scene = near(store).await;
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", json!({})).await;
-        scene.see(&[one, two], &[0]).await;
-        settle(&mut scene).await;
-        assert_eq!(notified(&scene, 0).await, said(&[("near", Opened, "one+two")]));
+        let mut env = setup_with_local_route(store).await;
+        let first = env.monitor("one", "edge.example", json!({})).await;
+        let second = env.monitor("two", "edge.example", json!({})).await;
+        env.see(&[first, second], &[0]).await;
+        run_until_settled(&mut env).await;
+        assert_eq!(sent_notices(&env, 0).await, notices(&[("near", Opened, "one+two")]));
 
-        scene.see(&[one, two], &[0, 1]).await;
-        settle(&mut scene).await;
-        assert_eq!(notified(&scene, 1).await, said(&[("hook", Opened, "one+two")]));
-        let open = |group: &&StoredGroup| group.resolved_at.is_none();
-        assert_eq!(all_groups(&scene).await.iter().filter(open).count(), 2);
+        env.see(&[first, second], &[0, 1]).await;
+        run_until_settled(&mut env).await;
+        assert_eq!(sent_notices(&env, 1).await, notices(&[("hook", Opened, "one+two")]));
+        let is_open = |group: &&StoredGroup| group.resolved_at.is_none();
+        assert_eq!(all_groups(&env).await.iter().filter(is_open).count(), 2);
 
-        scene.see(&[one, two], &[]).await;
-        settle(&mut scene).await;
-        let both = [("hook", Resolved, "one+two"), ("near", Resolved, "one+two")];
-        assert_eq!(notified(&scene, 2).await, said(&both));
+        env.see(&[first, second], &[]).await;
+        run_until_settled(&mut env).await;
+        let expected = [("hook", Resolved, "one+two"), ("near", Resolved, "one+two")];
+        assert_eq!(sent_notices(&env, 2).await, notices(&expected));
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_lead_of_a_quiet_group_leads_another_that_forms_around_it_later() {
+async fn low_priority_lead_can_lead_later_outage_group() {
     on_both(async |store| {
-        let mut scene = scene(store).await;
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", json!({})).await;
-        let late = scene.monitor("late", "edge.example", json!({})).await;
-        scene.see(&[one, two], &[0]).await;
-        settle(&mut scene).await;
+        let mut env = setup(store).await;
+        let first = env.monitor("one", "edge.example", json!({})).await;
+        let second = env.monitor("two", "edge.example", json!({})).await;
+        let late = env.monitor("late", "edge.example", json!({})).await;
+        env.see(&[first, second], &[0]).await;
+        run_until_settled(&mut env).await;
 
-        scene.see(&[two], &[]).await;
-        scene.see(&[one], &[0, 1]).await;
-        settle(&mut scene).await;
-        scene.see(&[late], &[0, 1]).await;
-        settle(&mut scene).await;
-        assert_eq!(notified(&scene, 0).await.len(), 1, "named when a minute is over");
+        env.see(&[second], &[]).await;
+        env.see(&[first], &[0, 1]).await;
+        run_until_settled(&mut env).await;
+        env.see(&[late], &[0, 1]).await;
+        run_until_settled(&mut env).await;
+        assert_eq!(sent_notices(&env, 0).await.len(), 1, "named when a minute is over");
 
-        scene.a_minute_passes().await;
-        settle(&mut scene).await;
+        env.a_minute_passes().await;
+        run_until_settled(&mut env).await;
         // The late member wasn't in the first notification, so the channel gets an update.
-        let both = [("hook", Opened, "one"), ("hook", Widened, "late+one")];
-        assert_eq!(notified(&scene, 0).await, said(&both));
+        let expected = [("hook", Opened, "one"), ("hook", Widened, "late+one")];
+        assert_eq!(sent_notices(&env, 0).await, notices(&expected));
 
-        let lead = scene.incident("one").await;
-        let groups = all_groups(&scene).await;
-        let loud = groups.iter().find(|group| !group.quiet).unwrap();
-        assert_eq!((loud.lead_incident_id, loud.paged), (lead.id, true));
-        assert_eq!(scene.incident("late").await.group_id, Some(loud.id));
+        let lead = env.incident("one").await;
+        let groups = all_groups(&env).await;
+        let outage_group = groups.iter().find(|group| !group.quiet).unwrap();
+        assert_eq!((outage_group.lead_incident_id, outage_group.paged), (lead.id, true));
+        assert_eq!(env.incident("late").await.group_id, Some(outage_group.id));
 
-        scene.see(&[one, late], &[]).await;
-        settle(&mut scene).await;
-        assert_eq!(notified(&scene, 2).await, said(&[("hook", Resolved, "late+one")]));
+        env.see(&[first, late], &[]).await;
+        run_until_settled(&mut env).await;
+        assert_eq!(sent_notices(&env, 2).await, notices(&[("hook", Resolved, "late+one")]));
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_lead_of_a_quiet_group_is_paged_with_what_depends_on_it() {
+async fn low_priority_lead_alerts_together_with_dependants() {
     on_both(async |store| {
-        let mut scene = near(store).await;
-        let gateway = scene.monitor("gateway", "edge.example", json!({})).await;
-        let other = scene.monitor("other", "edge.example", json!({})).await;
-        let more = json!({ "depends_on": ["gateway"] });
-        let child = scene.monitor("child", "child.example", more).await;
-        scene.see(&[gateway, other], &[0]).await;
-        settle(&mut scene).await;
+        let mut env = setup_with_local_route(store).await;
+        let gateway = env.monitor("gateway", "edge.example", json!({})).await;
+        let other = env.monitor("other", "edge.example", json!({})).await;
+        let child_spec = json!({ "depends_on": ["gateway"] });
+        let child = env.monitor("child", "child.example", child_spec).await;
+        env.see(&[gateway, other], &[0]).await;
+        run_until_settled(&mut env).await;
 
-        scene.see(&[gateway, child], &[0, 1]).await;
-        settle(&mut scene).await;
-        let groups = all_groups(&scene).await;
-        let loud = groups.iter().find(|group| !group.quiet).unwrap();
-        assert_eq!(loud.cause.kind, CauseKind::Parent);
-        let paged = [("hook", Opened, "child+gateway")];
-        assert_eq!(notified(&scene, 1).await, said(&paged));
-        assert!(!scene.incident("child").await.paged);
+        env.see(&[gateway, child], &[0, 1]).await;
+        run_until_settled(&mut env).await;
+        let groups = all_groups(&env).await;
+        let outage_group = groups.iter().find(|group| !group.quiet).unwrap();
+        assert_eq!(outage_group.cause.kind, CauseKind::Parent);
+        let expected = [("hook", Opened, "child+gateway")];
+        assert_eq!(sent_notices(&env, 1).await, notices(&expected));
+        assert!(!env.incident("child").await.paged);
     })
     .await;
 }
 
 #[tokio::test]
-async fn low_priority_incident_beside_an_alert_notifies_own_channels_when_down() {
+async fn low_priority_incident_notifies_own_channels_on_reaching_quorum() {
     on_both(async |store| {
-        let mut scene = near(store).await;
-        scene.channel("shop", false).await;
-        let own = json!({ "notify": ["shop"] });
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", json!({})).await;
-        let three = scene.monitor("three", "edge.example", own).await;
+        let mut env = setup_with_local_route(store).await;
+        env.channel("shop", false).await;
+        let notify_shop = json!({ "notify": ["shop"] });
+        let first_monitor = env.monitor("one", "edge.example", json!({})).await;
+        let second_monitor = env.monitor("two", "edge.example", json!({})).await;
+        let third_monitor = env.monitor("three", "edge.example", notify_shop).await;
 
-        scene.see(&[one, two], &[0, 1]).await;
-        scene.see(&[three], &[2]).await;
-        settle(&mut scene).await;
-        let quiet = scene.incident("three").await;
-        assert!(quiet.stays_warning && !quiet.paged && quiet.group_id.is_none());
-        let first = [("hook", Opened, "one+two"), ("near", Opened, "three")];
-        assert_eq!(notified(&scene, 0).await, said(&first));
+        env.see(&[first_monitor, second_monitor], &[0, 1]).await;
+        env.see(&[third_monitor], &[2]).await;
+        run_until_settled(&mut env).await;
+        let low_priority = env.incident("three").await;
+        assert!(low_priority.stays_warning && !low_priority.paged && low_priority.group_id.is_none());
+        let initial_notices = [("hook", Opened, "one+two"), ("near", Opened, "three")];
+        assert_eq!(sent_notices(&env, 0).await, notices(&initial_notices));
 
-        scene.see(&[three], &[1, 2]).await;
-        scene.a_minute_passes().await;
-        settle(&mut scene).await;
-        let late = [("shop", Opened, "one+three+two")];
-        assert_eq!(notified(&scene, 2).await, said(&late));
-        assert!(scene.incident("three").await.paged);
+        env.see(&[third_monitor], &[1, 2]).await;
+        env.a_minute_passes().await;
+        run_until_settled(&mut env).await;
+        let later_notices = [("shop", Opened, "one+three+two")];
+        assert_eq!(sent_notices(&env, 2).await, notices(&later_notices));
+        assert!(env.incident("three").await.paged);
 
-        scene.see(&[one, two, three], &[]).await;
-        settle(&mut scene).await;
-        let ends = notified(&scene, 3).await;
-        let of = |channel: &str| ends.iter().filter(|(to, ..)| to == channel).count();
-        assert_eq!((of("hook"), of("shop"), of("near")), (1, 1, 1), "{ends:?}");
+        env.see(&[first_monitor, second_monitor, third_monitor], &[]).await;
+        run_until_settled(&mut env).await;
+        let resolutions = sent_notices(&env, 3).await;
+        let count_for = |channel: &str| resolutions.iter().filter(|(recipient, ..)| recipient == channel).count();
+        assert_eq!((count_for("hook"), count_for("shop"), count_for("near")), (1, 1, 1), "{resolutions:?}");
     })
     .await;
 }
 
 /// Checks the notifications when only the lead of a low-priority group reaches quorum. The other
 /// member recovers either before or after the lead.
-async fn lead_is_paged(store: Store, other_is_over_first: bool) {
-    let mut scene = near(store).await;
-    let one = scene.monitor("one", "edge.example", json!({})).await;
-    let two = scene.monitor("two", "edge.example", json!({})).await;
-    scene.see(&[one, two], &[0]).await;
-    settle(&mut scene).await;
-    let lead = all_groups(&scene).await[0].lead_incident_id;
-    let [(lead, name), (other, _)] = match scene.incident("one").await.id == lead {
-        true => [(one, "one"), (two, "two")],
-        false => [(two, "two"), (one, "one")],
+async fn check_lead_alerting_alone(store: Store, member_recovers_first: bool) {
+    let mut env = setup_with_local_route(store).await;
+    let first = env.monitor("one", "edge.example", json!({})).await;
+    let second = env.monitor("two", "edge.example", json!({})).await;
+    env.see(&[first, second], &[0]).await;
+    run_until_settled(&mut env).await;
+    let lead = all_groups(&env).await[0].lead_incident_id;
+    let [(lead, name), (member, _)] = match env.incident("one").await.id == lead {
+        true => [(first, "one"), (second, "two")],
+        false => [(second, "two"), (first, "one")],
     };
 
-    if other_is_over_first {
-        scene.see(&[other], &[]).await;
-        settle(&mut scene).await;
-        assert_eq!(notified(&scene, 1).await, [], "the lead still fails");
+    if member_recovers_first {
+        env.see(&[member], &[]).await;
+        run_until_settled(&mut env).await;
+        assert_eq!(sent_notices(&env, 1).await, [], "the lead still fails");
     }
-    for (monitor, failing) in [(lead, &[0, 1][..]), (lead, &[]), (other, &[])] {
-        scene.see(&[monitor], failing).await;
-        settle(&mut scene).await;
+    for (monitor, failing) in [(lead, &[0, 1][..]), (lead, &[]), (member, &[])] {
+        env.see(&[monitor], failing).await;
+        run_until_settled(&mut env).await;
     }
 
     let mut expected =
-        said(&[("hook", Opened, name), ("hook", Resolved, name), ("near", Resolved, "one+two")]);
+        notices(&[("hook", Opened, name), ("hook", Resolved, name), ("near", Resolved, "one+two")]);
     expected.sort();
-    assert_eq!(notified(&scene, 1).await, expected);
-    assert!(all_groups(&scene).await.iter().all(|group| group.resolved_at.is_some()));
+    assert_eq!(sent_notices(&env, 1).await, expected);
+    assert!(all_groups(&env).await.iter().all(|group| group.resolved_at.is_some()));
 }
 
 #[tokio::test]
-async fn low_priority_group_notifies_its_end_after_its_lead_alerted_and_resolved() {
-    on_both(async |store| lead_is_paged(store, false).await).await;
+async fn low_priority_group_resolves_when_lead_recovers_first() {
+    on_both(async |store| check_lead_alerting_alone(store, false).await).await;
 }
 
 #[tokio::test]
-async fn low_priority_member_notifies_its_end_when_the_lead_leaves() {
-    on_both(async |store| lead_is_paged(store, true).await).await;
+async fn low_priority_group_resolves_when_member_recovers_first() {
+    on_both(async |store| check_lead_alerting_alone(store, true).await).await;
 }
 
 #[tokio::test]
-async fn unnotified_group_notifies_once_it_has_a_recipient() {
+async fn unnotified_group_notifies_once_channel_exists() {
     on_both(async |store| {
-        let mut scene = scene(store).await;
-        let mut tx = scene.begin().await;
+        let mut env = setup(store).await;
+        let mut tx = env.begin().await;
         tx.execute("DELETE FROM channels", params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", json!({})).await;
-        scene.see(&[one, two], &[0, 1]).await;
-        settle(&mut scene).await;
-        let group = &all_groups(&scene).await[0];
-        assert_eq!((group.resolved_at, notified(&scene, 0).await), (None, vec![]));
-        for incident in scene.incidents().await {
+        let first = env.monitor("one", "edge.example", json!({})).await;
+        let second = env.monitor("two", "edge.example", json!({})).await;
+        env.see(&[first, second], &[0, 1]).await;
+        run_until_settled(&mut env).await;
+        let group = &all_groups(&env).await[0];
+        assert_eq!((group.resolved_at, sent_notices(&env, 0).await), (None, vec![]));
+        for incident in env.incidents().await {
             assert_eq!(incident.group_id, Some(group.id));
-            let timeline = scene.timeline(incident.id).await;
+            let timeline = env.timeline(incident.id).await;
             assert!(timeline.last().unwrap().1.starts_with("Nobody was notified"), "{timeline:?}");
         }
 
         // Add a channel, then widen the outage to all regions.
-        scene.channel("hook", true).await;
-        scene.see(&[one, two], &[0, 1, 2]).await;
-        settle(&mut scene).await;
-        assert_eq!(notified(&scene, 0).await, said(&[("hook", Opened, "one+two")]));
-        let groups = all_groups(&scene).await;
+        env.channel("hook", true).await;
+        env.see(&[first, second], &[0, 1, 2]).await;
+        run_until_settled(&mut env).await;
+        assert_eq!(sent_notices(&env, 0).await, notices(&[("hook", Opened, "one+two")]));
+        let groups = all_groups(&env).await;
         assert_eq!((groups.len(), groups[0].paged), (1, true));
-        assert!(scene.incidents().await.iter().all(|incident| incident.paged));
+        assert!(env.incidents().await.iter().all(|incident| incident.paged));
 
-        scene.see(&[one, two], &[]).await;
-        settle(&mut scene).await;
-        assert_eq!(notified(&scene, 1).await, said(&[("hook", Resolved, "one+two")]));
+        env.see(&[first, second], &[]).await;
+        run_until_settled(&mut env).await;
+        assert_eq!(sent_notices(&env, 1).await, notices(&[("hook", Resolved, "one+two")]));
     })
     .await;
 }
 
 #[tokio::test]
-async fn unnotified_group_ends_with_its_last_member_without_notification() {
+async fn unnotified_group_resolves_silently_with_last_member() {
     on_both(async |store| {
-        let mut scene = scene(store).await;
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", json!({})).await;
-        scene.see(&[one, two], &[0]).await;
-        settle(&mut scene).await;
-        scene.see(&[one], &[]).await;
-        settle(&mut scene).await;
-        assert_eq!(all_groups(&scene).await[0].resolved_at, None);
+        let mut env = setup(store).await;
+        let first = env.monitor("one", "edge.example", json!({})).await;
+        let second = env.monitor("two", "edge.example", json!({})).await;
+        env.see(&[first, second], &[0]).await;
+        run_until_settled(&mut env).await;
+        env.see(&[first], &[]).await;
+        run_until_settled(&mut env).await;
+        assert_eq!(all_groups(&env).await[0].resolved_at, None);
 
-        scene.see(&[two], &[]).await;
-        settle(&mut scene).await;
-        assert!(all_groups(&scene).await[0].resolved_at.is_some());
-        assert_eq!(notified(&scene, 0).await, []);
+        env.see(&[second], &[]).await;
+        run_until_settled(&mut env).await;
+        assert!(all_groups(&env).await[0].resolved_at.is_some());
+        assert_eq!(sent_notices(&env, 0).await, []);
     })
     .await;
 }

@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::{IncidentId, MonitorId};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_scheduler::liveness::{Cursor, round};
+use hyperverge_control_scheduler::liveness::{Cursor, run_once};
 use hyperverge_control_store::history::{self, MonitorSpan};
 use hyperverge_control_store::{Store, params};
 use hyperverge_test_fixtures::app::App;
@@ -16,18 +16,18 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
 /// A correlator fixture with an authenticated API client.
-pub(crate) struct ApiScene {
-    pub(crate) scene: Scene,
+pub(crate) struct ApiFixture {
+    pub(crate) env: Scene,
     app: App,
     token: String,
 }
 
-impl ApiScene {
+impl ApiFixture {
     pub(crate) async fn new(store: Store, regions: u8) -> Self {
-        let scene = Scene::new(store, regions).await;
-        let app = App::over(scene.fixture.shared.store.clone());
-        let token = app.member(scene.organisation(), Role::Editor).await;
-        Self { scene, app, token }
+        let env = Scene::new(store, regions).await;
+        let app = App::over(env.fixture.shared.store.clone());
+        let token = app.member(env.organisation(), Role::Editor).await;
+        Self { env, app, token }
     }
 
     pub(crate) async fn get(&self, path: &str) -> Value {
@@ -50,38 +50,38 @@ impl ApiScene {
     }
 
     /// Makes all pending notifications due and runs the correlator.
-    pub(crate) async fn settle(&mut self) {
-        self.scene.everything_is_due().await;
-        self.scene.round().await;
+    pub(crate) async fn flush_notifications(&mut self) {
+        self.env.everything_is_due().await;
+        self.env.round().await;
     }
 
     /// Asserts that the outage history used by backtests includes the notifications that were sent.
     async fn assert_history_has_notifications(&self, monitors: [MonitorId; 2]) {
-        let opened = self.scene.incident("two").await.opened_at;
+        let opened_at = self.env.incident("two").await.opened_at;
         for monitor in monitors {
-            let now = self.scene.fixture.shared.store.now().await.unwrap();
+            let now = self.env.fixture.shared.store.now().await.unwrap();
             let span = MonitorSpan {
-                organisation_id: self.scene.organisation(),
+                organisation_id: self.env.organisation(),
                 monitor_id: monitor,
-                from: opened,
+                from: opened_at,
                 until: now,
             };
-            let mut tx = self.scene.fixture.shared.store.read().await.unwrap();
+            let mut tx = self.env.fixture.shared.store.read().await.unwrap();
             let outages = history::load_outages(&mut tx, span, 9).await.unwrap();
             let pages = &outages[0].notifications;
             let kinds: Vec<NoticeKind> = pages.iter().map(|page| page.kind).collect();
             assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);
-            assert!(outages[0].first_notified_at().is_some_and(|at| at >= outages[0].opened_at));
+            assert!(outages[0].first_notified_at().is_some_and(|paged_at| paged_at >= outages[0].opened_at));
             assert_eq!(pages[0].regions, ["eu-west"]);
         }
     }
 
     /// Asserts that both the incident and the monitor explanations describe the monitors' group.
-    async fn tells_of_the_group(&self, [one, two, three]: [MonitorId; 3]) {
-        let id = async |name: &str| self.scene.incident(name).await.id;
-        let (lead, late) = (id("one").await, id("three").await);
-        let reported = self.explain(late).await;
-        let group = &reported["group"];
+    async fn assert_group_is_explained(&self, [lead_monitor, second_monitor, late_monitor]: [MonitorId; 3]) {
+        let incident_id = async |name: &str| self.env.incident(name).await.id;
+        let (lead, late) = (incident_id("one").await, incident_id("three").await);
+        let explanation = self.explain(late).await;
+        let group = &explanation["group"];
         assert_eq!(group["cause"], json!({ "kind": "host", "value": "edge.example" }));
         assert_eq!(group["lead"], json!({ "id": lead, "name": "one" }));
         assert_eq!((&group["role"], &group["paged"]), (&json!("member"), &json!(true)));
@@ -90,64 +90,64 @@ impl ApiScene {
         let names: Vec<_> = names.map(|member| &member["subject"]["name"]).collect();
         assert_eq!(names, ["one", "two", "three"]);
         assert_eq!(group["members"][0]["id"], json!(lead));
-        let said = group["told"].as_str().unwrap();
-        assert!(said.starts_with("notified with one; its end is reported"), "{said}");
+        let notified_text = group["told"].as_str().unwrap();
+        assert!(notified_text.starts_with("notified with one; its end is reported"), "{notified_text}");
 
         // The member's failure and recovery were both notified through the lead incident.
-        let deliveries = reported["deliveries"].as_array().unwrap();
-        assert!(deliveries.iter().all(|one| one["through"] == json!(lead)), "{deliveries:?}");
-        let of = |kind: &str| {
-            let of_it = deliveries.iter().filter(|one| one["kind"] == kind);
-            let mut to: Vec<_> = of_it.map(|one| one["channel"].as_str().unwrap()).collect();
-            to.sort_unstable();
-            to
+        let deliveries = explanation["deliveries"].as_array().unwrap();
+        assert!(deliveries.iter().all(|delivery| delivery["through"] == json!(lead)), "{deliveries:?}");
+        let channels_for = |kind: &str| {
+            let matching = deliveries.iter().filter(|delivery| delivery["kind"] == kind);
+            let mut channels: Vec<_> = matching.map(|delivery| delivery["channel"].as_str().unwrap()).collect();
+            channels.sort_unstable();
+            channels
         };
-        assert_eq!(of("opened"), ["late"], "the others were notified before it failed");
-        assert_eq!(of("resolved"), ["hook", "late", "shop"]);
-        let summary = reported["summary"].as_str().unwrap();
+        assert_eq!(channels_for("opened"), ["late"], "the others were notified before it failed");
+        assert_eq!(channels_for("resolved"), ["hook", "late", "shop"]);
+        let summary = explanation["summary"].as_str().unwrap();
         assert!(summary.contains("late was notified with one"), "{summary}");
-        let of_lead = self.explain(lead).await;
-        assert_eq!(of_lead["group"]["role"], "lead");
+        let lead_explanation = self.explain(lead).await;
+        assert_eq!(lead_explanation["group"]["role"], "lead");
         assert!(
-            of_lead["deliveries"].as_array().unwrap().iter().all(|one| one["through"].is_null())
+            lead_explanation["deliveries"].as_array().unwrap().iter().all(|delivery| delivery["through"].is_null())
         );
 
-        self.assert_history_has_notifications([two, three]).await;
-        let over = self.scene.incident("two").await.resolved_at.unwrap();
-        let asked = async |monitor: MonitorId, at: Timestamp| {
-            let at = self::at(at);
+        self.assert_history_has_notifications([second_monitor, late_monitor]).await;
+        let resolved_at = self.env.incident("two").await.resolved_at.unwrap();
+        let explain_at = async |monitor: MonitorId, at: Timestamp| {
+            let at = self::json_timestamp(at);
             self.get(&format!("monitors/{monitor}/explain?at={}", at.as_str().unwrap())).await
         };
-        let then = asked(two, over - TimeDelta::from_millis(1)).await;
-        assert_eq!(then["group"]["lead"]["name"], "one");
-        let said = then["summary"].as_str().unwrap();
-        assert!(said.contains("with one, which leads its group"), "{said}");
-        assert_eq!(then["deliveries"][0]["through"], json!(lead));
-        let first = self.scene.incident("one").await.opened_at;
-        let before = asked(one, first).await;
-        assert_eq!(before["group"], Value::Null, "there was no group yet");
+        let during_outage = explain_at(second_monitor, resolved_at - TimeDelta::from_millis(1)).await;
+        assert_eq!(during_outage["group"]["lead"]["name"], "one");
+        let outage_summary = during_outage["summary"].as_str().unwrap();
+        assert!(outage_summary.contains("with one, which leads its group"), "{outage_summary}");
+        assert_eq!(during_outage["deliveries"][0]["through"], json!(lead));
+        let opened_at = self.env.incident("one").await.opened_at;
+        let before_grouping = explain_at(lead_monitor, opened_at).await;
+        assert_eq!(before_grouping["group"], Value::Null, "there was no group yet");
         let path = format!("/api/v1/incidents/{late}/post-mortem");
-        let text = self.app.get(&path, &self.token).await.expect(200).text;
-        assert!(text.contains("late, with its group"), "{text}");
+        let post_mortem = self.app.get(&path, &self.token).await.expect(200).text;
+        assert!(post_mortem.contains("late, with its group"), "{post_mortem}");
 
         // The explanation uses the group membership at that time, not the current membership.
-        let mut tx = self.scene.begin().await;
+        let mut tx = self.env.begin().await;
         let sql = "UPDATE incidents SET group_id = NULL WHERE subject_id = $1";
-        tx.execute(sql, params![two.to_string()]).await.unwrap();
+        tx.execute(sql, params![second_monitor.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
         assert_eq!(
-            asked(two, over - TimeDelta::from_millis(1)).await["group"]["lead"]["name"],
+            explain_at(second_monitor, resolved_at - TimeDelta::from_millis(1)).await["group"]["lead"]["name"],
             "one"
         );
     }
 
     /// Asserts that replaying every decision gives the same result, and returns one line per
     /// decision with its subject, kind and summary.
-    async fn all_the_same(&self) -> Vec<String> {
-        let mut said = Vec::new();
-        for incident in self.scene.incidents().await {
-            let reported = self.explain(incident.id).await;
-            for decision in reported["decisions"].as_array().unwrap() {
+    async fn replay_all_decisions(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for incident in self.env.incidents().await {
+            let explanation = self.explain(incident.id).await;
+            for decision in explanation["decisions"].as_array().unwrap() {
                 // Skip messages that weren't caused by an announcement, because they have no plan
                 // to replay.
                 let input = &decision["input"];
@@ -159,7 +159,7 @@ impl ApiScene {
                     );
                 }
                 let (kind, summary) = (&decision["kind"], &decision["summary"]);
-                said.push(format!(
+                lines.push(format!(
                     "{} {}: {}",
                     incident.subject_name,
                     kind.as_str().unwrap(),
@@ -167,378 +167,378 @@ impl ApiScene {
                 ));
             }
         }
-        said
+        lines
     }
 }
 
 #[track_caller]
-fn says(said: &[String], words: &str) {
-    assert!(said.iter().any(|line| line.contains(words)), "{words:?} is not said: {said:#?}");
+fn assert_any_contains(lines: &[String], expected: &str) {
+    assert!(lines.iter().any(|line| line.contains(expected)), "{expected:?} is not said: {lines:#?}");
 }
 
-pub(crate) fn at(ms: Timestamp) -> Value {
+pub(crate) fn json_timestamp(ms: Timestamp) -> Value {
     serde_json::to_value(ApiTimestamp::from(ms)).unwrap()
 }
 
-fn any() -> Value {
+fn quorum_any() -> Value {
     json!({ "policy": { "quorum": "any" } })
 }
 
 #[tokio::test]
-async fn single_withdrawn_and_unrouted_notifications_are_recorded() {
+async fn individual_withdrawn_and_unrouted_notifications_are_reproducible() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        let scene = &mut asked.scene;
+        let mut api = ApiFixture::new(store, 3).await;
+        let env = &mut api.env;
         // Put all monitors on one site, so that failures from a single region aren't blamed on its
         // agent.
-        let alone = scene.monitor("alone", "alone.site.example", any()).await;
-        let brief = scene.monitor("brief", "brief.site.example", json!({})).await;
-        let narrow = scene.monitor("narrow", "narrow.site.example", json!({})).await;
-        let quiet = scene.monitor("quiet", "quiet.site.example", json!({})).await;
-        let old = scene.monitor("old", "old.site.example", json!({})).await;
+        let standalone = env.monitor("alone", "alone.site.example", quorum_any()).await;
+        let brief = env.monitor("brief", "brief.site.example", json!({})).await;
+        let narrowing = env.monitor("narrow", "narrow.site.example", json!({})).await;
+        let below_quorum = env.monitor("quiet", "quiet.site.example", json!({})).await;
+        let stale = env.monitor("old", "old.site.example", json!({})).await;
 
-        scene.see(&[alone, quiet], &[0]).await;
-        scene.see(&[brief, narrow], &[0, 1]).await;
-        scene.see(&[brief], &[]).await;
-        scene.see(&[narrow], &[0]).await;
-        asked.settle().await;
-        asked.scene.see(&[alone], &[0, 1, 2]).await;
-        asked.settle().await;
-        asked.scene.see(&[alone, narrow, quiet], &[]).await;
-        asked.settle().await;
+        env.see(&[standalone, below_quorum], &[0]).await;
+        env.see(&[brief, narrowing], &[0, 1]).await;
+        env.see(&[brief], &[]).await;
+        env.see(&[narrowing], &[0]).await;
+        api.flush_notifications().await;
+        api.env.see(&[standalone], &[0, 1, 2]).await;
+        api.flush_notifications().await;
+        api.env.see(&[standalone, narrowing, below_quorum], &[]).await;
+        api.flush_notifications().await;
 
-        asked.scene.see(&[old], &[0, 1]).await;
-        let mut tx = asked.scene.begin().await;
-        let ago = "UPDATE agents SET complete_through = complete_through - 3600000";
-        tx.execute(ago, params![]).await.unwrap();
-        let ago = "UPDATE region_states SET observed_at = observed_at - 3600000";
-        tx.execute(ago, params![]).await.unwrap();
+        api.env.see(&[stale], &[0, 1]).await;
+        let mut tx = api.env.begin().await;
+        let backdate = "UPDATE agents SET complete_through = complete_through - 3600000";
+        tx.execute(backdate, params![]).await.unwrap();
+        let backdate = "UPDATE region_states SET observed_at = observed_at - 3600000";
+        tx.execute(backdate, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        asked.settle().await;
+        api.flush_notifications().await;
 
-        let said = asked.all_the_same().await;
-        says(&said, "alone paged: Queued for hook (opened)");
-        says(&said, "alone paged: Queued for hook (widened)");
-        says(&said, "alone paged: Queued for hook (resolved)");
-        says(&said, "brief paged: Queued for hook (resolved)");
-        says(&said, "narrow held: Nobody was notified: it fell below its quorum");
-        says(&said, "quiet held: Nobody was notified (opened): no route names it");
-        says(&said, "old held: No notification yet: the results of its regions are too old");
+        let decisions = api.replay_all_decisions().await;
+        assert_any_contains(&decisions, "alone paged: Queued for hook (opened)");
+        assert_any_contains(&decisions, "alone paged: Queued for hook (widened)");
+        assert_any_contains(&decisions, "alone paged: Queued for hook (resolved)");
+        assert_any_contains(&decisions, "brief paged: Queued for hook (resolved)");
+        assert_any_contains(&decisions, "narrow held: Nobody was notified: it fell below its quorum");
+        assert_any_contains(&decisions, "quiet held: Nobody was notified (opened): no route names it");
+        assert_any_contains(&decisions, "old held: No notification yet: the results of its regions are too old");
     })
     .await;
 }
 
 #[tokio::test]
-async fn groups_late_members_and_their_end() {
+async fn grouping_decisions_are_reproducible() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 1).await;
-        let scene = &mut asked.scene;
-        scene.channel("shop", false).await;
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", json!({ "notify": ["shop"] })).await;
-        scene.see(&[one, two], &[0]).await;
-        scene.round().await;
+        let mut api = ApiFixture::new(store, 1).await;
+        let env = &mut api.env;
+        env.channel("shop", false).await;
+        let lead = env.monitor("one", "edge.example", json!({})).await;
+        let member = env.monitor("two", "edge.example", json!({ "notify": ["shop"] })).await;
+        env.see(&[lead, member], &[0]).await;
+        env.round().await;
 
-        scene.channel("late", false).await;
-        let three = scene.monitor("three", "edge.example", json!({ "notify": ["late"] })).await;
-        scene.see(&[three], &[0]).await;
-        scene.a_minute_passes().await;
-        scene.round().await;
+        env.channel("late", false).await;
+        let late_member = env.monitor("three", "edge.example", json!({ "notify": ["late"] })).await;
+        env.see(&[late_member], &[0]).await;
+        env.a_minute_passes().await;
+        env.round().await;
 
         // The lead recovers before the other members.
-        scene.see(&[one], &[]).await;
-        scene.round().await;
-        scene.see(&[two, three], &[]).await;
-        asked.settle().await;
-        asked.scene.deliver().await;
-        asked.tells_of_the_group([one, two, three]).await;
+        env.see(&[lead], &[]).await;
+        env.round().await;
+        env.see(&[member, late_member], &[]).await;
+        api.flush_notifications().await;
+        api.env.deliver().await;
+        api.assert_group_is_explained([lead, member, late_member]).await;
 
         // An incident that was notified on its own becomes the lead for others that start at about
         // the same time.
-        let scene = &mut asked.scene;
-        let first = scene.monitor("first", "host.example", json!({})).await;
-        scene.see(&[first], &[0]).await;
-        scene.began_earlier().await;
-        scene.round().await;
-        let second = scene.monitor("second", "host.example", json!({ "notify": ["shop"] })).await;
-        scene.see(&[second], &[0]).await;
-        scene.began_earlier().await;
-        scene.round().await;
-        scene.a_minute_passes().await;
-        asked.settle().await;
+        let env = &mut api.env;
+        let first = env.monitor("first", "host.example", json!({})).await;
+        env.see(&[first], &[0]).await;
+        env.began_earlier().await;
+        env.round().await;
+        let second = env.monitor("second", "host.example", json!({ "notify": ["shop"] })).await;
+        env.see(&[second], &[0]).await;
+        env.began_earlier().await;
+        env.round().await;
+        env.a_minute_passes().await;
+        api.flush_notifications().await;
 
-        let said = asked.all_the_same().await;
-        says(&said, "one paged: Queued for hook, shop (opened)");
-        says(&said, "two grouped: Joined a group: 2 monitors on the host edge.example");
-        says(&said, "three grouped: Joined a group: ");
-        says(&said, "one paged: Queued for late (opened)");
-        says(&said, "one paged: Queued for hook, late, shop (resolved)");
-        says(&said, "first paged: Queued for shop (opened)");
+        let decisions = api.replay_all_decisions().await;
+        assert_any_contains(&decisions, "one paged: Queued for hook, shop (opened)");
+        assert_any_contains(&decisions, "two grouped: Joined a group: 2 monitors on the host edge.example");
+        assert_any_contains(&decisions, "three grouped: Joined a group: ");
+        assert_any_contains(&decisions, "one paged: Queued for late (opened)");
+        assert_any_contains(&decisions, "one paged: Queued for hook, late, shop (resolved)");
+        assert_any_contains(&decisions, "first paged: Queued for shop (opened)");
     })
     .await;
 }
 
 #[tokio::test]
-async fn members_of_a_group_too_large_to_store_with_each() {
+async fn large_group_decisions_are_reproducible_from_truncated_evidence() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        let mut tx = asked.scene.begin().await;
-        let (mut failing, mut well) = (Vec::new(), Vec::new());
+        let mut api = ApiFixture::new(store, 3).await;
+        let mut tx = api.env.begin().await;
+        let (mut failing, mut healthy) = (Vec::new(), Vec::new());
         for number in 0..180 {
             let (name, host) = (format!("m{number}"), format!("m{number}.site.example"));
-            let all = if number < 130 { &mut failing } else { &mut well };
-            all.push(asked.scene.add(&mut tx, &name, &host, any()).await);
+            let ids = if number < 130 { &mut failing } else { &mut healthy };
+            ids.push(api.env.add(&mut tx, &name, &host, quorum_any()).await);
         }
-        asked.scene.saw(&mut tx, &failing, &[0]).await;
-        asked.scene.saw(&mut tx, &well, &[]).await;
+        api.env.saw(&mut tx, &failing, &[0]).await;
+        api.env.saw(&mut tx, &healthy, &[]).await;
         tx.commit().await.unwrap();
 
-        asked.settle().await;
-        let reported = asked.scene.outbox().await;
-        assert_eq!(reported.len(), 1, "{reported:?}");
-        assert_eq!(reported[0].1.group.as_ref().unwrap().title, "130 monitors seen from eu-west");
-        let said = asked.all_the_same().await;
-        assert_eq!(said.iter().filter(|line| line.contains(": Joined a group")).count(), 129);
+        api.flush_notifications().await;
+        let outbox = api.env.outbox().await;
+        assert_eq!(outbox.len(), 1, "{outbox:?}");
+        assert_eq!(outbox[0].1.group.as_ref().unwrap().title, "130 monitors seen from eu-west");
+        let decisions = api.replay_all_decisions().await;
+        assert_eq!(decisions.iter().filter(|line| line.contains(": Joined a group")).count(), 129);
     })
     .await;
 }
 
 #[tokio::test]
-async fn silences_and_maintenance_windows() {
+async fn suppression_decisions_are_reproducible() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 1).await;
-        let noisy = asked.scene.monitor("noisy", "noisy.example", json!({})).await;
-        let moved = asked.scene.monitor("moved", "moved.example", json!({})).await;
-        let mut tx = asked.scene.begin().await;
+        let mut api = ApiFixture::new(store, 1).await;
+        let noisy = api.env.monitor("noisy", "noisy.example", json!({})).await;
+        let in_maintenance = api.env.monitor("moved", "moved.example", json!({})).await;
+        let mut tx = api.env.begin().await;
         let now = tx.now().await.unwrap();
-        let ends_at = at(now + TimeDelta::from_hours(1));
+        let ends_at = json_timestamp(now + TimeDelta::from_hours(1));
         drop(tx);
         let silence = json!({ "comment": "we know", "ends_at": ends_at,
             "matchers": { "monitors": ["noisy"] } });
-        let silence = asked.post("silences", silence).await;
-        let window = json!({ "name": "move", "starts_at": at(now - TimeDelta::from_secs(1)),
+        let silence = api.post("silences", silence).await;
+        let window = json!({ "name": "move", "starts_at": json_timestamp(now - TimeDelta::from_secs(1)),
             "ends_at": ends_at, "matchers": { "monitors": ["moved"] } });
-        let window = asked.post("maintenance-windows", window).await;
+        let window = api.post("maintenance-windows", window).await;
 
-        asked.scene.see(&[noisy, moved], &[0]).await;
-        asked.settle().await;
-        asked.scene.see(&[moved], &[]).await;
-        asked.settle().await;
+        api.env.see(&[noisy, in_maintenance], &[0]).await;
+        api.flush_notifications().await;
+        api.env.see(&[in_maintenance], &[]).await;
+        api.flush_notifications().await;
 
-        for (kind, held) in [("silences", silence), ("maintenance-windows", window)] {
-            let path = format!("/api/v1/{kind}/{}", held["id"].as_str().unwrap());
-            asked.app.call(http::Method::DELETE, &path, &asked.token, Value::Null).await;
+        for (kind, suppression) in [("silences", silence), ("maintenance-windows", window)] {
+            let path = format!("/api/v1/{kind}/{}", suppression["id"].as_str().unwrap());
+            api.app.call(http::Method::DELETE, &path, &api.token, Value::Null).await;
         }
-        asked.scene.began_earlier().await;
-        asked.settle().await;
+        api.env.began_earlier().await;
+        api.flush_notifications().await;
 
-        let said = asked.all_the_same().await;
-        says(&said, "noisy held: No notification yet: suppressed by the silence we know");
-        says(&said, "moved held: No notification yet: suppressed by the maintenance window move");
-        says(&said, "moved held: Nobody was notified: it was over while the notification was");
-        says(&said, "noisy paged: Queued for hook (opened)");
+        let decisions = api.replay_all_decisions().await;
+        assert_any_contains(&decisions, "noisy held: No notification yet: suppressed by the silence we know");
+        assert_any_contains(&decisions, "moved held: No notification yet: suppressed by the maintenance window move");
+        assert_any_contains(&decisions, "moved held: Nobody was notified: it was over while the notification was");
+        assert_any_contains(&decisions, "noisy paged: Queued for hook (opened)");
     })
     .await;
 }
 
 #[tokio::test]
-async fn children_of_a_parent_that_is_down() {
+async fn dependency_decisions_are_reproducible() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 1).await;
-        let child = json!({ "depends_on": ["gateway"], "interval": "1s", "timeout": "1s",
+        let mut api = ApiFixture::new(store, 1).await;
+        let child_spec = json!({ "depends_on": ["gateway"], "interval": "1s", "timeout": "1s",
             "policy": { "recover_after": 1 } });
-        let scene = &mut asked.scene;
-        let gateway = scene.monitor("gateway", "gateway.example", json!({})).await;
-        let early = scene.monitor("early", "early.example", child.clone()).await;
-        scene.see(&[gateway, early], &[0]).await;
-        scene.round().await;
-        let late = scene.monitor("late", "late.example", child).await;
-        scene.see(&[late], &[0]).await;
-        asked.settle().await;
+        let env = &mut api.env;
+        let gateway = env.monitor("gateway", "gateway.example", json!({})).await;
+        let early = env.monitor("early", "early.example", child_spec.clone()).await;
+        env.see(&[gateway, early], &[0]).await;
+        env.round().await;
+        let late = env.monitor("late", "late.example", child_spec).await;
+        env.see(&[late], &[0]).await;
+        api.flush_notifications().await;
 
-        asked.scene.see(&[gateway], &[]).await;
-        asked.settle().await;
-        let mut tx = asked.scene.begin().await;
+        api.env.see(&[gateway], &[]).await;
+        api.flush_notifications().await;
+        let mut tx = api.env.begin().await;
         let sql = "UPDATE incidents SET resolved_at = started_at WHERE subject_id = $1";
         tx.execute(sql, params![gateway.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
-        asked.scene.began_earlier().await;
-        asked.scene.see(&[early, late], &[0]).await;
-        asked.settle().await;
+        api.env.began_earlier().await;
+        api.env.see(&[early, late], &[0]).await;
+        api.flush_notifications().await;
 
-        let said = asked.all_the_same().await;
-        says(&said, "early held: No notification yet: it depends on gateway, which is down");
-        says(&said, "early grouped: Listed without a notification in a group: gateway is down");
-        says(&said, "late grouped: Listed without a notification in a group: gateway is down");
-        says(&said, "late held: No notification yet: gateway, which it depends on, has just come");
-        says(&said, "gateway paged: Queued for hook (resolved)");
+        let decisions = api.replay_all_decisions().await;
+        assert_any_contains(&decisions, "early held: No notification yet: it depends on gateway, which is down");
+        assert_any_contains(&decisions, "early grouped: Listed without a notification in a group: gateway is down");
+        assert_any_contains(&decisions, "late grouped: Listed without a notification in a group: gateway is down");
+        assert_any_contains(&decisions, "late held: No notification yet: gateway, which it depends on, has just come");
+        assert_any_contains(&decisions, "gateway paged: Queued for hook (resolved)");
         assert!(
-            said.iter().any(|line| line.contains("early paged") || line.contains("late paged"))
+            decisions.iter().any(|line| line.contains("early paged") || line.contains("late paged"))
         );
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_flapping_monitor() {
+async fn flapping_decisions_are_reproducible() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 1).await;
-        let flap =
+        let mut api = ApiFixture::new(store, 1).await;
+        let flap_policy =
             json!({ "policy": { "flap": { "changes": 2, "within": "1h", "settle": "1h" } } });
-        let flaps = asked.scene.monitor("flaps", "flaps.example", flap).await;
+        let monitor = api.env.monitor("flaps", "flaps.example", flap_policy).await;
         for _ in 0..2 {
-            asked.scene.see(&[flaps], &[0]).await;
-            asked.settle().await;
-            asked.scene.see(&[flaps], &[]).await;
-            asked.settle().await;
+            api.env.see(&[monitor], &[0]).await;
+            api.flush_notifications().await;
+            api.env.see(&[monitor], &[]).await;
+            api.flush_notifications().await;
         }
 
-        let said = asked.all_the_same().await;
-        says(&said, "flaps held: flaps is flapping");
-        says(&said, "flaps paged: Queued for hook (opened)");
+        let decisions = api.replay_all_decisions().await;
+        assert_any_contains(&decisions, "flaps held: flaps is flapping");
+        assert_any_contains(&decisions, "flaps paged: Queued for hook (opened)");
     })
     .await;
 }
 
 #[tokio::test]
-async fn an_agent_at_fault_and_its_return() {
+async fn trust_loss_and_recovery_are_reproducible() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        let mut tx = asked.scene.begin().await;
-        let mut all = Vec::new();
+        let mut api = ApiFixture::new(store, 3).await;
+        let mut tx = api.env.begin().await;
+        let mut ids = Vec::new();
         // Create more monitors than fit in an incident's evidence.
         for number in 0..210 {
             let host = format!("www.site-{number}.example");
-            all.push(asked.scene.add(&mut tx, &format!("m{number}"), &host, json!({})).await);
+            ids.push(api.env.add(&mut tx, &format!("m{number}"), &host, json!({})).await);
         }
-        asked.scene.saw(&mut tx, &all, &[1]).await;
+        api.env.saw(&mut tx, &ids, &[1]).await;
         tx.commit().await.unwrap();
-        asked.settle().await;
-        asked.settle().await;
+        api.flush_notifications().await;
+        api.flush_notifications().await;
 
-        asked.scene.see(&all, &[]).await;
-        let mut tx = asked.scene.begin().await;
-        let long_ago = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
-        tx.execute(long_ago, params![]).await.unwrap();
+        api.env.see(&ids, &[]).await;
+        let mut tx = api.env.begin().await;
+        let backdate_distrust = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
+        tx.execute(backdate_distrust, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        asked.settle().await;
-        asked.settle().await;
+        api.flush_notifications().await;
+        api.flush_notifications().await;
 
-        let about = asked.scene.incident("probe-1").await;
-        let reported = asked.explain(about.id).await;
-        let decisions = reported["decisions"].as_array().unwrap();
-        let kinds: Vec<_> = decisions.iter().map(|one| one["kind"].as_str().unwrap()).collect();
+        let agent_incident = api.env.incident("probe-1").await;
+        let explanation = api.explain(agent_incident.id).await;
+        let decisions = explanation["decisions"].as_array().unwrap();
+        let kinds: Vec<_> = decisions.iter().map(|decision| decision["kind"].as_str().unwrap()).collect();
         assert_eq!(kinds, ["opened", "held", "resolved"]);
         for decision in decisions {
             assert_eq!(decision["replay"]["result"], "same", "{decision}");
         }
-        let said = decisions[0]["summary"].as_str().unwrap();
-        assert!(said.contains("210 monitors"), "{said}");
+        let summary = decisions[0]["summary"].as_str().unwrap();
+        assert!(summary.contains("210 monitors"), "{summary}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_few_agents_at_fault_and_what_rested_on_them() {
+async fn resolutions_caused_by_distrust_are_reproducible() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        let mut all = Vec::new();
+        let mut api = ApiFixture::new(store, 3).await;
+        let mut ids = Vec::new();
         for number in 0..5 {
             let host = format!("www.site-{number}.example");
-            all.push(asked.scene.monitor(&format!("m{number}"), &host, any()).await);
+            ids.push(api.env.monitor(&format!("m{number}"), &host, quorum_any()).await);
         }
-        asked.scene.see(&all, &[1]).await;
-        asked.settle().await;
-        asked.settle().await;
+        api.env.see(&ids, &[1]).await;
+        api.flush_notifications().await;
+        api.flush_notifications().await;
 
-        let said = asked.all_the_same().await;
-        says(&said, "probe-1 opened: probe-1 is distrusted: it sees 5 monitors fail");
-        says(&said, "probe-1 held: Nobody was notified (opened): no route names it");
-        says(&said, "m0 resolved: m0 failed only for distrusted agents");
+        let decisions = api.replay_all_decisions().await;
+        assert_any_contains(&decisions, "probe-1 opened: probe-1 is distrusted: it sees 5 monitors fail");
+        assert_any_contains(&decisions, "probe-1 held: Nobody was notified (opened): no route names it");
+        assert_any_contains(&decisions, "m0 resolved: m0 failed only for distrusted agents");
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_region_that_falls_silent_and_is_heard_again() {
+async fn region_offline_and_online_decisions_are_reproducible() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 1).await;
-        let shared = asked.scene.fixture.shared.clone();
+        let mut api = ApiFixture::new(store, 1).await;
+        let shared = api.env.fixture.shared.clone();
         let holder = clock::new_id();
-        let heard = async |ago: TimeDelta| {
+        let set_heartbeat_age = async |age: TimeDelta| {
             let mut tx = shared.store.begin().await.unwrap();
             let now = tx.now().await.unwrap();
             let sql = "UPDATE agents SET last_heartbeat_at = $1";
-            tx.execute(sql, params![now - ago]).await.unwrap();
+            tx.execute(sql, params![now - age]).await.unwrap();
             tx.commit().await.unwrap();
         };
 
-        asked.scene.fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
-        heard(TimeDelta::from_secs(65)).await;
-        let mut patient = Cursor::default();
-        round(&shared, holder, &mut patient).await.unwrap();
-        heard(TimeDelta::ZERO).await;
-        round(&shared, holder, &mut patient).await.unwrap();
-        asked.settle().await;
+        api.env.fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
+        set_heartbeat_age(TimeDelta::from_secs(65)).await;
+        let mut cursor = Cursor::default();
+        run_once(&shared, holder, &mut cursor).await.unwrap();
+        set_heartbeat_age(TimeDelta::ZERO).await;
+        run_once(&shared, holder, &mut cursor).await.unwrap();
+        api.flush_notifications().await;
 
-        let said = asked.all_the_same().await;
-        says(&said, "eu-west opened: region eu-west is offline: no heartbeat from its only agent");
-        says(&said, "eu-west resolved: region eu-west is online again");
+        let decisions = api.replay_all_decisions().await;
+        assert_any_contains(&decisions, "eu-west opened: region eu-west is offline: no heartbeat from its only agent");
+        assert_any_contains(&decisions, "eu-west resolved: region eu-west is online again");
     })
     .await;
 }
 
 #[tokio::test]
-async fn listed_member_has_no_notification() {
+async fn suppressed_child_is_listed_without_deliveries() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 1).await;
-        let child = json!({ "depends_on": ["gateway"] });
-        let gateway = asked.scene.monitor("gateway", "gateway.example", json!({})).await;
-        let child = asked.scene.monitor("child", "child.example", child).await;
-        asked.scene.see(&[gateway, child], &[0]).await;
-        asked.settle().await;
+        let mut api = ApiFixture::new(store, 1).await;
+        let child_spec = json!({ "depends_on": ["gateway"] });
+        let gateway = api.env.monitor("gateway", "gateway.example", json!({})).await;
+        let child = api.env.monitor("child", "child.example", child_spec).await;
+        api.env.see(&[gateway, child], &[0]).await;
+        api.flush_notifications().await;
 
-        let reported = asked.explain(asked.scene.incident("child").await.id).await;
+        let explanation = api.explain(api.env.incident("child").await.id).await;
         assert_eq!(
-            (&reported["group"]["role"], &reported["deliveries"]),
+            (&explanation["group"]["role"], &explanation["deliveries"]),
             (&json!("listed"), &json!([]))
         );
-        let said = reported["group"]["told"].as_str().unwrap();
-        assert!(said.starts_with("listed with gateway; its own notification waits"), "{said}");
-        let summary = reported["summary"].as_str().unwrap();
+        let notified_text = explanation["group"]["told"].as_str().unwrap();
+        assert!(notified_text.starts_with("listed with gateway; its own notification waits"), "{notified_text}");
+        let summary = explanation["summary"].as_str().unwrap();
         assert!(summary.contains("nobody was notified (it depends on gateway"), "{summary}");
-        let now = asked.get(&format!("monitors/{child}/explain")).await;
-        let summary = now["summary"].as_str().unwrap();
+        let current = api.get(&format!("monitors/{child}/explain")).await;
+        let summary = current["summary"].as_str().unwrap();
         assert!(summary.contains("it depends on gateway, which is down"), "{summary}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn many_late_members_do_not_each_store_all_others() {
+async fn evidence_size_stays_bounded_for_many_late_members() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        let mut all = Vec::new();
+        let mut api = ApiFixture::new(store, 3).await;
+        let mut ids = Vec::new();
         for number in 0..80 {
-            all.push(asked.scene.monitor(&format!("m{number}"), "edge.example", json!({})).await);
+            ids.push(api.env.monitor(&format!("m{number}"), "edge.example", json!({})).await);
         }
-        for failing in [&all[..2], &all[2..]] {
-            asked.scene.see(failing, &[0, 1, 2]).await;
-            asked.scene.round().await;
+        for failing in [&ids[..2], &ids[2..]] {
+            api.env.see(failing, &[0, 1, 2]).await;
+            api.env.round().await;
         }
 
-        let mut stored = Vec::new();
-        for incident in &asked.scene.incidents().await[..78] {
-            let held =
-                asked.scene.timeline(incident.id).await.into_iter().find(|it| it.0 == "grouped");
-            stored.extend(held.map(|it| it.2["input"]["candidates"].as_array().unwrap().len()));
+        let mut candidate_counts = Vec::new();
+        for incident in &api.env.incidents().await[..78] {
+            let grouped_event =
+                api.env.timeline(incident.id).await.into_iter().find(|event| event.0 == "grouped");
+            candidate_counts.extend(grouped_event.map(|event| event.2["input"]["candidates"].as_array().unwrap().len()));
         }
-        assert_eq!(stored.len(), 78);
-        assert!(stored.iter().sum::<usize>() < 1_500, "{stored:?}");
+        assert_eq!(candidate_counts.len(), 78);
+        assert!(candidate_counts.iter().sum::<usize>() < 1_500, "{candidate_counts:?}");
 
-        asked.scene.a_minute_passes().await;
-        asked.scene.round().await;
-        assert_eq!(asked.scene.outbox().await.pop().unwrap().1.group.unwrap().count, 80);
+        api.env.a_minute_passes().await;
+        api.env.round().await;
+        assert_eq!(api.env.outbox().await.pop().unwrap().1.group.unwrap().count, 80);
     })
     .await;
 }

@@ -14,16 +14,16 @@ use hyperverge_control_store::{Table, agents, params, presence};
 use hyperverge_test_fixtures::fixture::Fixture;
 use hyperverge_test_servers::back_ends::on_both;
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 /// The suppression tables and their retention in days. Silences are kept as long as results, and
 /// maintenance windows as long as uptime data.
-const BOTH: [(&Table<StoredSuppression>, SuppressionKind, i64); 2] = [
+const SUPPRESSION_TABLES: [(&Table<StoredSuppression>, SuppressionKind, i64); 2] = [
     (&SILENCES, SuppressionKind::Silence, 90),
     (&MAINTENANCE_WINDOWS, SuppressionKind::Maintenance, 400),
 ];
 
 #[tokio::test]
-async fn what_is_older_than_the_limit_goes_and_the_rest_stays() {
+async fn only_expired_batch_records_are_deleted() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -34,31 +34,31 @@ async fn what_is_older_than_the_limit_goes_and_the_rest_stays() {
         for (number, age) in [(1i64, 3), (2, 1)] {
             let hash = vec![0u8; 32];
             let values =
-                params![fixture.organisation, &fixture.agent, number, hash, now - age * DAY_MS];
+                params![fixture.organisation, &fixture.agent, number, hash, now - age * DAY];
             tx.execute(SQL, values).await.unwrap();
         }
         tx.commit().await.unwrap();
 
-        retention::round(&fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
-        let left = tx.fetch_all("SELECT number FROM agent_batches", params![]).await.unwrap();
-        let numbers: Vec<i64> = left.iter().map(|row| row.get("number").unwrap()).collect();
+        let remaining = tx.fetch_all("SELECT number FROM agent_batches", params![]).await.unwrap();
+        let numbers: Vec<i64> = remaining.iter().map(|row| row.get("number").unwrap()).collect();
         assert_eq!(numbers, [2]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn suppression_is_kept_as_long_as_what_it_explains() {
+async fn suppressions_are_retained_as_long_as_related_data() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let organisation = fixture.organisation;
         let matchers: Matchers = serde_json::from_str(r#"{"monitors": ["*"]}"#).unwrap();
-        for (table, kind, kept) in BOTH {
-            for days in [kept + 1, kept - 1, -1] {
-                let (starts_at, ends_at) = (now - (kept + 10) * DAY_MS, now - days * DAY_MS);
+        for (table, kind, retention_days) in SUPPRESSION_TABLES {
+            for days in [retention_days + 1, retention_days - 1, -1] {
+                let (starts_at, ends_at) = (now - (retention_days + 10) * DAY, now - days * DAY);
                 let (id, text, matchers) = (clock::new_id(), format!("{days}"), matchers.clone());
                 let suppression =
                     Suppression { id, kind, text, matchers, incident_id: None, starts_at, ends_at };
@@ -76,34 +76,34 @@ async fn suppression_is_kept_as_long_as_what_it_explains() {
         }
         tx.commit().await.unwrap();
 
-        retention::round(&fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
-        for (table, kind, kept) in BOTH {
-            let every = params![None::<bool>, now];
-            let left = table.list(&mut tx, organisation, None, 9, every).await.unwrap();
-            let left: Vec<_> = left.into_iter().map(|row| row.suppression).collect();
-            let texts: Vec<_> = left.iter().map(|one| one.text.as_str()).collect();
-            assert_eq!(texts, ["-1", &(kept - 1).to_string()]);
-            assert!(left.iter().all(|one| one.kind == kind));
+        for (table, kind, retention_days) in SUPPRESSION_TABLES {
+            let unfiltered = params![None::<bool>, now];
+            let remaining = table.list(&mut tx, organisation, None, 9, unfiltered).await.unwrap();
+            let remaining: Vec<_> = remaining.into_iter().map(|row| row.suppression).collect();
+            let texts: Vec<_> = remaining.iter().map(|suppression| suppression.text.as_str()).collect();
+            assert_eq!(texts, ["-1", &(retention_days - 1).to_string()]);
+            assert!(remaining.iter().all(|suppression| suppression.kind == kind));
         }
 
-        let then = now - 95 * DAY_MS;
-        let held = suppressions::list_active(&mut tx, organisation, then).await.unwrap();
-        assert_eq!(held.len(), 3, "the past is still answered for");
+        let past_time = now - 95 * DAY;
+        let active = suppressions::list_active(&mut tx, organisation, past_time).await.unwrap();
+        assert_eq!(active.len(), 3, "the past is still answered for");
     })
     .await;
 }
 
 #[tokio::test]
-async fn confirmations_are_deleted_with_their_results() {
+async fn confirmations_expire_with_results() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let regions = [(clock::new_id(), fixture.agent.clone())];
         for age in [91, 89] {
-            let asked_at = now - age * DAY_MS;
-            let new = NewConfirmation {
+            let requested_at = now - age * DAY;
+            let confirmation = NewConfirmation {
                 id: clock::new_id(),
                 monitor_id: clock::new_id(),
                 revision: 1,
@@ -111,14 +111,14 @@ async fn confirmations_are_deleted_with_their_results() {
                 agent_id: fixture.agent.clone(),
                 host: "example.com".into(),
                 max_failures: 2,
-                requested_at: asked_at,
-                expires_at: asked_at + TimeDelta::from_mins(1),
+                requested_at,
+                expires_at: requested_at + TimeDelta::from_mins(1),
             };
-            confirmations::start_round(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
+            confirmations::start_round(&mut tx, fixture.organisation, &confirmation, &regions).await.unwrap();
         }
         tx.commit().await.unwrap();
 
-        retention::round(&fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         for sql in ["SELECT 1 AS n FROM bursts", "SELECT 1 AS n FROM burst_orders"] {
             assert_eq!(tx.fetch_all(sql, params![]).await.unwrap().len(), 1, "{sql}");
@@ -128,41 +128,41 @@ async fn confirmations_are_deleted_with_their_results() {
 }
 
 #[tokio::test]
-async fn what_explains_results_goes_with_them() {
+async fn distrust_and_skipped_confirmations_expire_with_results() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let organisation = fixture.organisation;
         for age in [91, 89] {
-            let at = now - age * DAY_MS;
+            let event_time = now - age * DAY;
             let agents = vec![format!("agent {age}")];
-            let lost =
+            let insert_distrust =
                 "INSERT INTO discredits (organisation_id, agent_id, lost_at) VALUES ($1, $2, $3)";
-            tx.execute(lost, params![organisation, &agents[0], at - TimeDelta::from_millis(1)])
+            tx.execute(insert_distrust, params![organisation, &agents[0], event_time - TimeDelta::from_millis(1)])
                 .await
                 .unwrap();
-            agents::mark_trusted(&mut tx, organisation, agents, at).await.unwrap();
+            agents::mark_trusted(&mut tx, organisation, agents, event_time).await.unwrap();
             let (monitor_id, region_id) = (clock::new_id(), clock::new_id());
             let (agent_id, reason) = ("it".to_owned(), SkipReason::Cooldown);
             let skipped = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
-            confirmations::record_skipped(&mut tx, organisation, &skipped, at).await.unwrap();
-            presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();
+            confirmations::record_skipped(&mut tx, organisation, &skipped, event_time).await.unwrap();
+            presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), event_time).await.unwrap();
         }
-        let lost =
+        let insert_distrust =
             "INSERT INTO discredits (organisation_id, agent_id, lost_at) VALUES ($1, 'it', 1)";
-        tx.execute(lost, params![organisation]).await.unwrap();
+        tx.execute(insert_distrust, params![organisation]).await.unwrap();
         presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), now).await.unwrap();
         tx.commit().await.unwrap();
 
-        retention::round(&fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
-        for (sql, left) in [
+        for (sql, expected_rows) in [
             ("SELECT 1 AS n FROM discredits", 2),
             ("SELECT 1 AS n FROM bursts_kept_back", 1),
             ("SELECT 1 AS n FROM presence", 3),
         ] {
-            assert_eq!(tx.fetch_all(sql, params![]).await.unwrap().len(), left, "{sql}");
+            assert_eq!(tx.fetch_all(sql, params![]).await.unwrap().len(), expected_rows, "{sql}");
         }
     })
     .await;

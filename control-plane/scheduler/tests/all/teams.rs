@@ -1,52 +1,52 @@
 //! Tests for groups that span several teams, and for handing an outage over to another team.
 
-use crate::replay::ApiScene;
+use crate::replay::ApiFixture;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
-const NOTHING: [&str; 0] = [];
+const NO_NOTIFICATIONS: [&str; 0] = [];
 
 #[tokio::test]
-async fn group_does_not_end_while_a_late_member_waits() {
+async fn group_stays_open_while_late_member_is_pending() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
+        let mut api = ApiFixture::new(store, 3).await;
         let never_flaps = json!({ "policy": { "flap": { "changes": 0 } } });
-        let first = [asked.failing("a", never_flaps).await, asked.failing("b", json!({})).await];
-        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened a"]);
-        let late = asked.failing("c", json!({})).await;
-        assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
-        asked.scene.see(&first, &[]).await;
-        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook widened c"]);
+        let initial_members = [api.add_failing_monitor("a", never_flaps).await, api.add_failing_monitor("b", json!({})).await];
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
+        let late = api.add_failing_monitor("c", json!({})).await;
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        api.env.see(&initial_members, &[]).await;
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook widened c"]);
 
-        asked.scene.see(&first[..1], &[0, 1, 2]).await;
-        assert_eq!(asked.after(TimeDelta::from_secs(61)).await.len(), 1);
-        let group = asked.scene.outbox().await.pop().unwrap().1.group.unwrap();
+        api.env.see(&initial_members[..1], &[0, 1, 2]).await;
+        assert_eq!(api.sent_after(TimeDelta::from_secs(61)).await.len(), 1);
+        let group = api.env.outbox().await.pop().unwrap().1.group.unwrap();
         assert_eq!(group.count, 3, "a monitor that fails again counts once");
-        asked.scene.see(&[first[0], late], &[]).await;
-        assert_eq!(asked.after(TimeDelta::from_secs(61)).await, ["hook resolved a"]);
+        api.env.see(&[initial_members[0], late], &[]).await;
+        assert_eq!(api.sent_after(TimeDelta::from_secs(61)).await, ["hook resolved a"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn team_of_a_late_member_is_notified_at_once_with_its_own_labels() {
+async fn late_member_notifies_own_team_immediately_with_own_labels() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        asked.scene.channel("search", false).await;
-        let (a, b) = (asked.failing("a", json!({})).await, asked.failing("b", json!({})).await);
-        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened a"]);
+        let mut api = ApiFixture::new(store, 3).await;
+        api.env.channel("search", false).await;
+        let (a, b) = (api.add_failing_monitor("a", json!({})).await, api.add_failing_monitor("b", json!({})).await);
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
 
         let late =
-            asked.failing("c", json!({ "notify": ["search"], "labels": { "team": "c" } })).await;
-        assert_eq!(asked.after(TimeDelta::ZERO).await, ["search opened c"]);
+            api.add_failing_monitor("c", json!({ "notify": ["search"], "labels": { "team": "c" } })).await;
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["search opened c"]);
 
-        asked.scene.see(&[late], &[]).await;
-        assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
-        asked.scene.see(&[a, b], &[]).await;
-        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook resolved a", "search resolved c"]);
-        for (channel, notice) in asked.scene.outbox().await {
+        api.env.see(&[late], &[]).await;
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
+        api.env.see(&[a, b], &[]).await;
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved a", "search resolved c"]);
+        for (channel, notice) in api.env.outbox().await {
             assert_eq!(notice.labels.contains_key("team"), channel == "search");
         }
     })
@@ -54,33 +54,33 @@ async fn team_of_a_late_member_is_notified_at_once_with_its_own_labels() {
 }
 
 #[tokio::test]
-async fn channel_gets_no_all_clear_while_its_last_member_only_narrows() {
+async fn member_dropping_below_quorum_sends_no_recovery() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        asked.scene.channel("search", false).await;
-        let (a, b) = (asked.failing("a", json!({})).await, asked.failing("b", json!({})).await);
-        asked.failing("c", json!({ "notify": ["search"] })).await;
-        assert_eq!(asked.after(TimeDelta::ZERO).await.len(), 2);
-        asked.scene.see(&[b], &[]).await;
-        assert_eq!(asked.after(TimeDelta::from_mins(2)).await, NOTHING);
+        let mut api = ApiFixture::new(store, 3).await;
+        api.env.channel("search", false).await;
+        let (a, b) = (api.add_failing_monitor("a", json!({})).await, api.add_failing_monitor("b", json!({})).await);
+        api.add_failing_monitor("c", json!({ "notify": ["search"] })).await;
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await.len(), 2);
+        api.env.see(&[b], &[]).await;
+        assert_eq!(api.sent_after(TimeDelta::from_mins(2)).await, NO_NOTIFICATIONS);
 
-        let mut tx = asked.scene.begin().await;
+        let mut tx = api.env.begin().await;
         let sql = "UPDATE incidents SET verdict = 'up', scope = 'local' WHERE subject_id = $1";
         tx.execute(sql, params![a.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
-        assert_eq!(asked.after(TimeDelta::ZERO).await, NOTHING);
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
     })
     .await;
 }
 
 #[tokio::test]
-async fn late_outage_stays_critical_beside_a_lead_that_has_narrowed() {
+async fn late_outage_stays_critical_when_lead_is_downgraded() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        let (a, _) = (asked.failing("a", json!({})).await, asked.failing("b", json!({})).await);
-        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened a"]);
+        let mut api = ApiFixture::new(store, 3).await;
+        let (a, _) = (api.add_failing_monitor("a", json!({})).await, api.add_failing_monitor("b", json!({})).await);
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
 
-        let mut tx = asked.scene.begin().await;
+        let mut tx = api.env.begin().await;
         let sql = "UPDATE incidents SET verdict = 'up', scope = 'local', severity = 'warning'
             WHERE subject_id = $1";
         tx.execute(sql, params![a.to_string()]).await.unwrap();
@@ -89,31 +89,31 @@ async fn late_outage_stays_critical_beside_a_lead_that_has_narrowed() {
             .unwrap();
         tx.commit().await.unwrap();
 
-        asked.failing("c", json!({})).await;
-        assert_eq!(asked.after(TimeDelta::from_mins(2)).await, ["hook widened c"]);
-        let (_, news) = asked.scene.outbox().await.pop().unwrap();
-        assert_eq!((news.verdict.as_str(), news.severity.as_str()), ("down", "critical"));
+        api.add_failing_monitor("c", json!({})).await;
+        assert_eq!(api.sent_after(TimeDelta::from_mins(2)).await, ["hook widened c"]);
+        let (_, update) = api.env.outbox().await.pop().unwrap();
+        assert_eq!((update.verdict.as_str(), update.severity.as_str()), ("down", "critical"));
     })
     .await;
 }
 
 #[tokio::test]
-async fn channel_that_takes_over_gets_the_outage_and_the_reminders() {
+async fn newly_routed_channel_receives_outage_and_reminders() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        asked.scene.channel("night", false).await;
-        let mut tx = asked.scene.begin().await;
+        let mut api = ApiFixture::new(store, 3).await;
+        api.env.channel("night", false).await;
+        let mut tx = api.env.begin().await;
         tx.execute("UPDATE channels SET remind_every = 60000", params![]).await.unwrap();
         tx.commit().await.unwrap();
-        let shop = asked.failing("shop", json!({})).await;
-        assert_eq!(asked.after(TimeDelta::ZERO).await, ["hook opened shop"]);
+        let shop = api.add_failing_monitor("shop", json!({})).await;
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
 
-        asked.post("routes", json!({ "name": "night", "channels": ["night"] })).await;
-        assert_eq!(asked.after(TimeDelta::ZERO).await, ["night opened shop"]);
-        assert_eq!(asked.after(TimeDelta::from_mins(1)).await, ["night reminder shop"]);
-        asked.scene.see(&[shop], &[]).await;
+        api.post("routes", json!({ "name": "night", "channels": ["night"] })).await;
+        assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["night opened shop"]);
+        assert_eq!(api.sent_after(TimeDelta::from_mins(1)).await, ["night reminder shop"]);
+        api.env.see(&[shop], &[]).await;
         assert_eq!(
-            asked.after(TimeDelta::ZERO).await,
+            api.sent_after(TimeDelta::ZERO).await,
             ["hook resolved shop", "night resolved shop"]
         );
     })
@@ -121,18 +121,18 @@ async fn channel_that_takes_over_gets_the_outage_and_the_reminders() {
 }
 
 #[tokio::test]
-async fn answers_of_unrelated_targets_do_not_blame_the_only_region() {
+async fn http_errors_from_unrelated_targets_are_not_grouped_by_region() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 1).await;
-        let mut all = Vec::new();
+        let mut api = ApiFixture::new(store, 1).await;
+        let mut ids = Vec::new();
         for name in ["a", "b", "c"] {
-            all.push(asked.scene.monitor(name, &format!("{name}.example"), json!({})).await);
+            ids.push(api.env.monitor(name, &format!("{name}.example"), json!({})).await);
         }
-        let mut tx = asked.scene.begin().await;
-        asked.scene.saw_fail(&mut tx, &all, &[0], "status").await;
+        let mut tx = api.env.begin().await;
+        api.env.saw_fail(&mut tx, &ids, &[0], "status").await;
         tx.commit().await.unwrap();
         assert_eq!(
-            asked.after(TimeDelta::from_mins(1)).await,
+            api.sent_after(TimeDelta::from_mins(1)).await,
             ["hook opened a", "hook opened b", "hook opened c"]
         );
     })

@@ -1,7 +1,7 @@
 //! Tests that the explanation for an unsent alert gives the reason for that alert, and not for an
 //! unrelated notification.
 
-use crate::replay::{ApiScene, at};
+use crate::replay::{ApiFixture, json_timestamp};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::ids::MonitorId;
@@ -12,14 +12,14 @@ use hyperverge_control_store::routes::{ROUTES, StoredRoute};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-impl ApiScene {
+impl ApiFixture {
     /// Routes single-region failures to a dedicated channel.
-    async fn quiet_route(&self) {
-        self.scene.channel("team", false).await;
-        let matches = RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() };
+    async fn add_local_route(&self) {
+        self.env.channel("team", false).await;
+        let matcher = RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() };
         let route = Route {
             name: "quiet".to_owned(),
-            matcher: matches,
+            matcher,
             channels: vec!["team".to_owned()],
             escalate: Vec::new(),
             hours: Vec::new(),
@@ -32,14 +32,14 @@ impl ApiScene {
             created_at: Timestamp::UNIX_EPOCH,
             updated_at: Timestamp::UNIX_EPOCH,
         };
-        let mut tx = self.scene.begin().await;
-        ROUTES.insert(&mut tx, self.scene.organisation(), &route).await.unwrap();
+        let mut tx = self.env.begin().await;
+        ROUTES.insert(&mut tx, self.env.organisation(), &route).await.unwrap();
         tx.commit().await.unwrap();
     }
 
     /// Postpones all pending notifications, as if they were waiting to be grouped.
-    async fn group_wait(&self) {
-        let mut tx = self.scene.begin().await;
+    async fn extend_group_wait(&self) {
+        let mut tx = self.env.begin().await;
         let now = tx.now().await.unwrap();
         let sql = "UPDATE page_intents SET due_at = $1 WHERE settled_at IS NULL";
         tx.execute(sql, params![now + TimeDelta::from_hours(1)]).await.unwrap();
@@ -47,67 +47,67 @@ impl ApiScene {
     }
 
     /// Returns the explanation of the monitor's current state, and its summary.
-    async fn now(&self, monitor: MonitorId) -> (Value, String) {
-        let reported = self.get(&format!("monitors/{monitor}/explain")).await;
-        let said = reported["summary"].as_str().unwrap().to_owned();
-        (reported, said)
+    async fn explain_monitor(&self, monitor: MonitorId) -> (Value, String) {
+        let explanation = self.get(&format!("monitors/{monitor}/explain")).await;
+        let summary = explanation["summary"].as_str().unwrap().to_owned();
+        (explanation, summary)
     }
 }
 
 #[tokio::test]
-async fn what_nobody_heard_quietly_is_not_why_the_page_waits() {
+async fn pending_alert_explanation_ignores_unsent_low_priority_notice() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        let shop = asked.scene.monitor("shop", "shop.example", json!({})).await;
-        asked.scene.see(&[shop], &[0]).await;
-        asked.settle().await;
-        asked.scene.see(&[shop], &[0, 1]).await;
-        asked.group_wait().await;
+        let mut api = ApiFixture::new(store, 3).await;
+        let shop = api.env.monitor("shop", "shop.example", json!({})).await;
+        api.env.see(&[shop], &[0]).await;
+        api.flush_notifications().await;
+        api.env.see(&[shop], &[0, 1]).await;
+        api.extend_group_wait().await;
 
-        let (_, said) = asked.now(shop).await;
-        let waits = "the notification waited: other incidents with the same cause may begin until";
-        assert!(said.contains(waits), "{said}");
-        let incident = asked.explain(asked.scene.incident("shop").await.id).await;
-        let said = incident["summary"].as_str().unwrap();
-        assert!(said.contains("nobody was notified (its notification waits)"), "{said}");
+        let (_, summary) = api.explain_monitor(shop).await;
+        let expected = "the notification waited: other incidents with the same cause may begin until";
+        assert!(summary.contains(expected), "{summary}");
+        let incident = api.explain(api.env.incident("shop").await.id).await;
+        let summary = incident["summary"].as_str().unwrap();
+        assert!(summary.contains("nobody was notified (its notification waits)"), "{summary}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn low_priority_notification_is_no_alert() {
+async fn low_priority_notification_does_not_count_as_alert() {
     on_both(async |store| {
-        let mut asked = ApiScene::new(store, 3).await;
-        asked.quiet_route().await;
-        let shop = asked.scene.monitor("shop", "shop.example", json!({})).await;
-        asked.scene.see(&[shop], &[0]).await;
-        asked.settle().await;
-        asked.scene.deliver().await;
-        let (reported, said) = asked.now(shop).await;
-        assert!(said.starts_with("Only a low-priority notification had been sent, at"), "{said}");
-        assert!(said.contains("shop was down in 1 of 3 regions, and its quorum is 2"), "{said}");
-        assert_eq!(reported["deliveries"][0]["quiet"], true);
+        let mut api = ApiFixture::new(store, 3).await;
+        api.add_local_route().await;
+        let shop = api.env.monitor("shop", "shop.example", json!({})).await;
+        api.env.see(&[shop], &[0]).await;
+        api.flush_notifications().await;
+        api.env.deliver().await;
+        let (explanation, summary) = api.explain_monitor(shop).await;
+        assert!(summary.starts_with("Only a low-priority notification had been sent, at"), "{summary}");
+        assert!(summary.contains("shop was down in 1 of 3 regions, and its quorum is 2"), "{summary}");
+        assert_eq!(explanation["deliveries"][0]["quiet"], true);
 
-        let mut tx = asked.scene.begin().await;
+        let mut tx = api.env.begin().await;
         let now = tx.now().await.unwrap();
         drop(tx);
-        let silence = json!({ "comment": "we know", "ends_at": at(now + TimeDelta::from_hours(1)),
+        let silence = json!({ "comment": "we know", "ends_at": json_timestamp(now + TimeDelta::from_hours(1)),
             "matchers": { "monitors": ["shop"] } });
-        asked.post("silences", silence).await;
-        asked.scene.see(&[shop], &[0, 1]).await;
-        let (_, due) = asked.now(shop).await;
-        assert!(due.starts_with("No notification yet: shop was down in 2 of 3 regions"), "{due}");
-        assert!(due.contains("the notification waited: it was due"), "{due}");
+        api.post("silences", silence).await;
+        api.env.see(&[shop], &[0, 1]).await;
+        let (_, due_summary) = api.explain_monitor(shop).await;
+        assert!(due_summary.starts_with("No notification yet: shop was down in 2 of 3 regions"), "{due_summary}");
+        assert!(due_summary.contains("the notification waited: it was due"), "{due_summary}");
 
-        asked.settle().await;
-        let (reported, held) = asked.now(shop).await;
-        assert!(held.contains("waited: suppressed by the silence we know"), "{held}");
-        assert_eq!(reported["intents"][0]["quiet"], false);
-        assert!(reported["intents"][0]["held"].as_str().unwrap().contains("we know"));
-        let incident = asked.explain(asked.scene.incident("shop").await.id).await;
-        let said = incident["summary"].as_str().unwrap();
-        let words = "nobody was notified (suppressed by";
-        assert!(said.contains(words), "{said}");
+        api.flush_notifications().await;
+        let (explanation, suppressed_summary) = api.explain_monitor(shop).await;
+        assert!(suppressed_summary.contains("waited: suppressed by the silence we know"), "{suppressed_summary}");
+        assert_eq!(explanation["intents"][0]["quiet"], false);
+        assert!(explanation["intents"][0]["held"].as_str().unwrap().contains("we know"));
+        let incident = api.explain(api.env.incident("shop").await.id).await;
+        let summary = incident["summary"].as_str().unwrap();
+        let expected = "nobody was notified (suppressed by";
+        assert!(summary.contains(expected), "{summary}");
     })
     .await;
 }

@@ -10,23 +10,23 @@ use hyperverge_test_servers::python::{SmtpServer, rest};
 use serde_json::json;
 
 #[tokio::test]
-async fn missed_days_are_mailed_once_and_failures_are_shown() {
+async fn missed_periods_are_emailed_once_and_failures_recorded() {
     on_both(async |store| {
         let (editor, mut server) = (Editor::new(store.clone()).await, SmtpServer::start().await);
         let mut settings = Settings::clone(&editor.app.shared.settings());
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
         editor.app.shared.set_settings(settings);
 
-        let mut file = json!([{ "kind": "ReportSchedule", "name": "daily", "every": "Daily", "to": "later@example.com, ann@example.com" }]);
-        editor.apply(file.clone()).await;
+        let mut manifest = json!([{ "kind": "ReportSchedule", "name": "daily", "every": "Daily", "to": "later@example.com, ann@example.com" }]);
+        editor.apply(manifest.clone()).await;
         let mut tx = store.begin().await.unwrap();
         tx.execute("UPDATE report_schedules SET due_at = due_at - $1", params![48 * HOUR_MS]).await.unwrap();
         tx.commit().await.unwrap();
-        file[0]["title"] = json!("<b>Shop");
-        editor.apply(file).await;
+        manifest[0]["title"] = json!("<b>Shop");
+        editor.apply(manifest).await;
 
         for _ in 0..2 {
-            report_mails::round(&editor.app.shared).await.unwrap();
+            report_mails::run_once(&editor.app.shared).await.unwrap();
         }
         let (first, second) = (server.next().await, server.next().await);
         assert_ne!(first.headers["subject"], second.headers["subject"]);
@@ -36,9 +36,9 @@ async fn missed_days_are_mailed_once_and_failures_are_shown() {
         assert!(first.attachments[1].as_str().unwrap().starts_with("monitor,title,"), "{first:?}");
         assert_eq!(rest(server).await, "");
 
-        let mails = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"].take();
-        assert!(mails[0]["failure"].as_str().unwrap().contains("451") && mails[0]["next_at"].is_string(), "{mails}");
-        assert!(mails[1]["sent_at"].is_string() && mails[1]["next_at"].is_null(), "{mails}");
+        let emails = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"].take();
+        assert!(emails[0]["failure"].as_str().unwrap().contains("451") && emails[0]["next_at"].is_string(), "{emails}");
+        assert!(emails[1]["sent_at"].is_string() && emails[1]["next_at"].is_null(), "{emails}");
         editor.apply(json!([{ "kind": "Objective", "name": "up", "labels": { "a": "b" }, "target": 99 }])).await;
 assert_eq!(editor.get("/api/v1/report-schedules").await["items"], json!([]));
     })
@@ -46,7 +46,7 @@ assert_eq!(editor.get("/api/v1/report-schedules").await["items"], json!([]));
 }
 
 #[tokio::test]
-async fn mail_waits_until_the_record_of_its_period_is_complete() {
+async fn report_email_waits_for_complete_history() {
     on_both(async |store| {
         let (editor, mut server) = (Editor::new(store.clone()).await, SmtpServer::start().await);
         let mut settings = Settings::clone(&editor.app.shared.settings());
@@ -69,11 +69,11 @@ async fn mail_waits_until_the_record_of_its_period_is_complete() {
         record::mark_all_outdated(&mut tx, now - 72 * HOUR_MS, now).await.unwrap();
         tx.commit().await.unwrap();
 
-        report_mails::round(&editor.app.shared).await.unwrap();
-        let mail = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"][0].take();
+        report_mails::run_once(&editor.app.shared).await.unwrap();
+        let email = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"][0].take();
         assert!(
-            mail["next_at"].is_string() && mail["sent_at"].is_null() && mail["failure"].is_null(),
-            "{mail}"
+            email["next_at"].is_string() && email["sent_at"].is_null() && email["failure"].is_null(),
+            "{email}"
         );
 
         let mut tx = store.begin().await.unwrap();
@@ -81,7 +81,7 @@ async fn mail_waits_until_the_record_of_its_period_is_complete() {
             tx.execute(sql, params![]).await.unwrap();
         }
         tx.commit().await.unwrap();
-        report_mails::round(&editor.app.shared).await.unwrap();
+        report_mails::run_once(&editor.app.shared).await.unwrap();
         assert!(server.next().await.text.contains("Average uptime: no data"));
     })
     .await;

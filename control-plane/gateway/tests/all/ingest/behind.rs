@@ -72,7 +72,7 @@ async fn correlator_keeps_lease_while_paused() {
             let expired =
                 leases::acquire(&mut tx, organisation, "correlator", holder, TimeDelta::ZERO).await;
             let expired = expired.unwrap().unwrap();
-            let pause = pause::reserve(&mut tx, &expired, Duration::from_secs(6)).await.unwrap();
+            let pause = pause::reserve_pause(&mut tx, &expired, Duration::from_secs(6)).await.unwrap();
             assert_eq!(pause, Duration::from_secs(seconds));
 
             let sql = "SELECT fence FROM leases WHERE holder = $1 AND held_until > $2";

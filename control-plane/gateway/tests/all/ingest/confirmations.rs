@@ -291,10 +291,10 @@ async fn confirmation_ends_on_expiry_or_monitor_disable() {
         assert_eq!(load_rounds(&fleet, shop).await[0].outcome.as_deref(), Some("ended"));
 
         trigger_confirmation(&mut fleet, other).await;
-        tasks::confirmations::round(&fleet.shared).await.unwrap();
+        tasks::confirmations::run_once(&fleet.shared).await.unwrap();
         assert!(load_rounds(&fleet, other).await[0].settled_at.is_none());
         fleet.execute("UPDATE bursts SET expires_at = asked_at").await;
-        tasks::confirmations::round(&fleet.shared).await.unwrap();
+        tasks::confirmations::run_once(&fleet.shared).await.unwrap();
         assert_eq!(load_rounds(&fleet, other).await[0].outcome.as_deref(), Some("expired"));
 
         // Once the round is old and the failure streak has ended, a new failure starts another

@@ -48,7 +48,7 @@ async fn report_from_all(
 /// Recalculates all invalidated history without the usual delay.
 pub(super) async fn recalculate_history(fleet: &Fleet) {
     fleet.execute("UPDATE outdated_records SET due_at = 0, marked_at = marked_at - 20000").await;
-    assert!(tasks::record::round(&fleet.shared, ProcessId::max()).await.unwrap());
+    assert!(tasks::record::run_once(&fleet.shared, ProcessId::max()).await.unwrap());
 }
 
 /// Returns how long the monitor spent in each verdict during the first 90 seconds.
@@ -343,7 +343,7 @@ async fn upgrade_corrects_history_without_notifying() {
         fleet.execute(SET_REVISION_TIME).await;
 
         recalculate_history(&fleet).await;
-        while tasks::record::round(&fleet.shared, ProcessId::max()).await.unwrap() {}
+        while tasks::record::run_once(&fleet.shared, ProcessId::max()).await.unwrap() {}
         assert_eq!(time_by_verdict(&fleet, monitor).await.down, TimeDelta::from_secs(30));
         assert_eq!(pending_notifications(&fleet).await, []);
     })

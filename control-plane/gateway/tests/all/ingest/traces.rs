@@ -3,7 +3,7 @@
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_core::ids::TraceId;
 use hyperverge_control_core::trace::NetworkPath;
-use hyperverge_control_scheduler::traces::{Examined, round};
+use hyperverge_control_scheduler::traces::{LastExamined, run_once};
 use hyperverge_control_store::traces;
 use hyperverge_protocol::wire::{Outcome, ResultRow};
 use hyperverge_test_servers::back_ends::on_both;
@@ -31,7 +31,7 @@ async fn traces_are_shared_per_address_and_skip_old_agents() {
 
         // Run twice with fresh state, as two schedulers would.
         for _ in 0..2 {
-            round(&fleet.shared, &mut Examined::new()).await.unwrap();
+            run_once(&fleet.shared, &mut LastExamined::new()).await.unwrap();
         }
         assert_eq!((fleet.count(COUNT_TRACES).await, fleet.count(COUNT_INCIDENT_LINKS).await), (3, 6));
 

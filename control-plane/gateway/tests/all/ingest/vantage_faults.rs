@@ -9,7 +9,7 @@ use hyperverge_control_core::history::{Replay, ReplayPolicy};
 use hyperverge_control_core::ids::{MonitorId, ProcessId};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_scheduler::correlator::{Correlator, round};
+use hyperverge_control_scheduler::correlator::{Correlator, run_once};
 use hyperverge_control_services::backtest::backtest;
 use hyperverge_control_store::history::{self, LoadOptions};
 use hyperverge_control_store::{monitors, params, states};
@@ -107,7 +107,7 @@ impl FaultyRegionFixture {
     async fn correlate(&mut self) {
         // Use a fresh correlator, so that it compares the agents on every call.
         let mut correlator = Correlator::new(self.lease_holder);
-        round(&self.fleet.shared, &mut correlator).await.unwrap();
+        run_once(&self.fleet.shared, &mut correlator).await.unwrap();
         self.take_snapshot().await;
     }
 

@@ -31,7 +31,7 @@ async fn request_confirmation(gateway: &TestGateway, agents: &[&FakeAgent]) -> C
     confirmations::start_round(&mut tx, gateway.organisation, &confirmation, &regions).await.unwrap();
     tx.commit().await.unwrap();
 
-    tasks::confirmations::round(&gateway.shared).await.unwrap();
+    tasks::confirmations::run_once(&gateway.shared).await.unwrap();
     id
 }
 

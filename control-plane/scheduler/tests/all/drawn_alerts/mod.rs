@@ -11,26 +11,26 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 use world::World;
 
-const STORIES: u64 = 4;
+const DEFAULT_CASES: u64 = 4;
 /// Number of times that each case waits for alerts to settle and verifies them.
-const RESTS: usize = 3;
-const CHANGES: usize = 12;
+const CHECKPOINTS: usize = 3;
+const CHANGES_PER_CHECKPOINT: usize = 12;
 
 #[tokio::test]
-async fn each_receiver_holds_what_is_wanted_and_gets_only_differences() {
-    let stories = std::env::var("PROPTEST_CASES")
-        .map_or(STORIES, |cases| cases.parse::<u64>().unwrap().min(200));
-    for seed in 0..stories {
+async fn receivers_converge_on_desired_alerts_without_redundant_messages() {
+    let case_count = std::env::var("PROPTEST_CASES")
+        .map_or(DEFAULT_CASES, |cases| cases.parse::<u64>().unwrap().min(200));
+    for seed in 0..case_count {
         on_both(async |store| {
-            let (mut world, mut random) =
+            let (mut world, mut rng) =
                 (World::new(store, seed).await, StdRng::seed_from_u64(seed));
-            for _ in 0..RESTS {
-                for _ in 0..CHANGES {
-                    world.change(&mut random).await;
+            for _ in 0..CHECKPOINTS {
+                for _ in 0..CHANGES_PER_CHECKPOINT {
+                    world.apply_random_change(&mut rng).await;
                 }
-                world.rest().await;
+                world.settle_and_verify().await;
             }
-            world.recover().await;
+            world.recover_and_verify().await;
         })
         .await;
     }

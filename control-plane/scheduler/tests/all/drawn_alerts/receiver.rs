@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Default)]
 pub(super) struct Alert {
-    pub(super) names: BTreeSet<String>,
+    pub(super) monitor_names: BTreeSet<String>,
     pub(super) is_critical: bool,
 }
 
@@ -16,7 +16,7 @@ pub(super) struct Alerts(pub(super) BTreeMap<(String, IncidentId), Alert>);
 
 impl Alerts {
     /// Applies a notice, and returns `true` if it gave the receiver new information.
-    pub(super) fn take(&mut self, channel: &str, notice: &Notice) -> bool {
+    pub(super) fn apply(&mut self, channel: &str, notice: &Notice) -> bool {
         let key = (channel.to_owned(), notice.incident_id);
         let is_open = self.0.contains_key(&key);
         if notice.kind == NoticeKind::Resolved {
@@ -24,44 +24,44 @@ impl Alerts {
         }
 
         let (alert, is_critical) = (self.0.entry(key).or_default(), notice.severity == "critical");
-        let has_news = notice.group.as_ref().map_or(0, |group| group.new_member_count) > 0;
-        let is_raised = is_critical && !alert.is_critical;
-        alert.names.extend(
+        let has_new_members = notice.group.as_ref().map_or(0, |group| group.new_member_count) > 0;
+        let became_critical = is_critical && !alert.is_critical;
+        alert.monitor_names.extend(
             notice
                 .group
                 .iter()
-                .flat_map(|it| it.members.clone())
+                .flat_map(|group| group.members.clone())
                 .chain([notice.subject.name.clone()]),
         );
         alert.is_critical |= is_critical;
 
         match notice.kind {
             NoticeKind::Opened => !is_open,
-            _ => is_open && (has_news || is_raised),
+            _ => is_open && (has_new_members || became_critical),
         }
     }
 }
 
 /// Returns `true` if the notice's monitor names and counts match the monitors that are `down`.
-pub(super) fn is_true(notice: &Notice, down: &BTreeSet<String>) -> bool {
-    let is_end = notice.kind == NoticeKind::Resolved;
+pub(super) fn is_accurate(notice: &Notice, down: &BTreeSet<String>) -> bool {
+    let is_resolution = notice.kind == NoticeKind::Resolved;
     let Some(group) = &notice.group else {
-        return if is_end {
+        return if is_resolution {
             notice.resolved_at.is_some()
         } else {
             down.contains(&notice.subject.name)
         };
     };
 
-    let failing: Vec<_> = group.details.iter().filter(|it| it.resolved_at.is_none()).collect();
-    let counted = match group.title.split(' ').next().and_then(|word| word.parse().ok()) {
+    let failing: Vec<_> = group.details.iter().filter(|member| member.resolved_at.is_none()).collect();
+    let is_count_valid = match group.title.split(' ').next().and_then(|word| word.parse().ok()) {
         // Monitors that a parent suppresses are listed, but not counted.
-        Some(count) if !is_end => (1..=failing.len()).contains(&count),
+        Some(count) if !is_resolution => (1..=failing.len()).contains(&count),
         _ => true,
     };
-    counted
-        && failing.iter().all(|it| down.contains(&it.name))
-        && (is_end || down.contains(&notice.subject.name))
-        && failing.is_empty() == is_end
+    is_count_valid
+        && failing.iter().all(|member| down.contains(&member.name))
+        && (is_resolution || down.contains(&notice.subject.name))
+        && failing.is_empty() == is_resolution
         && (group.count, group.failing_count) == (group.details.len(), Some(failing.len()))
 }

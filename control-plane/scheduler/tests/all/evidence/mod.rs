@@ -9,76 +9,76 @@ use hyperverge_test_fixtures::checked::Checked;
 use hyperverge_test_fixtures::editor::HOUR_MS;
 use hyperverge_test_servers::back_ends::on_both;
 use subjects::Subject;
-use ways::Way;
+use ways::DataLoss;
 
-const NOWHERE: [String; 0] = [];
+const NO_VIEWS: [String; 0] = [];
 
-async fn never_turns_green(subject: Subject) {
-    for way in Way::ALL {
+async fn assert_never_shown_healthy(subject: Subject) {
+    for loss in DataLoss::ALL {
         on_both(async |store| {
-            let mut checked = Checked::new(store).await;
-            let monitor = subject.fail(&mut checked).await;
-            let incident = checked.scene.incidents().await.pop().expect("an incident");
+            let mut env = Checked::new(store).await;
+            let monitor = subject.trigger_failure(&mut env).await;
+            let incident = env.scene.incidents().await.pop().expect("an incident");
             assert!(incident.paged || incident.stays_warning, "{subject:?}: {incident:?}");
 
-            places::publish(&checked, subject.monitor()).await;
-            way.lose_sight(&mut checked, subject, monitor).await;
-            let green = places::green(&mut checked, subject, way, monitor).await;
-            assert_eq!(green, NOWHERE, "{subject:?} after {way:?}");
+            places::publish(&env, subject.monitor_name()).await;
+            loss.apply(&mut env, subject, monitor).await;
+            let healthy_views = places::showing_healthy(&mut env, subject, loss, monitor).await;
+            assert_eq!(healthy_views, NO_VIEWS, "{subject:?} after {loss:?}");
 
-            let end = checked.get(&format!("incidents/{}", incident.id)).await["end"].take();
-            let must_stay_open = !way.stops_watching() && subject != Subject::Slowdown;
-            assert!(!must_stay_open || end.is_null(), "{subject:?} after {way:?}: {end}");
+            let resolution = env.get(&format!("incidents/{}", incident.id)).await["end"].take();
+            let must_stay_open = !loss.stops_monitoring() && subject != Subject::Slowdown;
+            assert!(!must_stay_open || resolution.is_null(), "{subject:?} after {loss:?}: {resolution}");
         })
         .await;
     }
 }
 
 #[tokio::test]
-async fn outage_never_turns_green() {
-    never_turns_green(Subject::Outage).await;
+async fn outage_does_not_recover_without_data() {
+    assert_never_shown_healthy(Subject::Outage).await;
 }
 
 #[tokio::test]
-async fn failure_rate_never_turns_green() {
-    never_turns_green(Subject::Rate).await;
+async fn failure_rate_does_not_recover_without_data() {
+    assert_never_shown_healthy(Subject::FailureRate).await;
 }
 
 #[tokio::test]
-async fn job_never_turns_green() {
-    never_turns_green(Subject::Job).await;
+async fn heartbeat_monitor_does_not_recover_without_data() {
+    assert_never_shown_healthy(Subject::Job).await;
 }
 
 #[tokio::test]
-async fn objective_never_turns_green() {
-    never_turns_green(Subject::Objective).await;
+async fn objective_does_not_recover_without_data() {
+    assert_never_shown_healthy(Subject::Objective).await;
 }
 
 #[tokio::test]
-async fn slowdown_never_turns_green() {
-    never_turns_green(Subject::Slowdown).await;
+async fn slowdown_does_not_recover_without_data() {
+    assert_never_shown_healthy(Subject::Slowdown).await;
 }
 
 #[tokio::test]
-async fn certificate_never_turns_green() {
-    never_turns_green(Subject::Certificate).await;
+async fn certificate_warning_does_not_recover_without_data() {
+    assert_never_shown_healthy(Subject::Certificate).await;
 }
 
 #[tokio::test]
-async fn healthy_monitor_is_green_only_while_results_arrive() {
-    for (is_absent, places) in [(false, 5), (true, 0)] {
+async fn monitor_is_shown_healthy_only_while_results_arrive() {
+    for (has_downtime, expected_count) in [(false, 5), (true, 0)] {
         on_both(async |store| {
-            let mut checked = Checked::new(store).await;
-            let (monitor, way) = (checked.monitors[0], Way::OwnAbsence);
+            let mut env = Checked::new(store).await;
+            let (monitor, loss) = (env.monitors[0], DataLoss::ControlPlaneDowntime);
             for index in 0..2 {
-                checked.record(index, &[(checked.now().await - 8 * HOUR_MS, "up")]).await;
+                env.record(index, &[(env.now().await - 8 * HOUR_MS, "up")]).await;
             }
-            places::publish(&checked, "cart").await;
-            if is_absent {
-                way.lose_sight(&mut checked, Subject::Outage, monitor).await;
+            places::publish(&env, "cart").await;
+            if has_downtime {
+                loss.apply(&mut env, Subject::Outage, monitor).await;
             }
-            let green = places::green(&mut checked, Subject::Outage, way, monitor).await;
-            assert_eq!(green.len(), places, "{green:?}");
+            let healthy_views = places::showing_healthy(&mut env, Subject::Outage, loss, monitor).await;
+            assert_eq!(healthy_views.len(), expected_count, "{healthy_views:?}");
         })
         .await;
     }

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Subject {
     Outage,
-    Rate,
+    FailureRate,
     Job,
     Objective,
     Slowdown,
@@ -25,53 +25,53 @@ pub(super) enum Subject {
 
 impl Subject {
     /// Returns the name of the monitor that causes the failure.
-    pub(super) fn monitor(self) -> &'static str {
+    pub(super) fn monitor_name(self) -> &'static str {
         if self == Self::Job { "backup" } else { "cart" }
     }
 
     /// Triggers the failure and its notification, leaving `login` healthy. Returns the failing
     /// monitor's ID.
-    pub(super) async fn fail(self, checked: &mut Checked) -> MonitorId {
-        let (now, mut monitor) = (checked.now().await, checked.monitors[0]);
+    pub(super) async fn trigger_failure(self, env: &mut Checked) -> MonitorId {
+        let (now, mut monitor) = (env.now().await, env.monitors[0]);
         for index in 0..2 {
-            checked.record(index, &[(now - 8 * HOUR_MS, "up")]).await;
+            env.record(index, &[(now - 8 * HOUR_MS, "up")]).await;
         }
 
         match self {
-            Self::Outage => checked.scene.see(&[monitor], &[0, 1, 2]).await,
-            Self::Rate => fail_a_third(checked, now).await,
-            Self::Job => monitor = miss_a_report(checked).await,
-            Self::Objective => burn(checked, now).await,
+            Self::Outage => env.scene.see(&[monitor], &[0, 1, 2]).await,
+            Self::FailureRate => fail_every_third_check(env, now).await,
+            Self::Job => monitor = miss_heartbeat(env).await,
+            Self::Objective => burn_error_budget(env, now).await,
             Self::Slowdown => {
                 let matches = serde_json::from_value(json!({ "subject": ["latency"] })).unwrap();
-                checked.scene.route("latency", matches).await;
-                checked.slow(6, &[0], &[0]).await;
+                env.scene.route("latency", matches).await;
+                env.slow(6, &[0], &[0]).await;
             }
-            Self::Certificate => expire(checked, now).await,
+            Self::Certificate => serve_expiring_certificate(env, now).await,
         }
 
-        checked.scene.began_earlier().await;
-        checked.judge().await;
-        if matches!(self, Self::Outage | Self::Rate) {
+        env.scene.began_earlier().await;
+        env.judge().await;
+        if matches!(self, Self::Outage | Self::FailureRate) {
             let verdict = if self == Self::Outage { "down" } else { "degraded" };
-            checked.record(0, &[(now - 8 * HOUR_MS, "up"), (now - HOUR_MS, verdict)]).await;
-            checked.scene.time_passes(HOUR_MS).await;
+            env.record(0, &[(now - 8 * HOUR_MS, "up"), (now - HOUR_MS, verdict)]).await;
+            env.scene.time_passes(HOUR_MS).await;
         }
         monitor
     }
 }
 
-async fn fail_a_third(checked: &Checked, now: Timestamp) {
-    let (monitor, organisation) = (checked.monitors[0], checked.scene.organisation());
-    let mut tx = checked.scene.begin().await;
+async fn fail_every_third_check(env: &Checked, now: Timestamp) {
+    let (monitor, organisation) = (env.monitors[0], env.scene.organisation());
+    let mut tx = env.scene.begin().await;
     let (.., spec) = states::load_specs(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
-    let regions = [0, 1, 2].map(|index| checked.scene.seat(index).0);
+    let regions = [0, 1, 2].map(|index| env.scene.seat(index).0);
     let (rule, mut recent) =
         (FailureRateRule::new(&spec, &regions.map(Some)).unwrap(), RecentChecks::default());
 
     for slot in 0..60 {
-        for (region, turn) in regions.into_iter().zip(slot..) {
-            let outcome = if turn % 3 == 0 { Outcome::Fail } else { Outcome::Ok };
+        for (region, index) in regions.into_iter().zip(slot..) {
+            let outcome = if index % 3 == 0 { Outcome::Fail } else { Outcome::Ok };
             let started_at = now - TimeDelta::from_mins(60 - slot);
             let check = CheckReport {
                 slot,
@@ -89,18 +89,18 @@ async fn fail_a_third(checked: &Checked, now: Timestamp) {
     states::save_evaluation_hints(&mut tx, organisation, &[states::EvaluationHints::with_recent(monitor, recent)])
         .await
         .unwrap();
-    checked.scene.saw(&mut tx, &[monitor], &[]).await;
+    env.scene.saw(&mut tx, &[monitor], &[]).await;
     tx.commit().await.unwrap();
 }
 
-async fn miss_a_report(checked: &Checked) -> MonitorId {
+async fn miss_heartbeat(env: &Checked) -> MonitorId {
     let job =
         json!({ "name": "backup", "kind": "heartbeat", "target": "a backup", "interval": "10m" });
-    let made: Value = serde_json::from_str(&checked.call("POST monitors", job, 201).await).unwrap();
+    let created: Value = serde_json::from_str(&env.call("POST monitors", job, 201).await).unwrap();
     let (id, organisation) =
-        (made["id"].as_str().unwrap().parse().unwrap(), checked.scene.organisation());
+        (created["id"].as_str().unwrap().parse().unwrap(), env.scene.organisation());
 
-    let mut tx = checked.scene.begin().await;
+    let mut tx = env.scene.begin().await;
     let now = tx.now().await.unwrap();
     tx.execute("UPDATE heartbeats SET ended_at = $1", params![now - HOUR_MS / 2]).await.unwrap();
     let locked = states::lock(&mut tx, organisation, vec![id]).await.unwrap();
@@ -110,28 +110,28 @@ async fn miss_a_report(checked: &Checked) -> MonitorId {
 }
 
 /// Burns a latency SLO's error budget by making `cart` slow both seven hours ago and now.
-async fn burn(checked: &mut Checked, now: Timestamp) {
+async fn burn_error_budget(env: &mut Checked, now: Timestamp) {
     let objective =
         json!({ "name": "fast", "monitors": ["cart", "login"], "target": 99.9, "latency": "1s" });
-    checked.call("POST objectives", objective, 201).await;
+    env.call("POST objectives", objective, 201).await;
     for end in [now - 7 * HOUR_MS, now] {
-        checked.next_at = end - 20 * STEP_MS;
-        checked.slow(20, &[0], &[0, 1, 2]).await;
+        env.next_at = end - 20 * STEP_MS;
+        env.slow(20, &[0], &[0, 1, 2]).await;
     }
 }
 
-async fn expire(checked: &mut Checked, now: Timestamp) {
-    let soon = |monitor, _, row: &mut NewResult| {
+async fn serve_expiring_certificate(env: &mut Checked, now: Timestamp) {
+    let expire_soon = |monitor, _, row: &mut NewResult| {
         row.certificate_expires_s =
             row.certificate_expires_s.filter(|_| monitor != 0).or(Some(now.as_secs() + 86_400));
     };
-    checked.check(3, soon).await;
+    env.check(3, expire_soon).await;
 
     let sql = "INSERT INTO expiring_certificates (organisation_id, monitor_id) VALUES ($1, $2)";
-    checked
+    env
         .scene
         .fixture
-        .run(sql, params![checked.scene.organisation(), checked.monitors[0]])
+        .run(sql, params![env.scene.organisation(), env.monitors[0]])
         .await;
-    certificates::round(&checked.scene.fixture.shared, &mut Default::default()).await.unwrap();
+    certificates::run_once(&env.scene.fixture.shared, &mut Default::default()).await.unwrap();
 }

@@ -12,47 +12,47 @@ use hyperverge_test_fixtures::editor::{HOUR_MS, time};
 use serde_json::json;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum DataLoss {
     Edit,
     Pause,
     PauseAndResume,
     Silence,
     Maintenance,
-    LostAgent,
+    AgentOffline,
     RemovedRegions,
     NewRegion,
-    OwnAbsence,
+    ControlPlaneDowntime,
 }
 
-impl Way {
+impl DataLoss {
     pub(super) const ALL: [Self; 9] = [
         Self::Edit,
         Self::Pause,
         Self::PauseAndResume,
         Self::Silence,
         Self::Maintenance,
-        Self::LostAgent,
+        Self::AgentOffline,
         Self::RemovedRegions,
         Self::NewRegion,
-        Self::OwnAbsence,
+        Self::ControlPlaneDowntime,
     ];
 
     /// Returns `true` if a user has deliberately stopped monitoring the failure.
-    pub(super) fn stops_watching(self) -> bool {
+    pub(super) fn stops_monitoring(self) -> bool {
         matches!(self, Self::Pause | Self::PauseAndResume | Self::RemovedRegions)
     }
 
-    pub(super) async fn lose_sight(
+    pub(super) async fn apply(
         self,
-        checked: &mut Checked,
+        env: &mut Checked,
         subject: Subject,
         monitor: MonitorId,
     ) {
-        let (patch, now) = (format!("PATCH monitors/{monitor}"), checked.now().await);
-        let edit = async |change| drop(checked.call(&patch, change, 200).await);
-        let (fixture, scene) = (&checked.scene.fixture, &checked.scene);
+        let (patch, now) = (format!("PATCH monitors/{monitor}"), env.now().await);
+        let edit = async |change| drop(env.call(&patch, change, 200).await);
+        let (fixture, harness) = (&env.scene.fixture, &env.scene);
         let (matchers, ends_at) =
-            (json!({ "monitors": [subject.monitor()] }), time(now + 24 * HOUR_MS));
+            (json!({ "monitors": [subject.monitor_name()] }), time(now + 24 * HOUR_MS));
 
         match self {
             Self::Edit => edit(json!({ "interval": "1h" })).await,
@@ -66,7 +66,7 @@ impl Way {
                     Self::Silence => ("POST silences", "comment"),
                     _ => ("POST maintenance-windows", "name"),
                 };
-                checked
+                env
                     .call(
                         request,
                         json!({ field: "work", "matchers": matchers, "ends_at": ends_at }),
@@ -74,16 +74,16 @@ impl Way {
                     )
                     .await;
                 // Advance past the short window of every burn rate rule.
-                scene.time_passes(13 * HOUR_MS / 2).await;
+                harness.time_passes(13 * HOUR_MS / 2).await;
             }
-            Self::LostAgent => {
+            Self::AgentOffline => {
                 let sql = "UPDATE assignments SET ended_at = $2, last_slot = first_slot WHERE monitor_id = $1";
                 fixture.run(sql, params![monitor, now]).await;
             }
             Self::RemovedRegions | Self::NewRegion => {
-                let mut tx = scene.begin().await;
+                let mut tx = harness.begin().await;
                 for name in ["far", "farther", "farthest"] {
-                    regions::insert(&mut tx, scene.organisation(), clock::new_id(), name, now)
+                    regions::insert(&mut tx, harness.organisation(), clock::new_id(), name, now)
                         .await
                         .unwrap();
                 }
@@ -92,7 +92,7 @@ impl Way {
                     edit(json!({ "regions": ["far"] })).await;
                 }
             }
-            Self::OwnAbsence => {
+            Self::ControlPlaneDowntime => {
                 fixture
                     .run("UPDATE agents SET complete_through = $1", params![now - HOUR_MS])
                     .await;
@@ -101,13 +101,13 @@ impl Way {
             }
         }
 
-        let mut tx = scene.begin().await;
+        let mut tx = harness.begin().await;
         let now = tx.now().await.unwrap();
-        evaluation::evaluate(&mut tx, scene.organisation(), vec![monitor], TimeDelta::ZERO, now)
+        evaluation::evaluate(&mut tx, harness.organisation(), vec![monitor], TimeDelta::ZERO, now)
             .await
             .unwrap();
         tx.commit().await.unwrap();
-        certificates::round(&fixture.shared, &mut Default::default()).await.unwrap();
-        latency::round(&fixture.shared).await.unwrap();
+        certificates::run_once(&fixture.shared, &mut Default::default()).await.unwrap();
+        latency::run_once(&fixture.shared).await.unwrap();
     }
 }
