@@ -22,7 +22,7 @@ pub const DATABASE_WAIT: (Duration, Duration) =
     (Duration::from_millis(250), Duration::from_secs(5));
 /// Maximum number of bytes drained from a rejected request's body so that the client can read the
 /// response.
-pub const BODY_REST_BYTES: usize = 2 * APPLY_BYTES as usize;
+pub const BODY_REST_BYTES: usize = 2 * MAX_APPLY_BYTES as usize;
 /// Timeout for draining a rejected request's body.
 pub const BODY_REST: Duration = Duration::from_secs(15);
 /// Maximum number of concurrent connections to the TCP listener.

@@ -2,7 +2,7 @@
 
 use super::read::Resource;
 use crate::print;
-use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyResult, Word};
+use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyResult, OpenEnum};
 use serde_json::Value;
 use std::io::IsTerminal;
 
@@ -89,7 +89,7 @@ fn count(result: &ApplyResult, action: ApplyAction) -> usize {
 
 /// Summarises the changes, for example as `2 created, 1 changed`.
 pub(super) fn counted(result: &ApplyResult) -> String {
-    let counts = ACTIONS.iter().map(|(action, _, _)| (count(result, *action), Word::Known(action)));
+    let counts = ACTIONS.iter().map(|(action, _, _)| (count(result, *action), OpenEnum::Known(action)));
     counts
         .filter(|(count, _)| *count > 0)
         .map(|(count, action)| format!("{count} {action}"))

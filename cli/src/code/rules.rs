@@ -4,7 +4,7 @@ use super::kind::{Kind, rename_field};
 use super::read::Resource;
 use crate::print;
 use hyperverge_api_types::{
-    NewChannel, NewMaintenanceWindow, NewNamedSecret, StatusPageGroup, StatusPagePart,
+    NewChannel, NewMaintenanceWindow, NewNamedSecret, StatusPageGroup, StatusPageComponent,
 };
 use hyperverge_control_core::notification::escalation::validate_reminder_interval;
 use hyperverge_control_core::notification::repeat::Recurrence;
@@ -49,7 +49,7 @@ pub(super) struct NewStatusPage {
     #[serde(default)]
     remove_password: bool,
     #[serde(default)]
-    parts: Vec<StatusPagePart>,
+    parts: Vec<StatusPageComponent>,
     #[serde(default)]
     groups: Vec<StatusPageGroup>,
     logo: Option<String>,

@@ -23,7 +23,7 @@ impl Command {
         match self {
             Self::List(output) => {
                 let items = Pages::of(&client, "sources").raw().await?;
-                output.print(&json!(Page::whole(items)), table)
+                output.print(&json!(Page::unpaginated(items)), table)
             }
             Self::Rename { from, to } => {
                 let rename = SourceRename { from, to };

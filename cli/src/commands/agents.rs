@@ -6,7 +6,7 @@ use crate::print::{self, optional, row};
 use crate::session::{Output, client, typed, with_query};
 use anyhow::Result;
 use clap::Subcommand;
-use hyperverge_api_types::{Agent, AgentState, AgentVersion, AgentVersions, Page, SomeMonitors};
+use hyperverge_api_types::{Agent, AgentState, AgentVersion, AgentVersions, Page, MonitorSample};
 use serde_json::Value;
 
 impl Resource for Agent {
@@ -108,7 +108,7 @@ async fn versions(output: Output) -> Result<()> {
     Ok(())
 }
 
-fn some(SomeMonitors { count, monitors }: &SomeMonitors) -> String {
+fn some(MonitorSample { count, monitors }: &MonitorSample) -> String {
     match count - monitors.len() {
         0 => monitors.join(", "),
         more => format!("{} and {more} more", monitors.join(", ")),

@@ -5,7 +5,7 @@ use crate::clock;
 use crate::print::{self, optional, row};
 use crate::session::{Output, client, with_query};
 use anyhow::Result;
-use hyperverge_api_types::{MonitorComparison, RegionDifference, RegionFigures, Timestamp};
+use hyperverge_api_types::{MonitorComparison, RegionDifference, RegionStats, Timestamp};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_core::time_text::{format_elapsed, format_utc};
 use hyperverge_protocol::duration::Span;
@@ -73,7 +73,7 @@ fn time(text: String) -> String {
     Timestamp(clock::now().0.saturating_sub_unsigned(ago.as_millis()).max(0)).to_string()
 }
 
-fn cells(monitor: &str, figures: &RegionFigures) -> Vec<String> {
+fn cells(monitor: &str, figures: &RegionStats) -> Vec<String> {
     let took = |ms: Option<f64>| optional(&ms.map(|ms| format!("{ms:.1} ms")));
     // Round down, so that a region with any failure never shows 100%.
     let available =

@@ -2,7 +2,7 @@
 
 use crate::session::{invalid, optional_argument};
 use anyhow::{Context, Result};
-use hyperverge_api_types::StatusPagePart;
+use hyperverge_api_types::StatusPageComponent;
 use hyperverge_control_core::status_page::{
     MaintenanceNotice, PageLink, ComponentStateOverride, PublicRegion, logo,
 };
@@ -60,7 +60,7 @@ pub(super) struct Change {
     #[serde(skip_serializing_if = "Option::is_none")]
     name: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    parts: Option<Vec<StatusPagePart>>,
+    parts: Option<Vec<StatusPageComponent>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     response_times: Option<Vec<PublicRegion>>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -81,7 +81,7 @@ impl PageOptions {
         let part = |text: String| {
             let (name, monitors) = text.split_once('=').unwrap_or((&text, ""));
             let monitors = given(monitors.split(',').map(str::to_owned).collect()).collect();
-            StatusPagePart { name: name.trim().to_owned(), monitors, state: ComponentStateOverride::Automatic }
+            StatusPageComponent { name: name.trim().to_owned(), monitors, state: ComponentStateOverride::Automatic }
         };
         // Leave a missing label empty so that the API rejects it, rather than publishing an
         // internal region name by mistake.

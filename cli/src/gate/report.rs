@@ -77,13 +77,13 @@ pub(super) fn reasons(item: &TestedMonitor) -> Vec<String> {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use hyperverge_api_types::Word;
+    use hyperverge_api_types::OpenEnum;
     use hyperverge_protocol::problem::FieldProblem;
 
     /// Builds a result with the given verdict, or without a check if `verdict` is `None`.
     pub(in crate::gate) fn tested(name: &str, verdict: Option<&str>) -> TestedMonitor {
         let check = verdict.map(|word| Check {
-            verdict: Word::parse(word.to_owned()),
+            verdict: OpenEnum::parse(word.to_owned()),
             items: Vec::new(),
             missing: Vec::new(),
             preview: None,

@@ -5,7 +5,7 @@ use crate::client::Client;
 use crate::code::read;
 use crate::monitors::LabelFilter;
 use anyhow::Result;
-use hyperverge_api_types::{NewNamedSecret, NewTest, TESTED_MONITORS, TestedMonitor};
+use hyperverge_api_types::{NewNamedSecret, NewTest, MAX_TESTED_MONITORS, TestedMonitor};
 use hyperverge_control_core::secrets::named;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -65,7 +65,7 @@ impl Selection {
 
     fn stored(names: Vec<String>) -> Self {
         let request = |names: &[String]| NewTest { monitors: names.to_vec(), ..NewTest::default() };
-        let requests = names.chunks(TESTED_MONITORS).map(request).collect();
+        let requests = names.chunks(MAX_TESTED_MONITORS).map(request).collect();
         Self { requests, count: names.len(), places: BTreeMap::new() }
     }
 
@@ -79,7 +79,7 @@ impl Selection {
             let size = spec.to_string().len();
             bytes += size;
             match selection.requests.last_mut() {
-                Some(last) if last.specs.len() < TESTED_MONITORS && bytes <= REQUEST_BYTES => {
+                Some(last) if last.specs.len() < MAX_TESTED_MONITORS && bytes <= REQUEST_BYTES => {
                     last.specs.push(spec);
                 }
                 _ => {

@@ -42,7 +42,7 @@ pub struct Options {
 
 pub(super) async fn run(options: Options) -> Result<()> {
     let items = LabelFilter::parse(&options.label)?.monitors(&client()?).await?;
-    options.output.print(&json!(Page::whole(items)), |page: &Page<Monitor>| {
+    options.output.print(&json!(Page::unpaginated(items)), |page: &Page<Monitor>| {
         // Titles can contain spaces, so put them in the last column, and omit the column if no
         // monitor has a title.
         let has_titles = page.items.iter().any(|monitor| monitor.spec.title.is_some());

@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Timestamp, Word};
+use crate::{Timestamp, OpenEnum};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
@@ -18,7 +18,7 @@ pub struct Agent {
     /// `enrolled`, `quarantined` or `revoked`. An agent is quarantined, and its results are
     /// rejected, when two hosts appear to be using its key.
     #[cfg_attr(feature = "openapi", schema(value_type = AgentState))]
-    pub state: Word<AgentState>,
+    pub state: OpenEnum<AgentState>,
     /// The reason that the agent was quarantined or revoked.
     pub state_reason: Option<String>,
     pub host_name: String,
@@ -73,15 +73,16 @@ pub struct AgentVersion {
     /// Capabilities that these agents lack, compared with an agent of the control plane's version.
     pub lacks: Vec<String>,
     /// Monitors in these agents' regions that require a missing capability.
-    pub cannot_run: SomeMonitors,
+    pub cannot_run: MonitorSample,
     /// Monitors whose latest check failed on these agents but passed on others.
-    pub fails_alone: SomeMonitors,
+    pub fails_alone: MonitorSample,
 }
 
 /// A count of monitors, with a sample of their names.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-pub struct SomeMonitors {
+#[cfg_attr(feature = "openapi", schema(as = SomeMonitors))]
+pub struct MonitorSample {
     pub count: usize,
     /// The names of the first 20 monitors.
     pub monitors: Vec<String>,
@@ -202,3 +203,7 @@ pub enum AgentState {
     Quarantined,
     Revoked,
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{MonitorSample as SomeMonitors};

@@ -1,6 +1,6 @@
 //! API tokens.
 
-use crate::{Page, Timestamp, Word};
+use crate::{Page, Timestamp, OpenEnum};
 use hyperverge_control_core::people::Role;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -13,7 +13,7 @@ pub struct ApiToken {
     pub name: String,
     /// The token's effective role: the role it was granted or its owner's role, whichever is lower.
     #[cfg_attr(feature = "openapi", schema(value_type = Role, example = "editor"))]
-    pub role: Word<Role>,
+    pub role: OpenEnum<Role>,
     /// The first characters of the token.
     #[cfg_attr(feature = "openapi", schema(example = "hv_3jV9xQ2b"))]
     pub prefix: String,
@@ -40,7 +40,7 @@ pub struct ApiTokens {
 
 impl From<ApiTokens> for Page<ApiToken> {
     fn from(tokens: ApiTokens) -> Self {
-        Self::whole(tokens.items)
+        Self::unpaginated(tokens.items)
     }
 }
 
@@ -69,7 +69,7 @@ pub struct CreatedApiToken {
     pub id: Uuid,
     pub name: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Role))]
-    pub role: Word<Role>,
+    pub role: OpenEnum<Role>,
     /// The token to send in the `Authorization: Bearer …` header.
     pub token: String,
     pub expires_at: Option<Timestamp>,

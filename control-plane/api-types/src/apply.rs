@@ -1,6 +1,6 @@
 //! Request and response types for `POST /apply`, which manages resources as code.
 
-use crate::Word;
+use crate::OpenEnum;
 use hyperverge_control_core::audit::Changes;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -83,7 +83,7 @@ pub struct AppliedChange {
     pub name: String,
     /// `created`, `changed`, `ended` (deleted) or `refused` (rejected).
     #[cfg_attr(feature = "openapi", schema(value_type = ApplyAction))]
-    pub action: Word<ApplyAction>,
+    pub action: OpenEnum<ApplyAction>,
     /// The changed fields, each as `[before, after]`, excluding secrets. A change of source appears
     /// as `applied_by`. Empty once the response exceeds 32 MiB.
     #[cfg_attr(feature = "openapi", schema(value_type = Object, example = json!({"interval": ["60s", "30s"]})))]

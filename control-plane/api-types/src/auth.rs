@@ -1,6 +1,6 @@
 //! Authentication and the current account.
 
-use crate::Word;
+use crate::OpenEnum;
 use hyperverge_control_core::people::Role;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -86,7 +86,7 @@ pub struct Account {
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub linked: bool,
     #[cfg_attr(feature = "openapi", schema(value_type = Role, example = "admin"))]
-    pub role: Word<Role>,
+    pub role: OpenEnum<Role>,
     pub organisation: Organisation,
 }
 

@@ -1,6 +1,6 @@
 //! Backtests, which replay stored results against a proposed alerting policy.
 
-use crate::{Embedded, Timestamp, Word};
+use crate::{Embedded, Timestamp, OpenEnum};
 use hyperverge_control_core::backtest::Difference;
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_protocol::monitor::Policy;
@@ -96,9 +96,9 @@ pub struct Outage {
     pub first_failed_at: Timestamp,
     /// The worst verdict reached during the outage.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
-    pub verdict: Word<Verdict>,
+    pub verdict: OpenEnum<Verdict>,
     #[cfg_attr(feature = "openapi", schema(value_type = Scope))]
-    pub scope: Word<Scope>,
+    pub scope: OpenEnum<Scope>,
     pub cause: Option<String>,
     /// All regions that failed during the outage.
     pub regions: Vec<String>,
@@ -118,7 +118,7 @@ pub struct OutageNotification {
     /// resolved before the first notification was sent.
     pub opening_included: bool,
     #[cfg_attr(feature = "openapi", schema(value_type = Scope))]
-    pub scope: Word<Scope>,
+    pub scope: OpenEnum<Scope>,
     /// The regions that were failing at the time of the notification.
     pub regions: Vec<String>,
 }
@@ -146,7 +146,7 @@ pub struct BacktestComparison {
 pub struct BacktestDifference {
     /// `same`, `saved`, `new` or `missed`.
     #[cfg_attr(feature = "openapi", schema(value_type = Difference))]
-    pub difference: Word<Difference>,
+    pub difference: OpenEnum<Difference>,
     /// The zero-based index of the outage in `proposed.outages`.
     pub proposed: Option<usize>,
     /// The zero-based index of the outage in the baseline's `outages`.

@@ -1,6 +1,6 @@
 //! The dashboard, which lists all monitors and their states.
 
-use crate::{Timestamp, Word};
+use crate::{Timestamp, OpenEnum};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
 use hyperverge_protocol::monitor::Kind;
 use serde::{Deserialize, Serialize};
@@ -79,16 +79,16 @@ pub struct BoardItem {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     #[cfg_attr(feature = "openapi", schema(value_type = String, example = "http"))]
-    pub kind: Word<Kind>,
+    pub kind: OpenEnum<Kind>,
     pub target: String,
     pub labels: BTreeMap<String, String>,
     pub enabled: bool,
     /// `up`, `degraded`, `down`, or `unknown`.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
-    pub verdict: Word<Verdict>,
+    pub verdict: OpenEnum<Verdict>,
     /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
-    pub scope: Option<Word<Scope>>,
+    pub scope: Option<OpenEnum<Scope>>,
     /// When the verdict last changed.
     pub since: Timestamp,
     /// The end of the silence or maintenance window that is suppressing notifications. Null if
@@ -105,7 +105,7 @@ pub struct BoardItem {
 pub struct BoardRegion {
     /// `up`, `degraded`, `down`, or `unknown`.
     #[cfg_attr(feature = "openapi", schema(value_type = RegionHealth))]
-    pub state: Word<RegionHealth>,
+    pub state: OpenEnum<RegionHealth>,
     /// The response time of the latest check, in milliseconds.
     pub duration: Option<f64>,
     pub reason: Option<String>,

@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Embedded, Timestamp, Word};
+use crate::{Embedded, Timestamp, OpenEnum};
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Templates};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::names::slugs;
@@ -18,7 +18,7 @@ pub struct Channel {
     pub name: String,
     /// The channel type. See `ChannelKind` for the possible values.
     #[cfg_attr(feature = "openapi", schema(value_type = String, example = "webhook"))]
-    pub kind: Word<ChannelKind>,
+    pub kind: OpenEnum<ChannelKind>,
     /// Settings specific to the channel's kind. Secrets are replaced with `__redacted__`.
     #[cfg_attr(feature = "openapi", schema(value_type = Object))]
     pub config: Embedded<ChannelConfig>,
@@ -68,7 +68,7 @@ pub struct NewChannel {
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::ChannelConfig))]
     pub config: Value,
     /// Whether the channel is notified when neither the monitor nor a route specifies a channel.
-    #[serde(default = "yes")]
+    #[serde(default = "default_true")]
     pub default: bool,
     /// Custom templates for the notification title and text, with placeholders such as
     /// `{{headline}}`.
@@ -84,12 +84,12 @@ pub struct NewChannel {
     #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
     pub time_zone: Option<String>,
     /// Whether the channel sends notifications.
-    #[serde(default = "yes")]
+    #[serde(default = "default_true")]
     pub enabled: bool,
 }
 debug_without_fields!(NewChannel);
 
-fn yes() -> bool {
+fn default_true() -> bool {
     true
 }
 

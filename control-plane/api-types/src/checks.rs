@@ -1,6 +1,6 @@
 //! Check results.
 
-use crate::{Embedded, Timestamp, Word};
+use crate::{Embedded, Timestamp, OpenEnum};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_protocol::outcome::{ResponseHeader, Details, Outcome};
 use serde::{Deserialize, Serialize};
@@ -27,7 +27,7 @@ pub struct CheckResult {
     pub ended_at: Timestamp,
     /// `ok`, `degraded`, `fail`, `policy` or `unsupported`.
     #[cfg_attr(feature = "openapi", schema(value_type = Outcome))]
-    pub outcome: Word<Outcome>,
+    pub outcome: OpenEnum<Outcome>,
     pub reason: Option<String>,
     pub message: Option<String>,
     /// The private IP address or host name that the agent's egress policy blocked.
@@ -89,7 +89,7 @@ pub struct Check {
     /// The verdict that the monitor would reach if these results persisted: `up`, `degraded`,
     /// `down` or `unknown`.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
-    pub verdict: Word<Verdict>,
+    pub verdict: OpenEnum<Verdict>,
     /// One result per region, sorted by region.
     pub items: Vec<CheckResult>,
     pub missing: Vec<MissingRegion>,
@@ -105,14 +105,15 @@ pub struct Check {
 pub struct Preview {
     pub region: String,
     /// The final response or, for a flow, the response to each step.
-    pub answers: Vec<PreviewAnswer>,
+    pub answers: Vec<PreviewResponse>,
 }
 
 /// An HTTP response with cookies removed. Secrets, captured values and fields with sensitive names
 /// are replaced with `***`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-pub struct PreviewAnswer {
+#[cfg_attr(feature = "openapi", schema(as = PreviewAnswer))]
+pub struct PreviewResponse {
     /// The name of the flow step, if any.
     pub step: Option<String>,
     pub status: u32,
@@ -130,3 +131,7 @@ pub struct MissingRegion {
     pub region: String,
     pub why: String,
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{PreviewResponse as PreviewAnswer};

@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Timestamp, Word};
+use crate::{Timestamp, OpenEnum};
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::uptime::{CorrectionKind, ManualCorrection};
 use hyperverge_protocol::json::trimmed;
@@ -58,7 +58,7 @@ pub struct Correction {
 pub struct CorrectedSpan {
     pub id: Uuid,
     #[cfg_attr(feature = "openapi", schema(value_type = CorrectionKind))]
-    pub kind: Word<CorrectionKind>,
+    pub kind: OpenEnum<CorrectionKind>,
     pub starts_at: Timestamp,
     pub ends_at: Timestamp,
     pub reason: String,

@@ -1,6 +1,6 @@
 //! Dead letters: notifications that could not be delivered.
 
-use crate::{Timestamp, Word};
+use crate::{Timestamp, OpenEnum};
 use hyperverge_control_core::notification::NoticeKind;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -13,7 +13,7 @@ pub struct DeadLetter {
     pub incident_id: Uuid,
     /// `opened`, `widened` (escalated) or `resolved`.
     #[cfg_attr(feature = "openapi", schema(value_type = String, example = "opened"))]
-    pub kind: Word<NoticeKind>,
+    pub kind: OpenEnum<NoticeKind>,
     /// The subject of the incident, such as a monitor.
     pub subject: String,
     pub summary: String,

@@ -19,14 +19,14 @@ pub struct IncidentEvidence {
 /// The subset of a check's `details` shown in the comparison.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct ShownDetails {
-    http: Answer,
+struct EvidenceDetails {
+    http: HttpDetails,
     tls: Option<Certificate>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Answer {
+struct HttpDetails {
     headers: Vec<Header>,
 }
 
@@ -49,29 +49,29 @@ impl IncidentEvidence {
         let failed = self.failed.as_ref()?;
         let healthy = self.healthy.as_ref();
 
-        let mut others = healthy.into_iter().flat_map(facts).map(|(_, text)| text);
-        let rows = facts(failed).into_iter().map(|(name, text)| {
-            (name, [text.unwrap_or_default(), others.next().flatten().unwrap_or_default()])
+        let mut healthy_values = healthy.into_iter().flat_map(comparison_rows).map(|(_, text)| text);
+        let rows = comparison_rows(failed).into_iter().map(|(name, text)| {
+            (name, [text.unwrap_or_default(), healthy_values.next().flatten().unwrap_or_default()])
         });
-        let headers = details(failed).http.headers.into_iter();
+        let headers = parse_details(failed).http.headers.into_iter();
 
         Some(Evidence {
             success_predates_failure: healthy.is_some_and(|healthy| healthy.due_at < failed.due_at),
-            facts: rows.filter(|(_, texts)| texts.iter().any(|text| !text.is_empty())).collect(),
+            facts: rows.filter(|(_, values)| values.iter().any(|text| !text.is_empty())).collect(),
             headers: headers.map(|header| (header.name, header.value)).collect(),
             sample: failed.sample.clone(),
         })
     }
 }
 
-fn details(check: &CheckResult) -> ShownDetails {
+fn parse_details(check: &CheckResult) -> EvidenceDetails {
     serde_json::to_value(&check.details).and_then(serde_json::from_value).unwrap_or_default()
 }
 
-fn facts(check: &CheckResult) -> [(&'static str, Option<String>); 15] {
+fn comparison_rows(check: &CheckResult) -> [(&'static str, Option<String>); 15] {
     let Phases { resolve, connect, tls, processing, transfer } = check.phases;
     let millis = |phase: Option<f64>| phase.map(|ms| format!("{ms:.1} ms"));
-    let certificate = details(check).tls;
+    let certificate = parse_details(check).tls;
     [
         ("Region", Some(check.region.clone())),
         ("Time", Some(check.started_at.to_string())),
@@ -84,9 +84,9 @@ fn facts(check: &CheckResult) -> [(&'static str, Option<String>); 15] {
         ("Waiting", millis(processing)),
         ("Transfer", millis(transfer)),
         ("Address", check.address.clone()),
-        ("Certificate", certificate.as_ref().map(|it| format!("{}, by {}", it.subject, it.issuer))),
-        ("Expires", check.certificate_expires_at.map(|at| at.to_string())),
-        ("Fingerprint", certificate.map(|it| it.fingerprint)),
+        ("Certificate", certificate.as_ref().map(|cert| format!("{}, by {}", cert.subject, cert.issuer))),
+        ("Expires", check.certificate_expires_at.map(|expiry| expiry.to_string())),
+        ("Fingerprint", certificate.map(|cert| cert.fingerprint)),
         ("Trace", check.trace().map(str::to_owned)),
     ]
 }

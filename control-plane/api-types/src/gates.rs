@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// Maximum number of monitors in a test run.
-pub const TESTED_MONITORS: usize = 1_000;
+pub const MAX_TESTED_MONITORS: usize = 1_000;
 
 /// The monitors to run. At least one of `monitors`, `labels` and `specs` is required.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -57,3 +57,7 @@ pub struct TestedMonitor {
     /// The reason that the monitor was skipped: it is either paused or a heartbeat monitor.
     pub skipped: Option<String>,
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{MAX_TESTED_MONITORS as TESTED_MONITORS};

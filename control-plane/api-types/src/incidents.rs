@@ -1,6 +1,6 @@
 //! Incidents, with their groups, timelines and comments.
 
-use crate::{Flapping, RegionPath, Timestamp, Word};
+use crate::{Flapping, RegionPath, Timestamp, OpenEnum};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::paging::GroupState;
@@ -16,15 +16,15 @@ pub struct Incident {
     pub id: Uuid,
     /// `open`, `acknowledged` or `resolved`.
     #[cfg_attr(feature = "openapi", schema(value_type = IncidentState))]
-    pub state: Word<IncidentState>,
+    pub state: OpenEnum<IncidentState>,
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
-    pub verdict: Word<Verdict>,
+    pub verdict: OpenEnum<Verdict>,
     /// `local`, `regional` or `global`.
     #[cfg_attr(feature = "openapi", schema(value_type = Scope))]
-    pub scope: Word<Scope>,
+    pub scope: OpenEnum<Scope>,
     /// `critical`, `warning` or `info`.
     #[cfg_attr(feature = "openapi", schema(value_type = Severity))]
-    pub severity: Word<Severity>,
+    pub severity: OpenEnum<Severity>,
     pub subject: IncidentSubject,
     /// A one-sentence description of the incident.
     pub summary: String,
@@ -71,10 +71,10 @@ pub struct Incident {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentEnd {
     #[cfg_attr(feature = "openapi", schema(value_type = EndKind))]
-    pub kind: Word<EndKind>,
+    pub kind: OpenEnum<EndKind>,
     /// The reason that the incident was closed, if the subject did not recover.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Ending>))]
-    pub reason: Option<Word<ClosureReason>>,
+    pub reason: Option<OpenEnum<ClosureReason>>,
 }
 
 impl From<StoredResolution> for IncidentEnd {
@@ -124,7 +124,7 @@ pub struct GroupReference {
     pub summary: String,
     /// `open` or `resolved`.
     #[cfg_attr(feature = "openapi", schema(value_type = GroupState))]
-    pub state: Word<GroupState>,
+    pub state: OpenEnum<GroupState>,
 }
 
 /// An incident that belongs to a group.
@@ -134,13 +134,13 @@ pub struct GroupMember {
     pub id: Uuid,
     /// `open`, `acknowledged` or `resolved`.
     #[cfg_attr(feature = "openapi", schema(value_type = IncidentState))]
-    pub state: Word<IncidentState>,
+    pub state: OpenEnum<IncidentState>,
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
-    pub verdict: Word<Verdict>,
+    pub verdict: OpenEnum<Verdict>,
     #[cfg_attr(feature = "openapi", schema(value_type = Scope))]
-    pub scope: Word<Scope>,
+    pub scope: OpenEnum<Scope>,
     #[cfg_attr(feature = "openapi", schema(value_type = Severity))]
-    pub severity: Word<Severity>,
+    pub severity: OpenEnum<Severity>,
     pub subject: IncidentSubject,
     pub started_at: Timestamp,
     /// When HyperVerge closed the incident.
@@ -179,9 +179,9 @@ pub struct IncidentEvent {
     /// the start or end time).
     pub kind: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
-    pub verdict: Word<Verdict>,
+    pub verdict: OpenEnum<Verdict>,
     #[cfg_attr(feature = "openapi", schema(value_type = Scope))]
-    pub scope: Word<Scope>,
+    pub scope: OpenEnum<Scope>,
     /// A one-sentence description of the event.
     pub summary: String,
     /// The data and reasoning behind the decision.

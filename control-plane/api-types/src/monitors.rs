@@ -1,6 +1,6 @@
 //! Monitors and their states.
 
-use crate::{Embedded, Phases, Timestamp, Word};
+use crate::{Embedded, Phases, Timestamp, OpenEnum};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::outcome::Details;
@@ -38,13 +38,13 @@ pub struct Monitor<S = MonitorSpec> {
 pub struct MonitorOutline {
     pub name: String,
     pub title: Option<String>,
-    pub kind: Word<Kind>,
+    pub kind: OpenEnum<Kind>,
     pub target: String,
-    #[serde(default = "yes")]
+    #[serde(default = "default_true")]
     pub enabled: bool,
 }
 
-fn yes() -> bool {
+fn default_true() -> bool {
     true
 }
 
@@ -82,10 +82,10 @@ impl MonitorReference {
 pub struct MonitorState {
     /// `up`, `degraded`, `down`, or `unknown` if there is not enough data.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
-    pub verdict: Word<Verdict>,
+    pub verdict: OpenEnum<Verdict>,
     /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
-    pub scope: Option<Word<Scope>>,
+    pub scope: Option<OpenEnum<Scope>>,
 }
 
 /// A monitor's verdict and its state in each region.
@@ -94,10 +94,10 @@ pub struct MonitorState {
 pub struct MonitorRegions {
     /// `up`, `degraded`, `down`, or `unknown` if there is not enough data.
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
-    pub verdict: Word<Verdict>,
+    pub verdict: OpenEnum<Verdict>,
     /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
-    pub scope: Option<Word<Scope>>,
+    pub scope: Option<OpenEnum<Scope>>,
     /// When the verdict last changed.
     pub since: Timestamp,
     /// All of the monitor's regions, including those without data.
@@ -111,7 +111,7 @@ pub struct RegionState {
     pub region: String,
     /// `up`, `degraded`, `down`, or `unknown` if the region has no data about the target.
     #[cfg_attr(feature = "openapi", schema(value_type = RegionHealth))]
-    pub state: Word<RegionHealth>,
+    pub state: OpenEnum<RegionHealth>,
     /// When the region entered this state. Null if that predates the stored results.
     pub since: Option<Timestamp>,
     /// When the latest check started.
@@ -145,13 +145,13 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn outline_reads_specification_with_unknown_fields() {
+    fn outline_ignores_unknown_fields() {
         let spec = MonitorSpec::from_json(br#"{"name": "shop", "target": "https://shop.example"}"#);
-        let mut sent = json!(spec.unwrap());
-        sent["http"]["later"] = json!(true);
+        let mut response = json!(spec.unwrap());
+        response["http"]["later"] = json!(true);
 
         let MonitorOutline { name, kind, target, enabled, .. } =
-            MonitorOutline::deserialize(sent).unwrap();
+            MonitorOutline::deserialize(response).unwrap();
         assert_eq!((name.as_str(), target.as_str()), ("shop", "https://shop.example"));
         assert!(kind.is(Kind::Http) && enabled);
     }

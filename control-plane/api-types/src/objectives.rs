@@ -1,6 +1,6 @@
 //! Service level objectives (SLOs) and their error budgets.
 
-use crate::{Timestamp, Word};
+use crate::{Timestamp, OpenEnum};
 use hyperverge_control_core::objective::{Budget, ObjectiveStatus};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -65,7 +65,7 @@ pub struct ObjectiveState {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ErrorBudget {
     #[cfg_attr(feature = "openapi", schema(value_type = ObjectiveStatus))]
-    pub status: Word<ObjectiveStatus>,
+    pub status: OpenEnum<ObjectiveStatus>,
     /// The fraction of good time, from 0 to 1, rounded down. Null if there is no data.
     pub achieved: Option<f64>,
     /// The fraction of good time before manual corrections.

@@ -13,7 +13,10 @@ pub struct Page<T> {
 
 impl<T> Page<T> {
     /// Creates a page that contains the entire list.
-    pub fn whole(items: Vec<T>) -> Self {
+    pub fn unpaginated(items: Vec<T>) -> Self {
         Self { items, next_cursor: None }
     }
+
+#[deprecated(note = "renamed to `unpaginated`")]
+pub fn whole(items: Vec<T>) -> Self { Self::unpaginated(items) }
 }

@@ -1,6 +1,6 @@
 //! Traceroute results.
 
-use crate::{Timestamp, Word};
+use crate::{Timestamp, OpenEnum};
 use hyperverge_control_core::trace::TraceOutcome;
 use serde::{Deserialize, Serialize};
 
@@ -24,7 +24,7 @@ pub struct RegionPath {
     pub at: Timestamp,
     /// `connected`, `refused`, `unreachable`, `no_answer`, `not_traced` or `pending`.
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
-    pub end: Word<TraceOutcome>,
+    pub end: OpenEnum<TraceOutcome>,
     /// A summary that identifies the last router to respond, or explains why there is no
     /// traceroute.
     pub summary: String,

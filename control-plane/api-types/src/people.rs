@@ -1,6 +1,6 @@
 //! An organisation's users.
 
-use crate::{ApiToken, EnrollmentToken, Page, Timestamp, Word};
+use crate::{ApiToken, EnrollmentToken, Page, Timestamp, OpenEnum};
 use hyperverge_control_core::people::Role;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -15,7 +15,7 @@ pub struct People {
 
 impl From<People> for Page<Member> {
     fn from(people: People) -> Self {
-        Self::whole(people.items)
+        Self::unpaginated(people.items)
     }
 }
 
@@ -26,7 +26,7 @@ pub struct Member {
     pub id: Uuid,
     pub email: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Role, example = "editor"))]
-    pub role: Word<Role>,
+    pub role: OpenEnum<Role>,
     /// Whether the user has enabled two-factor authentication.
     pub second_factor: bool,
     pub created_at: Timestamp,
@@ -35,7 +35,7 @@ pub struct Member {
     pub seen_at: Option<Timestamp>,
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = PersonStanding, required = true))]
-    pub standing: Word<PersonStanding>,
+    pub standing: OpenEnum<SsoStatus>,
     /// The user's `sub` claim at the SSO provider. Null if the account is not linked.
     pub subject: Option<String>,
     /// When the SSO provider last confirmed the user's access.
@@ -49,7 +49,8 @@ pub struct Member {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]
-pub enum PersonStanding {
+#[cfg_attr(feature = "openapi", schema(as = PersonStanding))]
+pub enum SsoStatus {
     Local,
     Confirmed,
     Unconfirmed,
@@ -62,7 +63,7 @@ pub enum PersonStanding {
 pub struct OpenInvitation {
     pub email: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Role, example = "editor"))]
-    pub role: Word<Role>,
+    pub role: OpenEnum<Role>,
     pub expires_at: Timestamp,
 }
 
@@ -86,7 +87,7 @@ pub struct NewPerson {
 pub struct Invitation {
     pub email: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Role))]
-    pub role: Word<Role>,
+    pub role: OpenEnum<Role>,
     /// The link at which the user can set a password. Keep it secret.
     pub invitation: String,
     /// Whether the mail server accepted the invitation email.
@@ -132,3 +133,7 @@ pub struct PersonAccess {
     /// Unused enrolment tokens. Agents that have already enrolled are not affected.
     pub enrollment_tokens: Vec<EnrollmentToken>,
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{SsoStatus as PersonStanding};

@@ -1,6 +1,6 @@
 //! Region comparisons: per-region statistics for each monitor, and regional anomalies.
 
-use crate::{Phases, Timestamp, Word};
+use crate::{Phases, Timestamp, OpenEnum};
 use hyperverge_control_core::correlation::RegionState;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -13,18 +13,19 @@ pub struct MonitorComparison {
     /// The monitor's name.
     pub monitor: String,
     /// The regions that run the monitor or ran it during the time range, sorted by name.
-    pub regions: Vec<RegionFigures>,
+    pub regions: Vec<RegionStats>,
 }
 
 /// A monitor's statistics in one region. Response times are in milliseconds and cover successful
 /// checks only.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-pub struct RegionFigures {
+#[cfg_attr(feature = "openapi", schema(as = RegionFigures))]
+pub struct RegionStats {
     pub region: String,
     /// The current state, regardless of the time range. `unknown` if the region has no recent data.
     #[cfg_attr(feature = "openapi", schema(value_type = RegionState))]
-    pub state: Word<RegionState>,
+    pub state: OpenEnum<RegionState>,
     /// The number of checks in the range.
     pub checks: u64,
     /// The number of failed checks.
@@ -133,3 +134,7 @@ pub struct DifferingMonitor {
     /// other regions.
     pub what: String,
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{RegionStats as RegionFigures};

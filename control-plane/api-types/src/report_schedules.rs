@@ -1,6 +1,6 @@
 //! Scheduled email reports.
 
-use crate::{Timestamp, Word};
+use crate::{Timestamp, OpenEnum};
 use hyperverge_control_core::calendar::CalendarUnit;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ pub struct ReportSchedule {
     pub title: Option<String>,
     pub to: Vec<String>,
     #[cfg_attr(feature = "openapi", schema(value_type = CalendarUnit))]
-    pub every: Word<CalendarUnit>,
+    pub every: OpenEnum<CalendarUnit>,
     pub time_zone: Option<String>,
     pub monitors: Vec<String>,
     pub labels: BTreeMap<String, String>,

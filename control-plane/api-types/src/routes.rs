@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Embedded, Timestamp, Word};
+use crate::{Embedded, Timestamp, OpenEnum};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::escalation::EscalationStep;
@@ -100,16 +100,16 @@ pub struct RouteTestResult {
     /// scope or subject explicitly.
     pub quiet: bool,
     #[cfg_attr(feature = "openapi", schema(value_type = Severity))]
-    pub severity: Word<Severity>,
+    pub severity: OpenEnum<Severity>,
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
-    pub verdict: Word<Verdict>,
+    pub verdict: OpenEnum<Verdict>,
     #[cfg_attr(feature = "openapi", schema(value_type = Scope))]
-    pub scope: Word<Scope>,
+    pub scope: OpenEnum<Scope>,
     pub subject: String,
     /// `channels` (the channels of the monitor and matching routes), `defaults` (the default
     /// channels) or `nobody`.
     #[cfg_attr(feature = "openapi", schema(value_type = RouteRecipients))]
-    pub told: Word<RouteRecipients>,
+    pub told: OpenEnum<RouteRecipients>,
     /// The names of the channels that would be notified.
     pub channels: Vec<String>,
     /// The reason, if no channel would be notified.

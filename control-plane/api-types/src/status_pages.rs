@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Embedded, Timestamp, Word};
+use crate::{Embedded, Timestamp, OpenEnum};
 use hyperverge_control_core::status_page::{
     ComponentGroup, MaintenanceNotice, PageLink, Component, ComponentStateOverride, PublicRegion, SubscriberKind,
 };
@@ -31,7 +31,7 @@ pub struct StatusPage {
     /// Components that do not belong to a group.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<StatusPagePart>, required = true))]
-    pub parts: Embedded<Vec<StatusPagePart>>,
+    pub parts: Embedded<Vec<StatusPageComponent>>,
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<StatusPageGroup>))]
     pub groups: Embedded<Vec<StatusPageGroup>>,
     /// The logo image, as a `data:` URL.
@@ -49,7 +49,7 @@ pub struct StatusPage {
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<PublicRegion>, required = true))]
     pub response_times: Embedded<Vec<PublicRegion>>,
     #[cfg_attr(feature = "openapi", schema(value_type = MaintenanceNotice, required = true))]
-    pub maintenance: Option<Word<MaintenanceNotice>>,
+    pub maintenance: Option<OpenEnum<MaintenanceNotice>>,
     /// Monitor names that components reference but that do not exist. The affected components show
     /// no data.
     #[serde(default)]
@@ -71,14 +71,15 @@ pub struct StatusPage {
 pub struct StatusPageGroup {
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Title, example = "Payments"))]
     pub name: String,
-    pub parts: Vec<StatusPagePart>,
+    pub parts: Vec<StatusPageComponent>,
 }
 
 /// A component of your service, with a customer-facing name.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
-pub struct StatusPagePart {
+#[cfg_attr(feature = "openapi", schema(as = StatusPagePart))]
+pub struct StatusPageComponent {
     /// The name, which must be unique on the page.
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Title, example = "Payments API"))]
     pub name: String,
@@ -94,13 +95,13 @@ pub struct StatusPagePart {
     pub state: ComponentStateOverride,
 }
 
-impl From<StatusPagePart> for Component {
-    fn from(StatusPagePart { name, monitors, state }: StatusPagePart) -> Self {
+impl From<StatusPageComponent> for Component {
+    fn from(StatusPageComponent { name, monitors, state }: StatusPageComponent) -> Self {
         Self { name, monitors, state }
     }
 }
 
-impl From<Component> for StatusPagePart {
+impl From<Component> for StatusPageComponent {
     fn from(Component { name, monitors, state }: Component) -> Self {
         Self { name, monitors, state }
     }
@@ -113,8 +114,8 @@ impl From<StatusPageGroup> for ComponentGroup {
 }
 
 impl From<ComponentGroup> for StatusPageGroup {
-    fn from(ComponentGroup { name, components: parts }: ComponentGroup) -> Self {
-        Self { name, parts: parts.into_iter().map(StatusPagePart::from).collect() }
+    fn from(ComponentGroup { name, components }: ComponentGroup) -> Self {
+        Self { name, parts: components.into_iter().map(StatusPageComponent::from).collect() }
     }
 }
 
@@ -127,7 +128,11 @@ pub struct StatusSubscriber {
     pub page: String,
     /// `email` or `webhook`.
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
-    pub kind: Word<SubscriberKind>,
+    pub kind: OpenEnum<SubscriberKind>,
     pub address: String,
     pub created_at: Timestamp,
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{StatusPageComponent as StatusPagePart};

@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Timestamp, Word};
+use crate::{Timestamp, OpenEnum};
 use hyperverge_control_core::status_page::{PostKind, PostState};
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
@@ -15,7 +15,7 @@ pub struct StatusPost {
     pub id: Uuid,
     pub page: String,
     #[cfg_attr(feature = "openapi", schema(value_type = PostKind))]
-    pub kind: Word<PostKind>,
+    pub kind: OpenEnum<PostKind>,
     pub title: String,
     pub parts: Vec<String>,
     pub starts_at: Timestamp,
@@ -42,7 +42,7 @@ pub struct StatusPost {
 pub struct StatusUpdate {
     pub at: Timestamp,
     #[cfg_attr(feature = "openapi", schema(value_type = PostState))]
-    pub state: Word<PostState>,
+    pub state: OpenEnum<PostState>,
     /// Whether the scheduled maintenance was cancelled. Applies only to the state `over`, and is
     /// omitted if false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -2,7 +2,7 @@
 
 #[cfg(feature = "openapi")]
 use crate::inputs;
-use crate::{Embedded, Timestamp, Word};
+use crate::{Embedded, Timestamp, OpenEnum};
 use hyperverge_control_core::notification::month_day::MonthDay;
 use hyperverge_control_core::notification::repeat::{self, Day, NEVER};
 use hyperverge_control_core::notification::{Labels, suppression};
@@ -102,7 +102,7 @@ pub struct Suppression {
     pub unknown_monitors: Vec<String>,
     /// `pending`, `active` or `expired`.
     #[cfg_attr(feature = "openapi", schema(value_type = SuppressionState))]
-    pub state: Word<SuppressionState>,
+    pub state: OpenEnum<SuppressionState>,
     pub starts_at: Timestamp,
     /// When the suppression ends.
     pub ends_at: Timestamp,
@@ -155,9 +155,9 @@ pub struct Repeats {
 }
 
 impl From<Repeats> for repeat::Recurrence {
-    fn from(Repeats { on, monthly, time_zone, until }: Repeats) -> Self {
+    fn from(Repeats { on: weekdays, monthly, time_zone, until }: Repeats) -> Self {
         let time_zone = time_zone.trim().to_owned();
-        Self { weekdays: on, monthly, time_zone, until: until.map_or(NEVER, Into::into) }
+        Self { weekdays, monthly, time_zone, until: until.map_or(NEVER, Into::into) }
     }
 }
 

@@ -39,10 +39,10 @@ impl Serialize for Timestamp {
 }
 
 /// The error message for an invalid timestamp.
-pub const RULE: &str = "must be a time such as 2026-01-31T12:00:00Z or 2026-01-31 12:00 (UTC)";
+pub const INVALID_TIMESTAMP_MESSAGE: &str = "must be a time such as 2026-01-31T12:00:00Z or 2026-01-31 12:00 (UTC)";
 
 /// Accepted formats without an offset, which default to UTC. Leading zeros are optional.
-const IN_UTC: [&str; 3] = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M", "%Y-%m-%d"];
+const FORMATS_WITHOUT_OFFSET: [&str; 3] = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M", "%Y-%m-%d"];
 
 /// Accepted Unix timestamps, covering the years 2001 to 5138. The ranges for seconds and
 /// milliseconds do not overlap, so the unit can be inferred.
@@ -50,7 +50,7 @@ const UNIX_SECONDS: std::ops::Range<u64> = 1_000_000_000..100_000_000_000;
 const UNIX_MILLIS: std::ops::Range<u64> = 1_000_000_000_000..100_000_000_000_000;
 
 /// Converts a Unix timestamp in either seconds or milliseconds to milliseconds.
-fn unix(number: u64) -> Option<i64> {
+fn unix_to_millis(number: u64) -> Option<i64> {
     let millis = match number {
         seconds if UNIX_SECONDS.contains(&seconds) => seconds * 1_000,
         millis if UNIX_MILLIS.contains(&millis) => millis,
@@ -66,7 +66,7 @@ pub fn parse(text: &str) -> Option<i64> {
     // Accept the Unicode minus sign, which appears in text copied from typeset documents.
     let text = text.trim().to_ascii_uppercase().replace('\u{2212}', "-");
     if let Ok(number) = text.parse() {
-        return unix(number);
+        return unix_to_millis(number);
     }
 
     let text = match text.strip_suffix("UTC").or_else(|| text.strip_suffix("GMT")) {
@@ -95,17 +95,17 @@ pub fn parse(text: &str) -> Option<i64> {
         _ => text,
     };
 
-    let in_utc = || IN_UTC.into_iter().find_map(|form| DateTime::strptime(form, &text).ok());
+    let parse_without_offset = || FORMATS_WITHOUT_OFFSET.into_iter().find_map(|format| DateTime::strptime(format, &text).ok());
     date::parse_rfc3339(&text)
         .or_else(|| date::parse_rfc3339(&format!("{text}Z")))
-        .or_else(|| in_utc().map(date::millis))
+        .or_else(|| parse_without_offset().map(date::millis))
         .filter(|ms| *ms >= 0)
 }
 
 /// Like [`parse`], but interprets a time without an offset in the calendar's time zone.
 pub fn parse_in(text: &str, calendar: &Calendar) -> Option<i64> {
-    let bare = text.trim().to_ascii_uppercase().replacen(' ', "T", 1);
-    let local = IN_UTC.into_iter().find_map(|form| DateTime::strptime(form, &bare).ok());
+    let normalised = text.trim().to_ascii_uppercase().replacen(' ', "T", 1);
+    let local = FORMATS_WITHOUT_OFFSET.into_iter().find_map(|format| DateTime::strptime(format, &normalised).ok());
     local
         .map(|local| calendar.to_timestamp(local).as_millis())
         .or_else(|| parse(text))
@@ -122,23 +122,23 @@ impl std::str::FromStr for Timestamp {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        parse(text).map(Self).ok_or(RULE)
+        parse(text).map(Self).ok_or(INVALID_TIMESTAMP_MESSAGE)
     }
 }
 
 impl<'de> Deserialize<'de> for Timestamp {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_str(Text)
+        deserializer.deserialize_str(TimestampVisitor)
     }
 }
 
-struct Text;
+struct TimestampVisitor;
 
-impl de::Visitor<'_> for Text {
+impl de::Visitor<'_> for TimestampVisitor {
     type Value = Timestamp;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(RULE.trim_start_matches("must be "))
+        f.write_str(INVALID_TIMESTAMP_MESSAGE.trim_start_matches("must be "))
     }
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<Timestamp, E> {
@@ -146,29 +146,33 @@ impl de::Visitor<'_> for Text {
     }
 
     fn visit_u64<E: de::Error>(self, number: u64) -> Result<Timestamp, E> {
-        unix(number).map(Timestamp).ok_or_else(|| E::custom(RULE))
+        unix_to_millis(number).map(Timestamp).ok_or_else(|| E::custom(INVALID_TIMESTAMP_MESSAGE))
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{INVALID_TIMESTAMP_MESSAGE as RULE};
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn milliseconds_are_always_written() {
+    fn serialisation_always_includes_milliseconds() {
         let json = |ms| serde_json::to_string(&Timestamp(ms)).expect("serialises");
         assert_eq!(json(1_769_860_800_000), "\"2026-01-31T12:00:00.000Z\"");
         assert_eq!(json(1), "\"1970-01-01T00:00:00.001Z\"");
     }
 
     #[test]
-    fn time_after_year_9999_is_written_as_its_end() {
-        let far: Timestamp = "9999-12-31T23:30:00-01:00".parse().unwrap();
-        assert_eq!(far.to_string(), "9999-12-31T23:59:59.999Z");
+    fn display_clamps_to_end_of_year_9999() {
+        let far_future: Timestamp = "9999-12-31T23:30:00-01:00".parse().unwrap();
+        assert_eq!(far_future.to_string(), "9999-12-31T23:59:59.999Z");
     }
 
     #[test]
-    fn times_are_read_as_people_write_them() {
+    fn parses_common_timestamp_formats() {
         const NOON: i64 = 1_769_860_800_000;
         for text in [
             "2026-01-31T12:00:00.000Z",

@@ -9,19 +9,19 @@ use std::fmt;
 /// recognise.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub enum Word<T> {
+pub enum OpenEnum<T> {
     Known(T),
     Other(String),
 }
 
-impl<T: DeserializeOwned> Word<T> {
+impl<T: DeserializeOwned> OpenEnum<T> {
     /// Parses a string, preserving it as is if it is not a known variant.
-    pub fn parse(word: String) -> Self {
-        T::deserialize(StrDeserializer::<Error>::new(&word)).map_or(Self::Other(word), Self::Known)
+    pub fn parse(name: String) -> Self {
+        T::deserialize(StrDeserializer::<Error>::new(&name)).map_or(Self::Other(name), Self::Known)
     }
 }
 
-impl<T: Copy + PartialEq> Word<T> {
+impl<T: Copy + PartialEq> OpenEnum<T> {
     /// Returns the variant, or `None` if it is not recognised.
     pub fn known(&self) -> Option<T> {
         match self {
@@ -37,37 +37,41 @@ impl<T: Copy + PartialEq> Word<T> {
 }
 
 /// Defaults to an empty string, for fields that older control planes do not send.
-impl<T> Default for Word<T> {
+impl<T> Default for OpenEnum<T> {
     fn default() -> Self {
         Self::Other(String::new())
     }
 }
 
-impl<T> From<T> for Word<T> {
+impl<T> From<T> for OpenEnum<T> {
     fn from(value: T) -> Self {
         Self::Known(value)
     }
 }
 
-impl<T: Serialize> fmt::Display for Word<T> {
+impl<T: Serialize> fmt::Display for OpenEnum<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.serialize(f)
     }
 }
 
 /// Compares with the serialised form, which is convenient in API tests.
-impl<T: Serialize> PartialEq<&str> for Word<T> {
-    fn eq(&self, word: &&str) -> bool {
-        let own = self.to_string();
-        own == *word
+impl<T: Serialize> PartialEq<&str> for OpenEnum<T> {
+    fn eq(&self, other: &&str) -> bool {
+        let serialised = self.to_string();
+        serialised == *other
     }
 }
 
-impl<'de, T: DeserializeOwned> Deserialize<'de> for Word<T> {
+impl<'de, T: DeserializeOwned> Deserialize<'de> for OpenEnum<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         String::deserialize(deserializer).map(Self::parse)
     }
 }
+
+// Aliases that keep code written for earlier releases compiling.
+#[doc(hidden)]
+pub use self::{OpenEnum as Word};
 
 #[cfg(test)]
 mod tests {
@@ -76,12 +80,12 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn known_and_unknown_words_keep_their_text() {
+    fn known_and_unknown_variants_round_trip() {
         for (text, known) in [("admin", Some(Role::Admin)), ("auditor", None)] {
-            let word = Word::<Role>::deserialize(json!(text)).unwrap();
-            assert_eq!(word.known(), known);
-            assert_eq!(json!(word), text);
-            assert_eq!(format!("{word:9}"), format!("{text:9}"));
+            let role = OpenEnum::<Role>::deserialize(json!(text)).unwrap();
+            assert_eq!(role.known(), known);
+            assert_eq!(json!(role), text);
+            assert_eq!(format!("{role:9}"), format!("{text:9}"));
         }
     }
 }

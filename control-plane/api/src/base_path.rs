@@ -21,7 +21,7 @@ pub(crate) fn base_path() -> String {
     BASE_PATH.try_with(String::clone).unwrap_or_default()
 }
 
-pub(super) async fn below_base_path(
+pub(super) async fn handle_base_path(
     State(shared): State<Arc<Shared>>,
     mut request: Request,
     next: Next,
@@ -29,14 +29,14 @@ pub(super) async fn below_base_path(
     let url = url::Url::parse(&shared.settings().server.public_url);
     let base = url.map(|url| url.path().trim_end_matches('/').to_owned()).unwrap_or_default();
     let is_metrics = |path: &str| path.trim_matches('/') == "metrics";
-    let below = without(request.uri(), &base);
+    let stripped_uri = strip_base_path(request.uri(), &base);
 
     // Reverse proxies are expected to block `/metrics`, so reject alternative paths that would
     // bypass that rule.
     let path = request.uri().path();
     let is_hidden =
-        !shared.settings().server.proxied_metrics && super::client::names_client(request.headers());
-    if below.as_ref().is_some_and(|uri| is_metrics(uri.path()))
+        !shared.settings().server.proxied_metrics && super::client::has_forwarding_headers(request.headers());
+    if stripped_uri.as_ref().is_some_and(|uri| is_metrics(uri.path()))
         || (is_metrics(path) && (is_hidden || path.starts_with("//")))
     {
         return StatusCode::NOT_FOUND.into_response();
@@ -45,16 +45,16 @@ pub(super) async fn below_base_path(
     if base.is_empty() {
         return next.run(request).await;
     }
-    if let Some(uri) = below {
+    if let Some(uri) = stripped_uri {
         *request.uri_mut() = uri;
     }
     let mut response = BASE_PATH.scope(base.clone(), next.run(request)).await;
-    add_to_headers(response.headers_mut(), &base);
+    prefix_header_paths(response.headers_mut(), &base);
     response
 }
 
 /// Removes the prefix `base` from the URI's path. Returns `None` if the path is not under `base`.
-fn without(uri: &Uri, base: &str) -> Option<Uri> {
+fn strip_base_path(uri: &Uri, base: &str) -> Option<Uri> {
     if base.is_empty() {
         return None;
     }
@@ -70,17 +70,17 @@ fn without(uri: &Uri, base: &str) -> Option<Uri> {
     Uri::from_parts(parts).ok()
 }
 
-fn add_to_headers(headers: &mut HeaderMap, base: &str) {
+fn prefix_header_paths(headers: &mut HeaderMap, base: &str) {
     for (name, value) in headers.iter_mut() {
         let Ok(text) = value.to_str() else { continue };
-        let changed = match *name {
+        let prefixed = match *name {
             LOCATION if text.starts_with('/') => format!("{base}{text}"),
             LINK => text.replace("</", &format!("<{base}/")),
             SET_COOKIE => text.replacen("; Path=/", &format!("; Path={base}/"), 1),
             _ => continue,
         };
-        if let Ok(changed) = HeaderValue::try_from(changed) {
-            *value = changed;
+        if let Ok(prefixed) = HeaderValue::try_from(prefixed) {
+            *value = prefixed;
         }
     }
 }

@@ -3,7 +3,7 @@
 //! Each response gets an `ETag`, which is a hash of the body unless the handler has set one. If it
 //! matches the client's `If-None-Match`, the response becomes HTTP 304 with no body.
 
-use super::precondition::names_any;
+use super::precondition::matches_any_etag;
 use axum::body::Body;
 use axum::response::Response;
 use http::header::{ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH, VARY};
@@ -15,21 +15,21 @@ use sha2::{Digest, Sha256};
 const HASH_BYTES: usize = 16;
 
 /// The entity tags of the responses that the client has cached, from `If-None-Match`.
-pub(super) struct ClientTags {
-    reads: bool,
+pub(super) struct ConditionalRequest {
+    is_get: bool,
     tags: Vec<HeaderValue>,
 }
 
-impl ClientTags {
-    pub(super) fn of(method: &Method, headers: &HeaderMap) -> Self {
+impl ConditionalRequest {
+    pub(super) fn new(method: &Method, headers: &HeaderMap) -> Self {
         let tags = headers.get_all(IF_NONE_MATCH).iter().cloned().collect();
-        Self { reads: *method == Method::GET, tags }
+        Self { is_get: *method == Method::GET, tags }
     }
 
     /// Adds an `ETag` to the response, and converts it to HTTP 304 if the client's copy is current.
-    pub(super) async fn answer(self, response: Response) -> Response {
-        let stored = response.headers().get(CACHE_CONTROL).is_none_or(|how| how != "no-store");
-        if !self.reads || response.status() != StatusCode::OK || !stored {
+    pub(super) async fn apply(self, response: Response) -> Response {
+        let is_cacheable = response.headers().get(CACHE_CONTROL).is_none_or(|directive| directive != "no-store");
+        if !self.is_get || response.status() != StatusCode::OK || !is_cacheable {
             return response;
         }
 
@@ -38,11 +38,11 @@ impl ClientTags {
             // Use the handler's tag without buffering the body, which may be a long stream.
             Some(tag) => tag.clone(),
             None => {
-                let Ok(whole) = body.collect().await.map(Collected::to_bytes) else {
+                let Ok(bytes) = body.collect().await.map(Collected::to_bytes) else {
                     return Response::from_parts(parts, Body::empty());
                 };
-                body = Body::from(whole.clone());
-                hash(&whole)
+                body = Body::from(bytes.clone());
+                compute_etag(&bytes)
             }
         };
 
@@ -51,7 +51,7 @@ impl ClientTags {
         headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("private, no-cache"));
         headers.append(VARY, ACCEPT_ENCODING.into());
 
-        if !names_any(&self.tags, &tag) {
+        if !matches_any_etag(&self.tags, &tag) {
             return Response::from_parts(parts, body);
         }
         parts.status = StatusCode::NOT_MODIFIED;
@@ -60,7 +60,7 @@ impl ClientTags {
     }
 }
 
-fn hash(body: &[u8]) -> HeaderValue {
+fn compute_etag(body: &[u8]) -> HeaderValue {
     let digest = hex::encode(&Sha256::digest(body)[..HASH_BYTES]);
     HeaderValue::from_str(&format!("\"{digest}\"")).unwrap_or(HeaderValue::from_static("\"\""))
 }

@@ -6,7 +6,7 @@
 //! require by taking a [`Viewer`], [`Editor`] or [`Admin`] argument.
 
 use crate::client::ClientNetwork;
-use crate::limits::TOKEN_USE_WAIT;
+use crate::limits::TOKEN_USAGE_WRITE_TIMEOUT;
 use crate::{Api, Problem};
 use axum::extract::FromRequestParts;
 use http::header::AUTHORIZATION;
@@ -20,9 +20,9 @@ use hyperverge_control_store::{api_tokens, login_sessions};
 
 /// Extractor that requires a user session rather than an API token.
 #[derive(Debug, Clone, Copy)]
-pub struct SignedIn {
+pub struct SignedInUser {
     pub caller: Caller,
-    pub family: SessionId,
+    pub session_id: SessionId,
 }
 
 /// Extractor for a caller with read access.
@@ -40,14 +40,14 @@ impl FromRequestParts<Api> for Caller {
 
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
         let Ok(ClientNetwork(network)) = ClientNetwork::from_request_parts(parts, api).await;
-        let token = bearer(parts).ok_or_else(|| {
+        let token = bearer_token(parts).ok_or_else(|| {
             Problem::unauthenticated("an access token is needed: Authorization: Bearer …")
         })?;
         if opaque::API.matches_prefix(token) {
-            return program(api, token, network).await;
+            return authenticate_api_token(api, token, network).await;
         }
 
-        let claims = api.access.verify(token).map_err(|error| match error {
+        let claims = api.access_tokens.verify(token).map_err(|error| match error {
             AccessError::Expired => Problem::unauthenticated("the access token has expired"),
             AccessError::Invalid | AccessError::Encode(_) => {
                 Problem::unauthenticated("the access token is not valid here")
@@ -55,29 +55,29 @@ impl FromRequestParts<Api> for Caller {
         })?;
 
         let mut tx = api.shared.store.read().await?;
-        let standing =
+        let session =
             login_sessions::validate_session(&mut tx, claims.org, claims.sub, claims.sid).await?;
-        match standing {
+        match session {
             Some((role, generation)) if generation == claims.generation => {
-                let (organisation, user, family) = (claims.org, claims.sub, Some(claims.sid));
-                Ok(Self { organisation, user, role, token_family: family, network })
+                let (organisation, user, token_family) = (claims.org, claims.sub, Some(claims.sid));
+                Ok(Self { organisation, user, role, token_family, network })
             }
             Some(_) | None => Err(Problem::unauthenticated("the session has ended")),
         }
     }
 }
 
-async fn program(api: &Api, token: &str, network: Network) -> Result<Caller, Problem> {
-    let refused =
+async fn authenticate_api_token(api: &Api, token: &str, network: Network) -> Result<Caller, Problem> {
+    let invalid_token =
         || Problem::unauthenticated("the API token is not valid, has expired or is revoked");
-    let hash = opaque::API.hash_token(token).ok_or_else(refused)?;
+    let hash = opaque::API.hash_token(token).ok_or_else(invalid_token)?;
 
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let found = api_tokens::find_by_hash(&mut tx, hash, now).await?;
+    let row = api_tokens::find_by_hash(&mut tx, hash, now).await?;
     drop(tx);
 
-    let (organisation, token) = found.ok_or_else(refused)?;
+    let (organisation, token) = row.ok_or_else(invalid_token)?;
     let role = token.effective_role().ok_or_else(|| {
         Problem::unauthenticated("the person of this API token is suspended or was removed; an admin can take the token over")
     })?;
@@ -85,7 +85,7 @@ async fn program(api: &Api, token: &str, network: Network) -> Result<Caller, Pro
     // Don't make a read request wait for a busy database writer. A later request will record the
     // token's use instead.
     if api_tokens::should_update_last_used(&token, now)
-        && let Ok(Ok(mut tx)) = tokio::time::timeout(TOKEN_USE_WAIT, api.shared.store.begin()).await
+        && let Ok(Ok(mut tx)) = tokio::time::timeout(TOKEN_USAGE_WRITE_TIMEOUT, api.shared.store.begin()).await
     {
         api_tokens::update_last_used(&mut tx, organisation, token.id, now).await?;
         tx.commit().await?;
@@ -99,23 +99,23 @@ async fn program(api: &Api, token: &str, network: Network) -> Result<Caller, Pro
     })
 }
 
-impl FromRequestParts<Api> for SignedIn {
+impl FromRequestParts<Api> for SignedInUser {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
         let caller = Caller::from_request_parts(parts, api).await?;
-        let why = "this is about a person's account, and an API token has none";
-        let family = caller.token_family.ok_or_else(|| Problem::forbidden(why))?;
-        Ok(Self { caller, family })
+        let message = "this is about a person's account, and an API token has none";
+        let session_id = caller.token_family.ok_or_else(|| Problem::forbidden(message))?;
+        Ok(Self { caller, session_id })
     }
 }
 
-fn bearer(parts: &Parts) -> Option<&str> {
+fn bearer_token(parts: &Parts) -> Option<&str> {
     let (scheme, token) = parts.headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }
 
-fn at_least(caller: Caller, role: Role) -> Result<Caller, Problem> {
+fn require_role(caller: Caller, role: Role) -> Result<Caller, Problem> {
     if caller.role >= role {
         return Ok(caller);
     }

@@ -27,7 +27,7 @@ impl FromRequestParts<Api> for ClientNetwork {
     type Rejection = std::convert::Infallible;
 
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Self::Rejection> {
-        let (_, client) = addresses(parts, api).await;
+        let (_, client) = peer_and_client_ips(parts, api).await;
         Ok(Self(client.into()))
     }
 }
@@ -36,24 +36,24 @@ impl FromRequestParts<Api> for ClientAddress {
     type Rejection = std::convert::Infallible;
 
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Self::Rejection> {
-        let (peer, client) = addresses(parts, api).await;
-        let is_hidden = client == peer.to_canonical() && names_client(&parts.headers);
-        Ok(Self((!is_hidden).then_some(client)))
+        let (peer, client) = peer_and_client_ips(parts, api).await;
+        let is_behind_untrusted_proxy = client == peer.to_canonical() && has_forwarding_headers(&parts.headers);
+        Ok(Self((!is_behind_untrusted_proxy).then_some(client)))
     }
 }
 
 /// Returns the IP addresses of the connection's peer and of the originating client.
-async fn addresses(parts: &mut Parts, api: &Api) -> (IpAddr, IpAddr) {
+async fn peer_and_client_ips(parts: &mut Parts, api: &Api) -> (IpAddr, IpAddr) {
     let peer = ConnectInfo::<SocketAddr>::from_request_parts(parts, api).await.ok();
     let peer = peer.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip());
-    (peer, client_behind(peer, &parts.headers, &api.shared.settings().server))
+    (peer, resolve_client_ip(peer, &parts.headers, &api.shared.settings().server))
 }
 
 /// Returns the IP address of the originating client for a request received from `peer`.
-pub fn client_behind(peer: IpAddr, headers: &HeaderMap, settings: &ServerSettings) -> IpAddr {
+pub fn resolve_client_ip(peer: IpAddr, headers: &HeaderMap, settings: &ServerSettings) -> IpAddr {
     let headers = ProxyHeaders {
-        forwarded: lines(headers, FORWARDED),
-        x_forwarded_for: lines(headers, X_FORWARDED_FOR),
+        forwarded: header_values(headers, FORWARDED),
+        x_forwarded_for: header_values(headers, X_FORWARDED_FOR),
     };
     // Parse errors can be ignored, because the entries were validated when the settings were
     // loaded.
@@ -62,15 +62,15 @@ pub fn client_behind(peer: IpAddr, headers: &HeaderMap, settings: &ServerSetting
 }
 
 /// Returns `true` if the request has been forwarded by a proxy.
-pub(super) fn names_client(headers: &HeaderMap) -> bool {
+pub(super) fn has_forwarding_headers(headers: &HeaderMap) -> bool {
     headers.contains_key(FORWARDED) || headers.contains_key(X_FORWARDED_FOR)
 }
 
 /// Logs a one-time warning if forwarding headers are being ignored because no trusted proxies are
 /// configured.
-pub(super) fn warn_of_ignored_headers(settings: &ServerSettings, headers: &HeaderMap) {
+pub(super) fn warn_if_forwarding_headers_ignored(settings: &ServerSettings, headers: &HeaderMap) {
     static WARNED: Once = Once::new();
-    if settings.trusted_proxies.is_empty() && names_client(headers) {
+    if settings.trusted_proxies.is_empty() && has_forwarding_headers(headers) {
         WARNED.call_once(|| {
             warn!(
                 "Forwarded and X-Forwarded-For are ignored: to use them, name your reverse proxy \
@@ -82,7 +82,7 @@ pub(super) fn warn_of_ignored_headers(settings: &ServerSettings, headers: &Heade
 
 /// Returns all values of a header. Decoding is lossy, so that invalid UTF-8 in one entry does not
 /// affect the others.
-fn lines(headers: &HeaderMap, name: impl AsHeaderName) -> Vec<String> {
-    let lines = headers.get_all(name).iter();
-    lines.map(|line| String::from_utf8_lossy(line.as_bytes()).into_owned()).collect()
+fn header_values(headers: &HeaderMap, name: impl AsHeaderName) -> Vec<String> {
+    let values = headers.get_all(name).iter();
+    values.map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned()).collect()
 }

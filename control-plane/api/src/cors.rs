@@ -4,7 +4,7 @@
 //! applications send `Authorization` instead.
 
 use super::Api;
-use crate::limits::CORS_REMEMBERED;
+use crate::limits::CORS_MAX_AGE;
 use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
@@ -17,9 +17,9 @@ use hyperverge_control_base::settings::{ServerSettings, parse_origin};
 use tower::{Layer, ServiceExt};
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
-const METHODS: [Method; 5] =
+const ALLOWED_METHODS: [Method; 5] =
     [Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
-const SENT: [HeaderName; 7] = [
+const ALLOWED_HEADERS: [HeaderName; 7] = [
     AUTHORIZATION,
     CONTENT_TYPE,
     CONTENT_ENCODING,
@@ -28,7 +28,7 @@ const SENT: [HeaderName; 7] = [
     HeaderName::from_static("idempotency-key"),
     HeaderName::from_static("x-request-id"),
 ];
-const EXPOSED: [HeaderName; 6] = [
+const EXPOSED_HEADERS: [HeaderName; 6] = [
     ETAG,
     LOCATION,
     LINK,
@@ -38,27 +38,27 @@ const EXPOSED: [HeaderName; 6] = [
 ];
 
 /// The origins that may call the API from a browser.
-pub(super) enum Origins {
+pub(super) enum AllowedOrigins {
     Any,
-    These(Vec<HeaderValue>),
+    List(Vec<HeaderValue>),
 }
 
-impl Origins {
-    pub(super) fn of(settings: &ServerSettings) -> Self {
+impl AllowedOrigins {
+    pub(super) fn from_settings(settings: &ServerSettings) -> Self {
         if settings.cors_origins.iter().any(|entry| entry == "*") {
             return Self::Any;
         }
         // Parse errors can be ignored, because the entries were validated when the settings were
         // loaded.
         let origins = settings.cors_origins.iter().filter_map(|entry| parse_origin(entry).ok());
-        Self::These(origins.filter_map(|origin| HeaderValue::try_from(origin).ok()).collect())
+        Self::List(origins.filter_map(|origin| HeaderValue::try_from(origin).ok()).collect())
     }
 
     /// Returns `true` if the request's `Origin` header is allowed.
-    pub(super) fn allow(&self, headers: &HeaderMap) -> bool {
+    pub(super) fn allows(&self, headers: &HeaderMap) -> bool {
         match self {
             Self::Any => true,
-            Self::These(origins) => {
+            Self::List(origins) => {
                 headers.get(ORIGIN).is_some_and(|origin| origins.contains(origin))
             }
         }
@@ -67,18 +67,18 @@ impl Origins {
 
 /// Middleware that handles preflight requests and adds CORS headers to responses.
 pub(super) async fn cors(State(api): State<Api>, request: Request, next: Next) -> Response {
-    let allowed = match Origins::of(&api.shared.settings().server) {
-        Origins::Any => AllowOrigin::any(),
-        Origins::These(origins) if origins.is_empty() => return next.run(request).await,
-        Origins::These(origins) => AllowOrigin::list(origins),
+    let allowed = match AllowedOrigins::from_settings(&api.shared.settings().server) {
+        AllowedOrigins::Any => AllowOrigin::any(),
+        AllowedOrigins::List(origins) if origins.is_empty() => return next.run(request).await,
+        AllowedOrigins::List(origins) => AllowOrigin::list(origins),
     };
 
     let layer = CorsLayer::new()
         .allow_origin(allowed)
-        .allow_methods(METHODS)
-        .allow_headers(SENT)
-        .expose_headers(EXPOSED)
-        .max_age(CORS_REMEMBERED);
+        .allow_methods(ALLOWED_METHODS)
+        .allow_headers(ALLOWED_HEADERS)
+        .expose_headers(EXPOSED_HEADERS)
+        .max_age(CORS_MAX_AGE);
     match layer.layer(next).oneshot(request).await {
         Ok(response) => response,
         Err(never) => match never {},

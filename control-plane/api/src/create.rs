@@ -25,13 +25,13 @@ use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
-const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
-const KEY_BYTES: usize = 255;
+const IDEMPOTENT_REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
+const MAX_KEY_BYTES: usize = 255;
 
 /// Extractor for a create request's path and optional `Idempotency-Key`.
 #[derive(Debug, Clone)]
 pub struct CreateRequest {
-    key: Option<String>,
+    idempotency_key: Option<String>,
     path: String,
 }
 
@@ -46,19 +46,19 @@ impl FromRequestParts<Api> for CreateRequest {
             .to_owned();
 
         let Some(value) = parts.headers.get(IDEMPOTENCY_KEY) else {
-            return Ok(Self { key: None, path });
+            return Ok(Self { idempotency_key: None, path });
         };
-        let fits = |key: &&str| (1..=KEY_BYTES).contains(&key.len());
-        let key = value.to_str().ok().filter(fits).ok_or_else(|| {
-            Problem::field("Idempotency-Key", "must be 1 to 255 visible ASCII characters")
+        let has_valid_length = |key: &&str| (1..=MAX_KEY_BYTES).contains(&key.len());
+        let key = value.to_str().ok().filter(has_valid_length).ok_or_else(|| {
+            Problem::invalid_field("Idempotency-Key", "must be 1 to 255 visible ASCII characters")
         })?;
-        Ok(Self { key: Some(key.to_owned()), path })
+        Ok(Self { idempotency_key: Some(key.to_owned()), path })
     }
 }
 
 /// A create request in progress.
 #[derive(Debug)]
-pub struct Create {
+pub struct CreateOperation {
     /// The transaction in which to create the resource.
     pub tx: Tx,
     /// The current time according to the database.
@@ -69,12 +69,12 @@ pub struct Create {
 
 /// Either a new operation, or the stored response to an identical earlier request.
 #[derive(Debug)]
-pub enum Begun {
-    Fresh(Create),
+pub enum BeginOutcome {
+    Started(CreateOperation),
     Replayed(Response),
 }
 
-impl Create {
+impl CreateOperation {
     /// Starts a transaction and claims the idempotency key, if there is one. `body` must be the raw
     /// request body.
     pub async fn begin(
@@ -82,19 +82,19 @@ impl Create {
         caller: Caller,
         request: CreateRequest,
         body: &[u8],
-    ) -> Result<Begun, Problem> {
+    ) -> Result<BeginOutcome, Problem> {
         let mut tx = api.shared.store.begin().await?;
         let now = tx.now().await?;
 
-        if let Some(key) = &request.key {
+        if let Some(key) = &request.idempotency_key {
             let hash = request_hash(&caller, &request.path, body);
             let organisation = caller.organisation;
             if !idempotency::claim(&mut tx, organisation, key, hash.clone(), now).await? {
                 drop(tx);
-                return replay(api, caller, &request, key, &hash).await.map(Begun::Replayed);
+                return replay_response(api, caller, &request, key, &hash).await.map(BeginOutcome::Replayed);
             }
         }
-        Ok(Begun::Fresh(Self { tx, now, caller, request }))
+        Ok(BeginOutcome::Started(Self { tx, now, caller, request }))
     }
 
     /// Commits the transaction and returns HTTP 201 with `body`.
@@ -106,46 +106,46 @@ impl Create {
         api: &Api,
         body: &(impl Serialize + Auditable),
     ) -> Result<Response, Problem> {
-        record(&mut self.tx, &self.caller, &self.request.path, body).await?;
+        audit_creation(&mut self.tx, &self.caller, &self.request.path, body).await?;
 
         let json = serde_json::to_string(body).map_err(Problem::internal)?;
-        if let Some(key) = &self.request.key {
-            let place = sealed_answer_place(self.caller.organisation, key);
-            let sealed = api.shared.keys.encrypt(place.as_bytes(), json.as_bytes());
+        if let Some(key) = &self.request.idempotency_key {
+            let context = response_encryption_context(self.caller.organisation, key);
+            let ciphertext = api.shared.keys.encrypt(context.as_bytes(), json.as_bytes());
             let status = StatusCode::CREATED.as_u16();
-            let text = STANDARD.encode(sealed);
-            idempotency::store_response(&mut self.tx, self.caller.organisation, key, status, &text).await?;
+            let encoded = STANDARD.encode(ciphertext);
+            idempotency::store_response(&mut self.tx, self.caller.organisation, key, status, &encoded).await?;
         }
 
         self.tx.commit().await?;
-        Ok(created(&self.request.path, json))
+        Ok(created_response(&self.request.path, json))
     }
 }
 
 /// Records the new resource in the audit log, deriving its kind from the request path.
-async fn record(
+async fn audit_creation(
     tx: &mut Tx,
     caller: &Caller,
     path: &str,
     resource: &impl Auditable,
 ) -> Result<(), Problem> {
-    let view = resource.audit_fields();
+    let fields = resource.audit_fields();
     let kind = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
-    let text = |name: &str| view[name].as_str().unwrap_or_default().to_owned();
-    let names = ["name", "comment", "region", "text", "reason", "title"].map(text);
-    let name = names.iter().find(|name| !name.is_empty()).cloned().unwrap_or_default();
+    let string_field = |name: &str| fields[name].as_str().unwrap_or_default().to_owned();
+    let name_candidates = ["name", "comment", "region", "text", "reason", "title"].map(string_field);
+    let name = name_candidates.iter().find(|name| !name.is_empty()).cloned().unwrap_or_default();
 
-    let act = AuditEvent {
+    let entry = AuditEvent {
         action: "created",
         kind: kind.strip_suffix('s').unwrap_or(kind),
-        id: text("id"),
+        id: string_field("id"),
         name: &name,
         changes: Diff::added(resource),
     };
-    Ok(audit::record(tx, caller, act).await?)
+    Ok(audit::record(tx, caller, entry).await?)
 }
 
-async fn replay(
+async fn replay_response(
     api: &Api,
     caller: Caller,
     request: &CreateRequest,
@@ -153,21 +153,21 @@ async fn replay(
     hash: &[u8],
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let answered = idempotency::find(&mut tx, caller.organisation, key)
+    let stored = idempotency::find(&mut tx, caller.organisation, key)
         .await?
         .ok_or_else(|| Problem::unavailable("the first request with this key failed; try again"))?;
-    if answered.request_hash != hash {
-        let rule = "was used for another request; use a new key for each request";
-        return Err(Problem::field("Idempotency-Key", rule));
+    if stored.request_hash != hash {
+        let message = "was used for another request; use a new key for each request";
+        return Err(Problem::invalid_field("Idempotency-Key", message));
     }
 
-    let sealed = STANDARD.decode(&answered.body).map_err(Problem::internal)?;
-    let place = sealed_answer_place(caller.organisation, key);
-    let json = api.shared.keys.decrypt(place.as_bytes(), &sealed).map_err(Problem::internal)?;
+    let ciphertext = STANDARD.decode(&stored.body).map_err(Problem::internal)?;
+    let context = response_encryption_context(caller.organisation, key);
+    let json = api.shared.keys.decrypt(context.as_bytes(), &ciphertext).map_err(Problem::internal)?;
     let json = String::from_utf8(json).map_err(Problem::internal)?;
 
-    let mut response = created(&request.path, json);
-    response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
+    let mut response = created_response(&request.path, json);
+    response.headers_mut().insert(IDEMPOTENT_REPLAYED, HeaderValue::from_static("true"));
     Ok(response)
 }
 
@@ -183,22 +183,22 @@ fn request_hash(caller: &Caller, path: &str, body: &[u8]) -> Vec<u8> {
 
 /// Returns the encryption context that binds a stored response to its organisation and idempotency
 /// key.
-pub fn sealed_answer_place(organisation: OrganisationId, key: &str) -> String {
+pub fn response_encryption_context(organisation: OrganisationId, key: &str) -> String {
     format!("idempotency/{organisation}/{key}")
 }
 
-fn created(path: &str, json: String) -> Response {
-    let made: Value = serde_json::from_str(&json).unwrap_or_default();
+fn created_response(path: &str, json: String) -> Response {
+    let resource: Value = serde_json::from_str(&json).unwrap_or_default();
     let mut response = (StatusCode::CREATED, json).into_response();
 
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    if let Some(id) = made["id"].as_str()
+    if let Some(id) = resource["id"].as_str()
         && let Ok(location) = HeaderValue::from_str(&format!("{path}/{id}"))
     {
         headers.insert(LOCATION, location);
     }
-    if let Some(revision) = made["revision"].as_i64() {
+    if let Some(revision) = resource["revision"].as_i64() {
         headers.insert(ETAG, etag(revision));
     }
     response

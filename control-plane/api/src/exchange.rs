@@ -1,7 +1,7 @@
 //! Middleware that handles request IDs, common response headers, error bodies, metrics and logging.
 
-use super::caching::ClientTags;
-use super::cors::Origins;
+use super::caching::ConditionalRequest;
+use super::cors::AllowedOrigins;
 use super::page::NextCursor;
 use super::{Api, Problem, client};
 use axum::body::Body;
@@ -16,9 +16,9 @@ use hyperverge_logging::{Instrument, debug, error, info_span, warn};
 use uuid::Uuid;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
-const REQUEST_ID_BYTES: usize = 64;
+const MAX_REQUEST_ID_BYTES: usize = 64;
 
-const CROSS_SITE: &str = "pages of other sites may not send this request, unless \
+const CROSS_SITE_MESSAGE: &str = "pages of other sites may not send this request, unless \
     `[server] cors_origins` lists their origin";
 const CROSS_ORIGIN_RESOURCE_POLICY: HeaderName =
     HeaderName::from_static("cross-origin-resource-policy");
@@ -39,7 +39,7 @@ const SECURITY_HEADERS: [(&str, &str); 7] = [
 const HSTS: (&str, &str) = ("strict-transport-security", "max-age=63072000; includeSubDomains");
 
 /// The API's outermost middleware.
-pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Next) -> Response {
+pub(super) async fn handle_request(State(api): State<Api>, request: Request, next: Next) -> Response {
     let started = hyperverge_control_base::clock::monotonic();
     let id = request_id(request.headers());
     let method = request.method().clone();
@@ -50,49 +50,49 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
         .map_or("unmatched", MatchedPath::as_str)
         .to_owned();
 
-    let traced = RequestSpan::start(api.shared.spans.get(), request.headers());
-    let trace_id = traced.as_ref().map(|it| it.context.trace_id_hex());
-    let span = info_span!("request", request_id = %id, method = loggable(&method), route, trace_id);
+    let request_span = RequestSpan::start(api.shared.spans.get(), request.headers());
+    let trace_id = request_span.as_ref().map(|span| span.context.trace_id_hex());
+    let span = info_span!("request", request_id = %id, method = method_label(&method), route, trace_id);
 
     let settings = api.shared.settings();
-    client::warn_of_ignored_headers(&settings.server, request.headers());
-    let allowed = Origins::of(&settings.server).allow(request.headers());
-    let kept = ClientTags::of(&method, request.headers());
+    client::warn_if_forwarding_headers_ignored(&settings.server, request.headers());
+    let is_origin_allowed = AllowedOrigins::from_settings(&settings.server).allows(request.headers());
+    let conditional = ConditionalRequest::new(&method, request.headers());
 
     async {
-        let mut response = match cross_site(&request) && !allowed {
-            true => Problem::forbidden(CROSS_SITE).into_response(),
+        let mut response = match is_cross_site_write(&request) && !is_origin_allowed {
+            true => Problem::forbidden(CROSS_SITE_MESSAGE).into_response(),
             false => next.run(request).await,
         };
-        response = write_problem(response, &id);
-        response = kept.answer(response).await;
+        response = render_problem(response, &id);
+        response = conditional.apply(response).await;
 
-        add_headers(response.headers_mut(), &id, api.is_https());
+        add_common_headers(response.headers_mut(), &id, api.is_https());
         if let Some(policy) = response.extensions_mut().remove::<PagePolicy>() {
             policy.apply(CONTENT_SECURITY_POLICY, response.headers_mut());
         }
 
         // Allow other sites to embed badges.
-        let kind = response.headers().get(CONTENT_TYPE);
-        if allowed || kind.is_some_and(|kind| kind == BADGE_CONTENT_TYPE) {
-            let any = HeaderValue::from_static("cross-origin");
-            response.headers_mut().insert(CROSS_ORIGIN_RESOURCE_POLICY, any);
+        let content_type = response.headers().get(CONTENT_TYPE);
+        if is_origin_allowed || content_type.is_some_and(|value| value == BADGE_CONTENT_TYPE) {
+            let cross_origin = HeaderValue::from_static("cross-origin");
+            response.headers_mut().insert(CROSS_ORIGIN_RESOURCE_POLICY, cross_origin);
         }
-        if let Some(next) = response.extensions_mut().remove::<NextCursor>()
-            && let Some(link) = next.link(&uri)
+        if let Some(cursor) = response.extensions_mut().remove::<NextCursor>()
+            && let Some(link) = cursor.link_header(&uri)
         {
             response.headers_mut().insert(LINK, link);
         }
 
-        let took = started.elapsed();
+        let elapsed = started.elapsed();
         let metrics = &api.shared.metrics;
         metrics.http_requests_total.with_label_values(&[response.status().as_str()]).inc();
-        metrics.http_request_duration_seconds.observe(took.as_secs_f64());
-        if let Some(traced) = traced {
-            traced.end(loggable(&method), &route, &id, response.status(), took);
+        metrics.http_request_duration_seconds.observe(elapsed.as_secs_f64());
+        if let Some(request_span) = request_span {
+            request_span.end(method_label(&method), &route, &id, response.status(), elapsed);
         }
         let status = response.status().as_u16();
-        debug!(status, took_ms = took.as_secs_f64() * 1e3, "answered");
+        debug!(status, took_ms = elapsed.as_secs_f64() * 1e3, "answered");
         response
     }
     .instrument(span)
@@ -100,8 +100,8 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
 }
 
 /// Returns the method's name for logs and traces, or `other` if it is non-standard.
-fn loggable(method: &Method) -> &str {
-    const KNOWN: [Method; 7] = [
+fn method_label(method: &Method) -> &str {
+    const STANDARD_METHODS: [Method; 7] = [
         Method::GET,
         Method::HEAD,
         Method::POST,
@@ -110,18 +110,18 @@ fn loggable(method: &Method) -> &str {
         Method::DELETE,
         Method::OPTIONS,
     ];
-    if KNOWN.contains(method) { method.as_str() } else { "other" }
+    if STANDARD_METHODS.contains(method) { method.as_str() } else { "other" }
 }
 
 /// Returns the client's request ID if it is well-formed, so that client and server logs can be
 /// correlated. Otherwise, generates a new ID.
 fn request_id(headers: &HeaderMap) -> String {
-    let plain = |id: &&str| {
-        (1..=REQUEST_ID_BYTES).contains(&id.len())
+    let is_valid = |id: &&str| {
+        (1..=MAX_REQUEST_ID_BYTES).contains(&id.len())
             && id.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.".contains(&b))
     };
-    let given = headers.get(REQUEST_ID).and_then(|value| value.to_str().ok()).filter(plain);
-    given
+    let client_id = headers.get(REQUEST_ID).and_then(|value| value.to_str().ok()).filter(is_valid);
+    client_id
         .map_or_else(|| hyperverge_control_base::clock::new_id::<Uuid>().to_string(), str::to_owned)
 }
 
@@ -129,14 +129,14 @@ fn request_id(headers: &HeaderMap) -> String {
 ///
 /// This is defence in depth: such requests already carry no session, because the cookie is
 /// `SameSite=Strict`.
-fn cross_site(request: &Request) -> bool {
-    let safe = matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
+fn is_cross_site_write(request: &Request) -> bool {
+    let is_safe_method = matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
     let site = request.headers().get("sec-fetch-site").and_then(|value| value.to_str().ok());
-    !safe && matches!(site, Some("cross-site" | "same-site"))
+    !is_safe_method && matches!(site, Some("cross-site" | "same-site"))
 }
 
 /// Gives every error response a problem details body, and logs any internal cause.
-fn write_problem(mut response: Response, id: &str) -> Response {
+fn render_problem(mut response: Response, id: &str) -> Response {
     let status = response.status();
     let problem = match response.extensions_mut().remove::<Problem>() {
         Some(problem) => problem,
@@ -148,7 +148,7 @@ fn write_problem(mut response: Response, id: &str) -> Response {
         None => return response,
     };
 
-    match (status, problem.causes()) {
+    match (status, problem.error_chain()) {
         (StatusCode::INTERNAL_SERVER_ERROR, causes) => {
             error!(error = causes.unwrap_or_default(), "a request failed internally");
         }
@@ -159,17 +159,17 @@ fn write_problem(mut response: Response, id: &str) -> Response {
     let (mut parts, _) = response.into_parts();
     parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
     parts.headers.remove(CONTENT_LENGTH);
-    let body = serde_json::to_vec(&problem.body(id)).map_or_else(|_| Body::empty(), Body::from);
+    let body = serde_json::to_vec(&problem.to_body(id)).map_or_else(|_| Body::empty(), Body::from);
     Response::from_parts(parts, body)
 }
 
 fn is_html(headers: &HeaderMap) -> bool {
-    let kind = headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
-    kind.is_some_and(|kind| kind.starts_with("text/html"))
+    let content_type = headers.get(CONTENT_TYPE).and_then(|content_type| content_type.to_str().ok());
+    content_type.is_some_and(|value| value.starts_with("text/html"))
 }
 
-fn add_headers(headers: &mut HeaderMap, id: &str, https: bool) {
-    for (name, value) in SECURITY_HEADERS.into_iter().chain(https.then_some(HSTS)) {
+fn add_common_headers(headers: &mut HeaderMap, id: &str, is_https: bool) {
+    for (name, value) in SECURITY_HEADERS.into_iter().chain(is_https.then_some(HSTS)) {
         headers.insert(HeaderName::from_static(name), HeaderValue::from_static(value));
     }
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));

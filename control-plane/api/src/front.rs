@@ -5,8 +5,8 @@
 //! attacker-controlled text, in which case the compressed size would leak information about the
 //! secret.
 
-use super::base_path::below_base_path;
-use crate::limits::COMPRESSED_FROM;
+use super::base_path::handle_base_path;
+use crate::limits::MIN_COMPRESSION_BYTES;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{OriginalUri, Request};
@@ -24,20 +24,20 @@ use tower_http::normalize_path::NormalizePath;
 
 /// Wraps `router` with path normalisation, compression, the `public_url` path prefix and custom
 /// domains for status pages.
-pub fn around(router: Router, shared: &Arc<Shared>) -> Router {
+pub fn with_outer_middleware(router: Router, shared: &Arc<Shared>) -> Router {
     let (state, shared) = (shared.clone(), shared.clone());
     let router = router.map_request(move |request| {
-        rewrite_for_custom_domain(&shared.status_pages, &shared.settings().server, forget_original_uri(request))
+        rewrite_for_custom_domain(&shared.status_pages, &shared.settings().server, remove_original_uri(request))
     });
     Router::new()
         .fallback_service(NormalizePath::trim_trailing_slash(router))
         .layer(from_fn(compress))
-        .layer(from_fn_with_state(state, below_base_path))
+        .layer(from_fn_with_state(state, handle_base_path))
 }
 
 /// Discards the original URI, which may have a trailing slash. `Location` headers and idempotency
 /// keys need the normalised path.
-fn forget_original_uri(mut request: Request) -> Request {
+fn remove_original_uri(mut request: Request) -> Request {
     request.extensions_mut().remove::<OriginalUri>();
     request
 }
@@ -48,23 +48,23 @@ async fn compress(mut request: Request, next: Next) -> Response {
     }
 
     // Handle HEAD as GET, because it must return the same headers.
-    let head = std::mem::replace(request.method_mut(), Method::GET) == Method::HEAD;
-    let which = SizeAbove::new(COMPRESSED_FROM).and(NotForContentType::IMAGES);
-    let service = CompressionLayer::new().compress_when(which).layer(next);
+    let is_head = std::mem::replace(request.method_mut(), Method::GET) == Method::HEAD;
+    let predicate = SizeAbove::new(MIN_COMPRESSION_BYTES).and(NotForContentType::IMAGES);
+    let service = CompressionLayer::new().compress_when(predicate).layer(next);
     let mut response = match service.oneshot(request).await {
         Ok(response) => response.map(Body::new),
         Err(never) => match never {},
     };
 
     if response.headers().contains_key(CONTENT_ENCODING) {
-        weaken(&mut response);
+        weaken_etag(&mut response);
     }
     if response.status() == StatusCode::NOT_MODIFIED {
         // On a 304, `Content-Length` would have to describe the full response, which is not being
         // sent.
         response.headers_mut().remove(CONTENT_LENGTH);
     }
-    if head {
+    if is_head {
         *response.body_mut() = Body::empty();
     }
     response
@@ -72,7 +72,7 @@ async fn compress(mut request: Request, next: Next) -> Response {
 
 /// Marks the `ETag` as weak, because a strong tag identifies the exact bytes and compression
 /// changes them.
-fn weaken(response: &mut Response) {
+fn weaken_etag(response: &mut Response) {
     let tag = response.headers().get(ETAG).and_then(|tag| tag.to_str().ok());
     let strong = tag.filter(|tag| !tag.starts_with("W/"));
     if let Some(weak) = strong.and_then(|tag| HeaderValue::from_str(&format!("W/{tag}")).ok()) {

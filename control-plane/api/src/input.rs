@@ -1,6 +1,6 @@
 //! Extractors for a request's body, path and query parameters.
 
-use super::admission::Memory;
+use super::admission::RequestMemory;
 use super::{Api, Problem, body, weight};
 use axum::extract::{FromRequest, FromRequestParts, Path, Request};
 use bytes::Bytes;
@@ -19,26 +19,26 @@ pub struct JsonBody(pub Bytes);
 
 impl JsonBody {
     /// Parses the body. On failure, the error lists every invalid field.
-    pub fn read<T: DeserializeOwned>(&self) -> Result<T, Problem> {
-        self.draft()?.into_result(Vec::new()).map_err(Problem::invalid)
+    pub fn parse<T: DeserializeOwned>(&self) -> Result<T, Problem> {
+        self.parse_draft()?.into_result(Vec::new()).map_err(Problem::invalid)
     }
 
     /// Parses as much of the body as possible, so that the caller can validate further and report
     /// all errors together.
-    pub fn draft<T: DeserializeOwned>(&self) -> Result<Draft<T>, Problem> {
-        self.document()?.draft().map_err(refused)
+    pub fn parse_draft<T: DeserializeOwned>(&self) -> Result<Draft<T>, Problem> {
+        self.parse_document()?.draft().map_err(body_error)
     }
 
-    pub(super) fn document(&self) -> Result<Document, Problem> {
-        Document::parse(&self.0).map_err(|problem| refused(vec![problem]))
+    pub(super) fn parse_document(&self) -> Result<Document, Problem> {
+        Document::parse(&self.0).map_err(|problem| body_error(vec![problem]))
     }
 }
 
 /// Converts parse errors to a response. An error with no field means that the whole body is
 /// malformed.
-pub(super) fn refused(problems: Vec<FieldProblem>) -> Problem {
+pub(super) fn body_error(problems: Vec<FieldProblem>) -> Problem {
     match problems.iter().find(|problem| problem.field.is_empty()) {
-        Some(whole) => Problem::malformed(format!("the body {}", whole.rule)),
+        Some(root_error) => Problem::malformed(format!("the body {}", root_error.rule)),
         None => Problem::invalid(problems),
     }
 }
@@ -61,26 +61,26 @@ impl JsonBody {
             ));
         }
 
-        let memory = Memory::of(&request, api);
+        let memory = RequestMemory::for_request(&request, api);
         let json = body::read(request, limit, |bytes| memory.reserve(bytes)).await?;
         let too_large = |rule| Problem::too_large(format!("the body {rule}"));
-        let weight = body::scan(json.clone(), |json| weight::of(json)).await?;
-        memory.reserve(weight.map_err(too_large)?)?;
+        let memory_estimate = body::process(json.clone(), |json| weight::estimate_memory(json)).await?;
+        memory.reserve(memory_estimate.map_err(too_large)?)?;
         Ok(Self(json))
     }
 }
 
 fn is_json(headers: &HeaderMap) -> bool {
-    let given = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
-    let essence = given.split(';').next().unwrap_or("").trim().to_ascii_lowercase();
-    matches!(essence.as_str(), "application/json" | "application/merge-patch+json")
+    let content_type = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
+    let media_type = content_type.split(';').next().unwrap_or("").trim().to_ascii_lowercase();
+    matches!(media_type.as_str(), "application/json" | "application/merge-patch+json")
 }
 
 /// Extractor for the raw `{id}` path segment.
 #[derive(Debug, Clone)]
-pub struct Named(pub String);
+pub struct IdOrName(pub String);
 
-impl FromRequestParts<Api> for Named {
+impl FromRequestParts<Api> for IdOrName {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
@@ -105,11 +105,11 @@ impl<T: DeserializeOwned> FromRequestParts<Api> for Params<T> {
 
 /// Deserialises a field of a partial update, where `null` restores the default and an absent field
 /// is left unchanged.
-pub(super) fn or_default<'de, D, T>(deserializer: D) -> Result<Option<T>, D::Error>
+pub(super) fn null_as_default<'de, D, T>(deserializer: D) -> Result<Option<T>, D::Error>
 where
     D: serde::Deserializer<'de>,
     T: serde::Deserialize<'de> + Default,
 {
-    let sent: Option<T> = serde::Deserialize::deserialize(deserializer)?;
-    Ok(Some(sent.unwrap_or_default()))
+    let value: Option<T> = serde::Deserialize::deserialize(deserializer)?;
+    Ok(Some(value.unwrap_or_default()))
 }

@@ -61,10 +61,10 @@ mod weight;
 pub(crate) use base_path::base_path;
 pub use console::ConsoleFiles;
 pub use documentation::{openapi, openapi_text};
-pub use front::around;
+pub use front::with_outer_middleware;
 pub use hyperverge_api_types::Timestamp;
 pub use problem::Problem;
-pub use v1::{convert_upload, own_agent_token};
+pub use v1::{convert_upload, issue_local_agent_token};
 
 use axum::Router;
 use axum::middleware::from_fn_with_state;
@@ -87,19 +87,19 @@ use tower_http::timeout::TimeoutLayer;
 #[derive(Debug, Clone)]
 pub struct Api {
     pub shared: Arc<Shared>,
-    pub(crate) access: Arc<AccessTokens>,
+    pub(crate) access_tokens: Arc<AccessTokens>,
     pub(crate) passwords: Arc<Passwords>,
-    pub(crate) throttle: Arc<Throttle>,
+    pub(crate) sign_in_throttle: Arc<Throttle>,
     /// Throttles clients that send a password with every request. It is separate so that a client
     /// with an outdated password does not slow down interactive sign-ins.
-    pub(crate) scrapes: Arc<Throttle>,
+    pub(crate) scrape_throttle: Arc<Throttle>,
     /// Throttles emails requested by unauthenticated users.
-    pub(crate) mails: Arc<Throttle>,
+    pub(crate) email_throttle: Arc<Throttle>,
     pub(crate) recent_passwords: Arc<RecentPasswords>,
     page_guard: Arc<PageGuard>,
-    agent_packages: Arc<install::PackageFolder>,
-    boards: Arc<v1::Boards>,
-    converters: Arc<v1::Converters>,
+    agent_packages: Arc<install::PackageCache>,
+    boards: Arc<v1::BoardCache>,
+    converters: Arc<v1::ConverterPool>,
     differences: Arc<v1::DifferenceCache>,
     admission: Arc<admission::Admission>,
     bulk_writes: Arc<BulkWrites>,
@@ -110,11 +110,11 @@ impl Api {
         let access = AccessTokens::new(shared.keys.clone());
         Self {
             shared,
-            access: Arc::new(access),
+            access_tokens: Arc::new(access),
             passwords: Arc::default(),
-            throttle: Arc::default(),
-            scrapes: Arc::default(),
-            mails: Arc::default(),
+            sign_in_throttle: Arc::default(),
+            scrape_throttle: Arc::default(),
+            email_throttle: Arc::default(),
             recent_passwords: Arc::default(),
             page_guard: Arc::default(),
             agent_packages: Arc::default(),
@@ -133,43 +133,43 @@ impl Api {
 
 /// Builds the router for the API, the console and the public pages.
 ///
-/// The caller must apply [`around`] after adding any further routes. Sign-in throttling requires
+/// The caller must apply [`with_outer_middleware`] after adding any further routes. Sign-in throttling requires
 /// `ConnectInfo<SocketAddr>` on each request.
 pub fn routes(shared: Arc<Shared>, bulk_writes: Arc<BulkWrites>, console: ConsoleFiles) -> Router {
     let (routes, _) = v1::routes().split_for_parts();
-    let others = console::router(console).merge(pages::router()).merge(install::router());
-    layered(
+    let web_routes = console::router(console).merge(pages::router()).merge(install::router());
+    with_middleware(
         Api { bulk_writes, ..Api::new(shared) },
-        routes.merge(others).merge(ping::router()),
-        limits::REQUEST,
+        routes.merge(web_routes).merge(ping::router()),
+        limits::REQUEST_TIMEOUT,
     )
 }
 
 /// Wraps `routes` in the common middleware, innermost first.
-fn layered(api: Api, routes: Router<Api>, longest: Duration) -> Router {
-    let given_up = StatusCode::SERVICE_UNAVAILABLE;
+fn with_middleware(api: Api, routes: Router<Api>, request_timeout: Duration) -> Router {
+    let timeout_status = StatusCode::SERVICE_UNAVAILABLE;
     routes
         .fallback(|| async { StatusCode::NOT_FOUND })
         .layer(from_fn_with_state(api.clone(), admission::admit))
-        .layer(TimeoutLayer::with_status_code(given_up, longest))
-        .layer(CatchPanicLayer::custom(panicked))
+        .layer(TimeoutLayer::with_status_code(timeout_status, request_timeout))
+        .layer(CatchPanicLayer::custom(handle_panic))
         .layer(from_fn_with_state(api.clone(), cors::cors))
-        .layer(from_fn_with_state(api.clone(), exchange::exchange))
+        .layer(from_fn_with_state(api.clone(), exchange::handle_request))
         .with_state(api)
 }
 
 /// A panic caught in a handler, with its message.
 #[derive(Debug, thiserror::Error)]
 #[error("a handler panicked: {0}")]
-struct Panicked(String);
+struct HandlerPanic(String);
 
-fn panicked(payload: Box<dyn Any + Send + 'static>) -> Response {
-    let text = payload
+fn handle_panic(payload: Box<dyn Any + Send + 'static>) -> Response {
+    let message = payload
         .downcast_ref::<&str>()
         .map(|text| (*text).to_owned())
         .or_else(|| payload.downcast_ref::<String>().cloned())
         .unwrap_or_default();
-    Problem::internal(Panicked(text)).into_response()
+    Problem::internal(HandlerPanic(message)).into_response()
 }
 
 #[cfg(test)]
@@ -185,7 +185,7 @@ mod tests {
     use tower::ServiceExt;
 
     /// Sends `GET /` through the middleware to `routes`, and returns the status, headers and body.
-    async fn answer(
+    async fn get_root(
         public_url: &str,
         routes: Router<Api>,
     ) -> (StatusCode, http::HeaderMap, String) {
@@ -200,8 +200,8 @@ mod tests {
             settings,
         );
 
-        let longest = Duration::from_millis(200);
-        let router = layered(Api::new(Arc::new(shared)), routes, longest);
+        let request_timeout = Duration::from_millis(200);
+        let router = with_middleware(Api::new(Arc::new(shared)), routes, request_timeout);
 
         let request = Request::get("/").body(Body::empty()).expect("a request");
         let response = router.oneshot(request).await.expect("infallible");
@@ -210,33 +210,33 @@ mod tests {
         (parts.status, parts.headers, String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    fn panicking() -> StatusCode {
+    fn panicking_handler() -> StatusCode {
         panic!("the secret is hunter2")
     }
 
     #[tokio::test]
-    async fn a_panic_is_a_problem_that_tells_nothing() {
-        let routes = Router::new().route("/", get(async || panicking()));
-        let (status, headers, text) = answer("http://a.example", routes).await;
+    async fn handler_panic_returns_500_without_leaking_message() {
+        let routes = Router::new().route("/", get(async || panicking_handler()));
+        let (status, headers, text) = get_root("http://a.example", routes).await;
         assert_eq!(status, StatusCode::INTERNAL_SERVER_ERROR);
         assert_eq!(headers["content-type"], "application/problem+json");
         assert!(text.contains("urn:hyperverge:problem:internal") && !text.contains("hunter2"));
     }
 
     #[tokio::test]
-    async fn a_request_that_hangs_is_given_up() {
+    async fn hanging_request_times_out_with_503() {
         let routes = Router::new().route("/", get(std::future::pending::<StatusCode>));
-        let (status, _, text) = answer("http://a.example", routes).await;
+        let (status, _, text) = get_root("http://a.example", routes).await;
         assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE);
         assert!(text.contains("took too long"), "{text}");
     }
 
     #[tokio::test]
-    async fn browsers_are_held_to_tls_where_the_public_url_is() {
+    async fn hsts_is_sent_only_for_https_public_url() {
         let routes = || Router::new().route("/", get(async || "hello"));
-        let (_, headers, _) = answer("https://a.example", routes()).await;
+        let (_, headers, _) = get_root("https://a.example", routes()).await;
         assert!(headers.contains_key("strict-transport-security"));
-        let (_, headers, _) = answer("http://a.example", routes()).await;
+        let (_, headers, _) = get_root("http://a.example", routes()).await;
         assert!(!headers.contains_key("strict-transport-security"));
     }
 }

@@ -34,45 +34,45 @@ impl PageQuery {
     /// Returns the validated page size.
     pub fn limit(&self) -> Result<i64, Problem> {
         match self.limit {
-            None => Ok(limits::PAGE_DEFAULT),
-            Some(limit) if (1..=limits::PAGE_MAX).contains(&limit) => Ok(limit),
-            Some(_) => Err(Problem::field("limit", "must be 1 to 200")),
+            None => Ok(limits::DEFAULT_PAGE_SIZE),
+            Some(limit) if (1..=limits::MAX_PAGE_SIZE).contains(&limit) => Ok(limit),
+            Some(_) => Err(Problem::invalid_field("limit", "must be 1 to 200")),
         }
     }
 
     /// Returns the number of rows to fetch, which is one more than the page size.
-    pub fn rows(&self) -> Result<i64, Problem> {
+    pub fn fetch_limit(&self) -> Result<i64, Problem> {
         Ok(self.limit()? + 1)
     }
 
     /// Decodes the cursor into the key of the previous page's last item. Returns `None` for the
     /// first page.
-    pub fn after(&self) -> Result<Option<String>, Problem> {
+    pub fn decode_cursor(&self) -> Result<Option<String>, Problem> {
         let Some(cursor) = &self.cursor else { return Ok(None) };
-        let problem = || Problem::field("cursor", "must be the next_cursor of the previous page");
-        if cursor.len() > limits::CURSOR_BYTES {
-            return Err(problem());
+        let invalid_cursor = || Problem::invalid_field("cursor", "must be the next_cursor of the previous page");
+        if cursor.len() > limits::MAX_CURSOR_BYTES {
+            return Err(invalid_cursor());
         }
-        let bytes = URL_SAFE_NO_PAD.decode(cursor).map_err(|_| problem())?;
-        let text = String::from_utf8(bytes).map_err(|_| problem())?;
-        text.strip_prefix(CURSOR_VERSION).map(|key| Some(key.to_owned())).ok_or_else(problem)
+        let bytes = URL_SAFE_NO_PAD.decode(cursor).map_err(|_| invalid_cursor())?;
+        let text = String::from_utf8(bytes).map_err(|_| invalid_cursor())?;
+        text.strip_prefix(CURSOR_VERSION).map(|key| Some(key.to_owned())).ok_or_else(invalid_cursor)
     }
 
     /// Like [`Self::decode_cursor`], but parses the key with `parse`.
-    pub fn after_key<K>(&self, parse: impl Fn(&str) -> Option<K>) -> Result<Option<K>, Problem> {
-        let problem = || Problem::field("cursor", "must be the next_cursor of the previous page");
-        self.after()?.map(|key| parse(&key).ok_or_else(problem)).transpose()
+    pub fn parse_cursor<K>(&self, parse: impl Fn(&str) -> Option<K>) -> Result<Option<K>, Problem> {
+        let invalid_cursor = || Problem::invalid_field("cursor", "must be the next_cursor of the previous page");
+        self.decode_cursor()?.map(|key| parse(&key).ok_or_else(invalid_cursor)).transpose()
     }
 
     /// Like [`Self::decode_cursor`], for lists keyed by ID.
-    pub fn after_id<I: Id>(&self) -> Result<Option<I>, Problem> {
-        self.after_key(|key| key.parse().ok().map(I::from_uuid))
+    pub fn cursor_id<I: Id>(&self) -> Result<Option<I>, Problem> {
+        self.parse_cursor(|key| key.parse().ok().map(I::from_uuid))
     }
 
     /// Like [`Self::decode_cursor`], for lists keyed by a positive number. Returns 0 for the first
     /// page.
-    pub fn after_number(&self) -> Result<i64, Problem> {
-        Ok(self.after_key(|key| key.parse().ok())?.unwrap_or(0))
+    pub fn cursor_number(&self) -> Result<i64, Problem> {
+        Ok(self.parse_cursor(|key| key.parse().ok())?.unwrap_or(0))
     }
 }
 
@@ -93,15 +93,15 @@ impl<T> Paged<T> {
         key: impl Fn(&T) -> String,
     ) -> Result<Self, Problem> {
         let limit = usize::try_from(query.limit()?).unwrap_or(usize::MAX);
-        let more = rows.len() > limit;
+        let has_more = rows.len() > limit;
         rows.truncate(limit);
-        let next = if more { rows.last().map(key) } else { None };
-        Ok(Self::continued(rows, next))
+        let next = if has_more { rows.last().map(key) } else { None };
+        Ok(Self::with_next_key(rows, next))
     }
 
     /// Creates a page of any length, with a cursor that continues from `next_key`.
-    pub fn continued(items: Vec<T>, next: Option<String>) -> Self {
-        let next_cursor = next.map(|key| URL_SAFE_NO_PAD.encode(format!("{CURSOR_VERSION}{key}")));
+    pub fn with_next_key(items: Vec<T>, next_key: Option<String>) -> Self {
+        let next_cursor = next_key.map(|key| URL_SAFE_NO_PAD.encode(format!("{CURSOR_VERSION}{key}")));
         Self(Page { items, next_cursor })
     }
 
@@ -112,9 +112,9 @@ impl<T> Paged<T> {
     }
 
     /// Builds a response whose JSON body is `to_body(page)`.
-    pub fn respond<B: Serialize>(self, body: impl FnOnce(Page<T>) -> B) -> Response {
+    pub fn into_response_with<B: Serialize>(self, to_body: impl FnOnce(Page<T>) -> B) -> Response {
         let next = self.0.next_cursor.clone().map(NextCursor);
-        let mut response = Json(body(self.0)).into_response();
+        let mut response = Json(to_body(self.0)).into_response();
         if let Some(next) = next {
             // The `exchange` middleware combines this with the request URI to build the `Link`
             // header.
@@ -126,7 +126,7 @@ impl<T> Paged<T> {
 
 impl<T: Serialize> IntoResponse for Paged<T> {
     fn into_response(self) -> Response {
-        self.respond(|page| page)
+        self.into_response_with(|page| page)
     }
 }
 
@@ -136,10 +136,10 @@ pub(super) struct NextCursor(String);
 
 impl NextCursor {
     /// Builds the `Link` header that points to the page after `uri`.
-    pub(super) fn link(&self, uri: &Uri) -> Option<HeaderValue> {
-        let asked = form_urlencoded::parse(uri.query().unwrap_or("").as_bytes());
+    pub(super) fn link_header(&self, uri: &Uri) -> Option<HeaderValue> {
+        let params = form_urlencoded::parse(uri.query().unwrap_or("").as_bytes());
         let query = form_urlencoded::Serializer::new(String::new())
-            .extend_pairs(asked.filter(|(name, _)| name != "cursor"))
+            .extend_pairs(params.filter(|(name, _)| name != "cursor"))
             .append_pair("cursor", &self.0)
             .finish();
         HeaderValue::from_str(&format!("<{}?{query}>; rel=\"next\"", uri.path())).ok()
@@ -155,23 +155,23 @@ mod tests {
     }
 
     #[test]
-    fn a_cursor_leads_to_the_key_it_was_made_of() {
+    fn cursor_decodes_to_last_item_key() {
         let page = Paged::new(vec!["a", "b", "c"], &query(2, None), |s| (*s).to_owned());
         let page = page.expect("a page").0;
         assert_eq!(page.items, ["a", "b"]);
         let next = query(2, page.next_cursor);
-        assert_eq!(next.after().expect("a key"), Some("b".to_owned()));
+        assert_eq!(next.decode_cursor().expect("a key"), Some("b".to_owned()));
         let last = Paged::new(vec!["c"], &next, |s| (*s).to_owned()).expect("a page").0;
         assert_eq!(last.next_cursor, None);
     }
 
     #[test]
-    fn limits_and_cursors_that_are_none_are_refused() {
+    fn invalid_limits_and_cursors_are_rejected() {
         for limit in [0, -1, 201] {
             assert!(query(limit, None).limit().is_err(), "{limit}");
         }
         for cursor in ["%", "YQ", &"A".repeat(5000)] {
-            assert!(query(1, Some(cursor.to_owned())).after().is_err(), "{cursor}");
+            assert!(query(1, Some(cursor.to_owned())).decode_cursor().is_err(), "{cursor}");
         }
     }
 }

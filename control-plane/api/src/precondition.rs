@@ -17,11 +17,11 @@ impl IfMatch {
     /// Fails with HTTP 412 if the header is present and does not match `revision`.
     pub fn require(&self, revision: i64) -> Result<(), Problem> {
         let Some(tags) = &self.0 else { return Ok(()) };
-        let named: Vec<i64> = tags.iter().filter_map(|tag| revision_of(tag)).collect();
-        if tags.iter().any(|tag| tag == "*") || named.contains(&revision) {
+        let revisions: Vec<i64> = tags.iter().filter_map(|tag| parse_revision(tag)).collect();
+        if tags.iter().any(|tag| tag == "*") || revisions.contains(&revision) {
             return Ok(());
         }
-        Err(Problem::precondition_failed(match named.is_empty() {
+        Err(Problem::precondition_failed(match revisions.is_empty() {
             true => format!(
                 "If-Match must be the ETag of what you read; the present one is \"{revision}\""
             ),
@@ -36,24 +36,24 @@ impl FromRequestParts<Api> for IfMatch {
     async fn from_request_parts(parts: &mut Parts, _: &Api) -> Result<Self, Problem> {
         let Some(value) = parts.headers.get(IF_MATCH) else { return Ok(Self(None)) };
         let text = value.to_str().map_err(|_| Problem::malformed("If-Match cannot be read"))?;
-        Ok(Self(Some(tags(text).map(str::to_owned).collect())))
+        Ok(Self(Some(split_etags(text).map(str::to_owned).collect())))
     }
 }
 
 /// Splits a list of entity tags, removing the quotes and the `W/` prefix that compression adds.
-fn tags(list: &str) -> impl Iterator<Item = &str> {
+fn split_etags(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(|tag| tag.trim().trim_start_matches("W/").trim_matches('"'))
 }
 
 /// Returns `true` if any of the `If-None-Match` values matches `tag`.
-pub(super) fn names_any(lines: &[HeaderValue], tag: &HeaderValue) -> bool {
-    let present = tag.to_str().ok().and_then(|tag| tags(tag).next());
-    let mut named = lines.iter().filter_map(|line| line.to_str().ok()).flat_map(tags);
-    named.any(|tag| tag == "*" || Some(tag) == present)
+pub(super) fn matches_any_etag(values: &[HeaderValue], tag: &HeaderValue) -> bool {
+    let current = tag.to_str().ok().and_then(|tag| split_etags(tag).next());
+    let mut client_tags = values.iter().filter_map(|value| value.to_str().ok()).flat_map(split_etags);
+    client_tags.any(|tag| tag == "*" || Some(tag) == current)
 }
 
 /// Extracts the revision from a tag created by [`etag`] or [`etag_with_state`].
-fn revision_of(tag: &str) -> Option<i64> {
+fn parse_revision(tag: &str) -> Option<i64> {
     tag.split('-').next()?.parse().ok()
 }
 
@@ -65,22 +65,22 @@ pub fn etag(revision: i64) -> HeaderValue {
 
 /// Returns an `ETag` that also covers `state`, which can change without a new revision. `If-Match`
 /// compares only the revision.
-pub fn etag_in_state(revision: i64, state: &str) -> HeaderValue {
+pub fn etag_with_state(revision: i64, state: &str) -> HeaderValue {
     HeaderValue::from_str(&format!("\"{revision}-{state}\"")).unwrap_or_else(|_| etag(revision))
 }
 
 /// Appends a hash of the resource's source to `tag`, because the source can change without a new
 /// revision.
-pub fn with_source(tag: HeaderValue, source: Option<&String>) -> HeaderValue {
-    let longer = source.zip(tag.to_str().ok()).and_then(|(source, tag)| {
-        let source = digest(std::slice::from_ref(source));
+pub fn etag_with_source(tag: HeaderValue, source: Option<&String>) -> HeaderValue {
+    let extended = source.zip(tag.to_str().ok()).and_then(|(source, tag)| {
+        let source = short_hash(std::slice::from_ref(source));
         HeaderValue::from_str(&format!("{}-{source}\"", tag.trim_end_matches('"'))).ok()
     });
-    longer.unwrap_or(tag)
+    extended.unwrap_or(tag)
 }
 
 /// Returns a short hash of `names` for use in an `ETag`.
-pub fn digest(names: &[String]) -> String {
+pub fn short_hash(names: &[String]) -> String {
     hex::encode(&Sha256::digest(names.join(","))[..8])
 }
 
@@ -89,15 +89,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_present_revision_matches() {
-        let tags = |text: &str| IfMatch(Some(tags(text).map(str::to_owned).collect()));
+    fn if_match_accepts_only_current_revision() {
+        let if_match = |text: &str| IfMatch(Some(split_etags(text).map(str::to_owned).collect()));
         assert!(IfMatch(None).require(3).is_ok());
-        assert!(tags("\"3\"").require(3).is_ok() && tags("*").require(3).is_ok());
-        for same in ["3", "W/\"3\"", "\"2\", \"3\"", "\"3-down\""] {
-            assert!(tags(same).require(3).is_ok(), "{same}");
+        assert!(if_match("\"3\"").require(3).is_ok() && if_match("*").require(3).is_ok());
+        for matching in ["3", "W/\"3\"", "\"2\", \"3\"", "\"3-down\""] {
+            assert!(if_match(matching).require(3).is_ok(), "{matching}");
         }
-        for other in ["\"2\"", "33", "abc", "\"\"", "-3"] {
-            assert!(tags(other).require(3).is_err(), "{other}");
+        for mismatching in ["\"2\"", "33", "abc", "\"\"", "-3"] {
+            assert!(if_match(mismatching).require(3).is_err(), "{mismatching}");
         }
     }
 }

@@ -22,7 +22,7 @@
 //! | 500 | `internal` | Report the error, quoting `instance` |
 //! | 503 | `unavailable` | Retry after `Retry-After` seconds |
 
-use crate::limits::{ERROR_NAME_CHARS, ERRORS_LISTED};
+use crate::limits::{MAX_ERROR_NAME_CHARS, MAX_ERRORS_PER_RESOURCE};
 use axum::response::{IntoResponse, Response};
 use http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::{HeaderValue, StatusCode};
@@ -54,22 +54,22 @@ impl Problem {
 
     /// Creates a 422 error from validation errors. The list is capped, but the detail message
     /// counts them all.
-    pub fn invalid(all: Vec<FieldProblem>) -> Self {
-        let short = |one: &FieldProblem| FieldProblem {
-            field: shortened(&one.field),
-            rule: one.rule.clone(),
+    pub fn invalid(problems: Vec<FieldProblem>) -> Self {
+        let truncate_field = |problem: &FieldProblem| FieldProblem {
+            field: truncate_name(&problem.field),
+            rule: problem.rule.clone(),
         };
-        let errors: Vec<_> = all.iter().take(ERRORS_LISTED).map(short).collect();
+        let errors: Vec<_> = problems.iter().take(MAX_ERRORS_PER_RESOURCE).map(truncate_field).collect();
         let detail = match errors.first() {
             Some(first) if errors.len() == 1 => first.to_string().trim().to_owned(),
-            Some(first) => format!("{} (and {} more)", first.to_string().trim(), all.len() - 1),
+            Some(first) => format!("{} (and {} more)", first.to_string().trim(), problems.len() - 1),
             None => "the request is not valid".to_owned(),
         };
         Self { errors, ..Self::new(StatusCode::UNPROCESSABLE_ENTITY, detail) }
     }
 
     /// Creates a 422 error for a single invalid field.
-    pub fn field(field: impl AsRef<str>, rule: impl Into<String>) -> Self {
+    pub fn invalid_field(field: impl AsRef<str>, rule: impl Into<String>) -> Self {
         Self::invalid(vec![FieldProblem::new(field, rule)])
     }
 
@@ -80,7 +80,7 @@ impl Problem {
 
     /// Creates a 401 error that identifies a missing or incorrect field.
     pub fn unauthenticated_field(field: &str, rule: &str) -> Self {
-        Self { status: StatusCode::UNAUTHORIZED, ..Self::field(field, rule) }
+        Self { status: StatusCode::UNAUTHORIZED, ..Self::invalid_field(field, rule) }
     }
 
     /// Creates a 403 Forbidden error.
@@ -94,8 +94,8 @@ impl Problem {
     }
 
     /// Creates a 404 error for a `resource` that does not exist in the caller's organisation.
-    pub fn not_found(thing: &str) -> Self {
-        Self::new(StatusCode::NOT_FOUND, format!("there is no such {thing}"))
+    pub fn not_found(resource: &str) -> Self {
+        Self::new(StatusCode::NOT_FOUND, format!("there is no such {resource}"))
     }
 
     /// Creates a 408 error for a request that the client was too slow to send.
@@ -109,8 +109,8 @@ impl Problem {
     }
 
     /// Creates a 409 error for a field whose value is already in use.
-    pub fn taken(field: &str, rule: impl Into<String>) -> Self {
-        Self { status: StatusCode::CONFLICT, ..Self::field(field, rule) }
+    pub fn field_conflict(field: &str, rule: impl Into<String>) -> Self {
+        Self { status: StatusCode::CONFLICT, ..Self::invalid_field(field, rule) }
     }
 
     /// Creates a 410 Gone error.
@@ -135,12 +135,12 @@ impl Problem {
 
     /// Creates a 429 error for a client that has made too many attempts.
     pub fn too_many_requests(wait: Duration) -> Self {
-        Self::limited("too many attempts", wait)
+        Self::rate_limited("too many attempts", wait)
     }
 
     /// Creates a 429 error with a custom cause.
-    pub(super) fn limited(cause: &str, wait: Duration) -> Self {
-        let detail = match whole_seconds(wait) {
+    pub(super) fn rate_limited(cause: &str, wait: Duration) -> Self {
+        let detail = match retry_after_secs(wait) {
             1 => format!("{cause}; try again in 1 second"),
             seconds => format!("{cause}; try again in {seconds} seconds"),
         };
@@ -178,7 +178,7 @@ impl Problem {
 
     /// Converts a client error into field errors, using an empty field name if it is not about a
     /// specific field. Server errors are returned unchanged as `Err`.
-    pub fn into_errors(self) -> Result<Vec<FieldProblem>, Self> {
+    pub fn into_field_errors(self) -> Result<Vec<FieldProblem>, Self> {
         match self.status.is_client_error() {
             true if self.errors.is_empty() => Ok(vec![FieldProblem::new("", self.detail)]),
             true => Ok(self.errors),
@@ -187,7 +187,7 @@ impl Problem {
     }
 
     /// Formats the internal error and its sources for logging.
-    pub(super) fn causes(&self) -> Option<String> {
+    pub(super) fn error_chain(&self) -> Option<String> {
         let mut next: Option<&dyn std::error::Error> = Some(self.source.as_deref()?);
         let mut causes = Vec::new();
         while let Some(error) = next {
@@ -198,8 +198,8 @@ impl Problem {
     }
 
     /// Builds the response body. `instance` is the request ID.
-    pub(super) fn body(&self, instance: &str) -> ProblemBody {
-        let (kind, title) = describe(self.status);
+    pub(super) fn to_body(&self, instance: &str) -> ProblemBody {
+        let (kind, title) = type_and_title(self.status);
         ProblemBody {
             kind: format!("urn:hyperverge:problem:{kind}"),
             title: title.to_owned(),
@@ -212,16 +212,16 @@ impl Problem {
 }
 
 /// Truncates a name to the length that may be quoted in an error.
-pub(super) fn shortened(name: &str) -> String {
-    name.chars().take(ERROR_NAME_CHARS).collect()
+pub(super) fn truncate_name(name: &str) -> String {
+    name.chars().take(MAX_ERROR_NAME_CHARS).collect()
 }
 
 /// Returns the `Retry-After` value in seconds, rounded up and at least 1.
-fn whole_seconds(wait: Duration) -> u128 {
+fn retry_after_secs(wait: Duration) -> u128 {
     wait.as_millis().div_ceil(1_000).max(1)
 }
 
-fn describe(status: StatusCode) -> (&'static str, &'static str) {
+fn type_and_title(status: StatusCode) -> (&'static str, &'static str) {
     match status.as_u16() {
         401 => ("unauthenticated", "You are not signed in"),
         403 => ("forbidden", "You may not do this"),
@@ -247,7 +247,7 @@ impl IntoResponse for Problem {
         let headers = response.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
         if let Some(wait) = self.retry_after
-            && let Ok(value) = HeaderValue::from_str(&whole_seconds(wait).to_string())
+            && let Ok(value) = HeaderValue::from_str(&retry_after_secs(wait).to_string())
         {
             headers.insert(RETRY_AFTER, value);
         }
@@ -263,7 +263,7 @@ impl IntoResponse for Problem {
 impl From<StoreError> for Problem {
     fn from(error: StoreError) -> Self {
         let problem = if let StoreError::NulCharacter = error {
-            return Self::field("", "a text must not contain the character U+0000");
+            return Self::invalid_field("", "a text must not contain the character U+0000");
         } else if error.is_transient() {
             Self::unavailable("another change happened at the same time; try again")
         } else if error.is_unavailable() {
@@ -280,28 +280,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn internal_error_is_logged_and_not_shown() {
+    fn internal_cause_is_logged_but_not_exposed() {
         let inner = std::io::Error::other("password=hunter2");
         let problem = Problem::internal(inner);
-        assert!(problem.causes().expect("a cause").contains("hunter2"));
-        let body = serde_json::to_string(&problem.body("r-1")).expect("serialises");
+        assert!(problem.error_chain().expect("a cause").contains("hunter2"));
+        let body = serde_json::to_string(&problem.to_body("r-1")).expect("serialises");
         assert!(!body.contains("hunter2") && body.contains("r-1"), "{body}");
     }
 
     #[test]
-    fn a_database_that_is_away_is_no_internal_error_and_is_not_described() {
-        let away = StoreError::NoWritableServer("10.0.0.5:5432: Connection refused".into());
-        let problem = Problem::from(away);
+    fn unreachable_database_returns_503_without_details() {
+        let error = StoreError::NoWritableServer("10.0.0.5:5432: Connection refused".into());
+        let problem = Problem::from(error);
         assert_eq!(problem.status, StatusCode::SERVICE_UNAVAILABLE);
-        let body = serde_json::to_string(&problem.body("r-1")).expect("serialises");
+        let body = serde_json::to_string(&problem.to_body("r-1")).expect("serialises");
         assert!(!body.contains("10.0.0.5"), "{body}");
     }
 
     #[test]
-    fn a_wait_is_never_zero_seconds() {
-        for (wait, header, words) in [(3, "1", "in 1 second"), (11_001, "12", "in 12 seconds")] {
-            let problem = Problem::too_many_requests(Duration::from_millis(wait));
-            assert!(problem.detail.ends_with(words), "{}", problem.detail);
+    fn retry_after_rounds_up_to_whole_seconds() {
+        for (wait_millis, header, detail_suffix) in [(3, "1", "in 1 second"), (11_001, "12", "in 12 seconds")] {
+            let problem = Problem::too_many_requests(Duration::from_millis(wait_millis));
+            assert!(problem.detail.ends_with(detail_suffix), "{}", problem.detail);
             assert_eq!(problem.into_response().headers()[RETRY_AFTER], header);
         }
     }

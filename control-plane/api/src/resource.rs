@@ -3,11 +3,11 @@
 //! A resource implements [`CrudResource`] for its response type. Its endpoints parse the request
 //! and then delegate to the corresponding function in this module.
 
-use super::create::{Begun, Create, CreateRequest};
+use super::create::{BeginOutcome, CreateOperation, CreateRequest};
 use super::page::{Page, PageQuery, Paged};
 use super::precondition::{IfMatch, etag};
 use super::returned::ClientRevision;
-use super::v1::Put;
+use super::v1::UpsertOutcome;
 use super::{Api, Problem};
 use axum::Json;
 use axum::response::{IntoResponse, Response};
@@ -34,7 +34,7 @@ pub(super) struct Context<'a> {
 impl Context<'_> {
     /// Returns the source that manages each row, keyed by row ID. `kind` is the resource kind as
     /// written in configuration files.
-    pub(super) async fn owners<R: Record>(
+    pub(super) async fn load_sources<R: Record>(
         &mut self,
         kind: &str,
         rows: &[R],
@@ -46,12 +46,12 @@ impl Context<'_> {
 
 /// Defines how a simple resource is stored, validated and returned. Implemented by the resource's
 /// response type.
-pub(super) trait View: Auditable + Serialize + Send + Sync + Sized {
+pub(super) trait CrudResource: Auditable + Serialize + Send + Sync + Sized {
     type Row: Record;
     /// The body of a create request.
     type New: Send;
     /// The body of an update request.
-    type Change: Send;
+    type Update: Send;
 
     const TABLE: &'static Table<Self::Row>;
     /// The resource's name in error messages.
@@ -60,33 +60,33 @@ pub(super) trait View: Auditable + Serialize + Send + Sync + Sized {
     const LIMIT: (i64, &'static str);
 
     /// Builds a new row from a create request.
-    fn create(
-        at: &mut Context<'_>,
+    fn build_row(
+        ctx: &mut Context<'_>,
         new: Self::New,
     ) -> impl Future<Output = Result<Self::Row, Problem>> + Send;
 
     /// Applies an update to `row`. Returns errors for any attempts to modify immutable fields.
-    fn change(
+    fn apply_update(
         row: &mut Self::Row,
-        change: Self::Change,
+        update: Self::Update,
         now: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem>;
 
     /// Validates a new or updated row, and returns all errors.
-    fn check(
-        at: &mut Context<'_>,
+    fn validate(
+        ctx: &mut Context<'_>,
         row: &Self::Row,
     ) -> impl Future<Output = Result<Vec<FieldProblem>, StoreError>> + Send;
 
     /// Converts rows to responses, preserving their order.
-    fn show(
-        at: &mut Context<'_>,
+    fn from_rows(
+        ctx: &mut Context<'_>,
         rows: Vec<Self::Row>,
     ) -> impl Future<Output = Result<Vec<Self>, StoreError>> + Send;
 
     /// Updates anything that depends on a new or updated row, in the same transaction.
-    fn follow(
-        _at: &mut Context<'_>,
+    fn after_write(
+        _ctx: &mut Context<'_>,
         _before: Option<&Self::Row>,
         _row: &Self::Row,
     ) -> impl Future<Output = Result<(), StoreError>> + Send {
@@ -94,12 +94,12 @@ pub(super) trait View: Auditable + Serialize + Send + Sync + Sized {
     }
 
     /// Wakes the background tasks affected by a committed change.
-    fn committed(api: &Api) {
+    fn after_commit(api: &Api) {
         api.shared.wake.correlator.notify_one();
     }
 
     /// Returns the filter passed to [`Table::count`] when enforcing the per-organisation limit.
-    fn counted(_now: Timestamp) -> Vec<Value> {
+    fn count_filter(_now: Timestamp) -> Vec<Value> {
         Vec::new()
     }
 
@@ -108,7 +108,7 @@ pub(super) trait View: Auditable + Serialize + Send + Sync + Sized {
     fn etag(&self) -> HeaderValue;
 }
 
-pub(super) async fn get<V: View>(
+pub(super) async fn get<V: CrudResource>(
     api: &Api,
     caller: Caller,
     id: <V::Row as Record>::Id,
@@ -116,150 +116,150 @@ pub(super) async fn get<V: View>(
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let row = V::TABLE.get(&mut tx, caller.organisation, id).await?;
-    let view: V = show(&mut Context { tx: &mut tx, caller, now }, row).await?;
+    let view: V = row_to_response(&mut Context { tx: &mut tx, caller, now }, row).await?;
     Ok(([(ETAG, view.etag())], Json(view)).into_response())
 }
 
 /// Returns one page of resources. `filter` receives the current time and returns the filter for
 /// [`Table::list`].
-pub(super) async fn list<V: View>(
+pub(super) async fn list<V: CrudResource>(
     api: &Api,
     caller: Caller,
     query: &PageQuery,
     filter: impl FnOnce(Timestamp) -> Vec<Value>,
 ) -> Result<Paged<V>, Problem> {
-    let (after, limit) = (query.after_id()?, query.rows()?);
+    let (after, limit) = (query.cursor_id()?, query.fetch_limit()?);
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let rows = V::TABLE.list(&mut tx, caller.organisation, after, limit, filter(now)).await?;
     let Page { items, next_cursor } = Paged::new(rows, query, |row| row.id().to_string())?.0;
-    let items = V::show(&mut Context { tx: &mut tx, caller, now }, items).await?;
+    let items = V::from_rows(&mut Context { tx: &mut tx, caller, now }, items).await?;
     Ok(Paged(Page { items, next_cursor }))
 }
 
-pub(super) async fn create<V: View>(
+pub(super) async fn create<V: CrudResource>(
     api: &Api,
     caller: Caller,
     request: CreateRequest,
     body: &[u8],
     new: Draft<V::New>,
 ) -> Result<Response, Problem> {
-    let mut create = match Create::begin(api, caller, request, body).await? {
-        Begun::Fresh(create) => create,
-        Begun::Replayed(response) => return Ok(response),
+    let mut operation = match CreateOperation::begin(api, caller, request, body).await? {
+        BeginOutcome::Started(operation) => operation,
+        BeginOutcome::Replayed(response) => return Ok(response),
     };
 
-    let now = create.now;
-    let view: V = add(&mut Context { tx: &mut create.tx, caller, now }, new).await?;
-    let response = create.finish(api, &view).await?;
-    V::committed(api);
+    let now = operation.now;
+    let view: V = insert(&mut Context { tx: &mut operation.tx, caller, now }, new).await?;
+    let response = operation.finish(api, &view).await?;
+    V::after_commit(api);
     Ok(response)
 }
 
 /// Applies a resource from a configuration file, updating the `existing` row or creating a new one.
-pub(super) async fn put<V: View>(
+pub(super) async fn upsert<V: CrudResource>(
     (tx, caller): (&mut Tx, Caller),
     name: String,
-    present: Option<V::Row>,
-    body: (
+    existing: Option<V::Row>,
+    parsers: (
         impl FnOnce() -> Result<Draft<V::New>, Problem>,
-        impl FnOnce(<V::Row as Record>::Id) -> Result<Draft<V::Change>, Problem>,
+        impl FnOnce(<V::Row as Record>::Id) -> Result<Draft<V::Update>, Problem>,
     ),
-) -> Result<Put, Problem> {
+) -> Result<UpsertOutcome, Problem> {
     let now = tx.now().await?;
-    let mut at = Context { tx, caller, now };
-    let Some(present) = present else {
-        let view = add::<V>(&mut at, body.0()?).await?;
+    let mut ctx = Context { tx, caller, now };
+    let Some(existing) = existing else {
+        let view = insert::<V>(&mut ctx, parsers.0()?).await?;
         let changes = Diff::added(&view);
-        record(at.tx, &caller, "created", V::NAME, &view, changes.clone()).await?;
+        audit_change(ctx.tx, &caller, "created", V::NAME, &view, changes.clone()).await?;
         let id = view.audit_fields()["id"].as_str().and_then(|id| id.parse().ok());
-        return Ok(Put { id, name, is_new: true, changes: changes.into() });
+        return Ok(UpsertOutcome { id, name, is_new: true, changes: changes.into() });
     };
 
-    let id = present.id();
-    let (_, changes) = revise::<V>(&mut at, present, body.1(id)?).await?;
-    Ok(Put { id: Some(id.as_uuid()), name, is_new: false, changes })
+    let id = existing.id();
+    let (_, changes) = update_locked::<V>(&mut ctx, existing, parsers.1(id)?).await?;
+    Ok(UpsertOutcome { id: Some(id.as_uuid()), name, is_new: false, changes })
 }
 
 /// Validates and inserts a new row.
-pub(super) async fn add<V: View>(at: &mut Context<'_>, new: Draft<V::New>) -> Result<V, Problem> {
-    let organisation = at.caller.organisation;
-    let row = V::create(at, new.value).await?;
-    require::<V>(at, &row, new.problems).await?;
+pub(super) async fn insert<V: CrudResource>(ctx: &mut Context<'_>, new: Draft<V::New>) -> Result<V, Problem> {
+    let organisation = ctx.caller.organisation;
+    let row = V::build_row(ctx, new.value).await?;
+    ensure_valid::<V>(ctx, &row, new.problems).await?;
 
-    let (limit, counted) = V::LIMIT;
-    if V::TABLE.count(at.tx, organisation, V::counted(at.now)).await? >= limit {
-        let detail = format!("an organisation may have at most {limit} {counted}");
+    let (limit, plural) = V::LIMIT;
+    if V::TABLE.count(ctx.tx, organisation, V::count_filter(ctx.now)).await? >= limit {
+        let detail = format!("an organisation may have at most {limit} {plural}");
         return Err(Problem::conflict(detail));
     }
 
-    V::TABLE.insert(at.tx, organisation, &row).await.map_err(name_taken::<V>)?;
-    V::follow(at, None, &row).await?;
-    show(at, Some(row)).await
+    V::TABLE.insert(ctx.tx, organisation, &row).await.map_err(map_name_conflict::<V>)?;
+    V::after_write(ctx, None, &row).await?;
+    row_to_response(ctx, Some(row)).await
 }
 
 /// Handles an update request. The revision is not incremented if nothing changes.
-pub(super) async fn change<V: View>(
+pub(super) async fn update<V: CrudResource>(
     api: &Api,
     caller: Caller,
     id: <V::Row as Record>::Id,
     preconditions: &IfMatch,
-    (seen, change): (ClientRevision, Draft<V::Change>),
+    (client_revision, patch): (ClientRevision, Draft<V::Update>),
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let before = lock::<V>(&mut tx, caller, id, preconditions).await?;
-    seen.require(before.revision())?;
+    client_revision.require(before.revision())?;
 
     let now = tx.now().await?;
-    let mut at = Context { tx: &mut tx, caller, now };
-    let (row, _) = revise::<V>(&mut at, before, change).await?;
+    let mut ctx = Context { tx: &mut tx, caller, now };
+    let (row, _) = update_locked::<V>(&mut ctx, before, patch).await?;
     let tag = etag(row.revision());
-    let view: V = show(&mut at, Some(row)).await?;
+    let view: V = row_to_response(&mut ctx, Some(row)).await?;
 
     tx.commit().await?;
-    V::committed(api);
+    V::after_commit(api);
     Ok(([(ETAG, tag)], Json(view)).into_response())
 }
 
 /// Validates and applies an update to a locked row. Returns the updated row and the changed fields.
-pub(super) async fn revise<V: View>(
-    at: &mut Context<'_>,
+pub(super) async fn update_locked<V: CrudResource>(
+    ctx: &mut Context<'_>,
     before: V::Row,
-    change: Draft<V::Change>,
+    patch: Draft<V::Update>,
 ) -> Result<(V::Row, Changes), Problem> {
     let mut row = before.clone();
-    let mut problems = change.problems;
-    problems.extend(V::change(&mut row, change.value, at.now)?);
+    let mut problems = patch.problems;
+    problems.extend(V::apply_update(&mut row, patch.value, ctx.now)?);
     if row == before && problems.is_empty() {
         return Ok((row, Changes::new()));
     }
 
-    require::<V>(at, &row, problems).await?;
-    save::<V>(at, before, row).await
+    ensure_valid::<V>(ctx, &row, problems).await?;
+    save_revision::<V>(ctx, before, row).await
 }
 
 /// Stores a new revision of a locked row without validating it, and records the change in the audit
 /// log.
-pub(super) async fn save<V: View>(
-    at: &mut Context<'_>,
+pub(super) async fn save_revision<V: CrudResource>(
+    ctx: &mut Context<'_>,
     before: V::Row,
     mut row: V::Row,
 ) -> Result<(V::Row, Changes), Problem> {
-    row.bump_revision(at.now);
-    let caller = at.caller;
-    V::TABLE.update(at.tx, caller.organisation, &row).await.map_err(name_taken::<V>)?;
-    V::follow(at, Some(&before), &row).await?;
+    row.bump_revision(ctx.now);
+    let caller = ctx.caller;
+    V::TABLE.update(ctx.tx, caller.organisation, &row).await.map_err(map_name_conflict::<V>)?;
+    V::after_write(ctx, Some(&before), &row).await?;
 
-    let old: V = show(at, Some(before)).await?;
-    let new: V = show(at, Some(row.clone())).await?;
+    let old: V = row_to_response(ctx, Some(before)).await?;
+    let new: V = row_to_response(ctx, Some(row.clone())).await?;
     let changes = Diff::between(&old, &new);
-    record(at.tx, &caller, "changed", V::NAME, &old, changes.clone()).await?;
+    audit_change(ctx.tx, &caller, "changed", V::NAME, &old, changes.clone()).await?;
     Ok((row, changes.into()))
 }
 
 /// Locks the row until the transaction ends. Fails with HTTP 412 if `If-Match` does not match its
 /// revision.
-pub(super) async fn lock<V: View>(
+pub(super) async fn lock<V: CrudResource>(
     tx: &mut Tx,
     caller: Caller,
     id: <V::Row as Record>::Id,
@@ -272,7 +272,7 @@ pub(super) async fn lock<V: View>(
 }
 
 /// Records an action on `view` in the audit log.
-pub(super) async fn record(
+pub(super) async fn audit_change(
     tx: &mut Tx,
     caller: &Caller,
     action: &'static str,
@@ -280,46 +280,46 @@ pub(super) async fn record(
     view: &impl Auditable,
     changes: Diff,
 ) -> Result<(), StoreError> {
-    let view = view.audit_fields();
-    let text = |name: &str| view[name].as_str().unwrap_or_default();
+    let fields = view.audit_fields();
+    let string_field = |name: &str| fields[name].as_str().unwrap_or_default();
     let name =
-        ["name", "comment", "reason", "title"].into_iter().map(text).find(|it| !it.is_empty());
+        ["name", "comment", "reason", "title"].into_iter().map(string_field).find(|value| !value.is_empty());
     let name = name.unwrap_or_default();
     let kind = kind.replace(' ', "-");
-    audit::record(tx, caller, AuditEvent { action, kind: &kind, id: text("id").to_owned(), name, changes })
+    audit::record(tx, caller, AuditEvent { action, kind: &kind, id: string_field("id").to_owned(), name, changes })
         .await
 }
 
 /// Records the deletion of a locked row in the audit log.
-pub(super) async fn record_end<V: View>(
+pub(super) async fn audit_deletion<V: CrudResource>(
     tx: &mut Tx,
     caller: Caller,
     row: V::Row,
 ) -> Result<(), Problem> {
     let now = tx.now().await?;
-    let view: V = show(&mut Context { tx, caller, now }, Some(row)).await?;
-    Ok(record(tx, &caller, "deleted", V::NAME, &view, Diff::default()).await?)
+    let view: V = row_to_response(&mut Context { tx, caller, now }, Some(row)).await?;
+    Ok(audit_change(tx, &caller, "deleted", V::NAME, &view, Diff::default()).await?)
 }
 
-async fn show<V: View>(at: &mut Context<'_>, row: Option<V::Row>) -> Result<V, Problem> {
-    let views = V::show(at, row.into_iter().collect()).await?;
+async fn row_to_response<V: CrudResource>(ctx: &mut Context<'_>, row: Option<V::Row>) -> Result<V, Problem> {
+    let views = V::from_rows(ctx, row.into_iter().collect()).await?;
     views.into_iter().next().ok_or_else(|| Problem::not_found(V::NAME))
 }
 
 /// Fails if `problems` is not empty or the row is invalid.
-async fn require<V: View>(
-    at: &mut Context<'_>,
+async fn ensure_valid<V: CrudResource>(
+    ctx: &mut Context<'_>,
     row: &V::Row,
     problems: Vec<FieldProblem>,
 ) -> Result<(), Problem> {
-    let problems = merge_problems(problems, V::check(at, row).await?);
+    let problems = merge_problems(problems, V::validate(ctx, row).await?);
     if problems.is_empty() { Ok(()) } else { Err(Problem::invalid(problems)) }
 }
 
-fn name_taken<V: View>(error: StoreError) -> Problem {
+fn map_name_conflict<V: CrudResource>(error: StoreError) -> Problem {
     match error {
         StoreError::Conflict => {
-            Problem::taken("name", format!("is the name of another {}", V::NAME))
+            Problem::field_conflict("name", format!("is the name of another {}", V::NAME))
         }
         other => other.into(),
     }

@@ -3,7 +3,7 @@
 //! Input length is a poor estimate: once parsed, `{"":{"":…}}` uses over 100 times as much memory
 //! as its source text.
 
-use crate::limits::{JSON_COPIES, JSON_NAME_BYTES, JSON_VALUE_MEMORY, JSON_VALUES};
+use crate::limits::{JSON_TEXT_COPIES, MAX_JSON_KEY_BYTES, BYTES_PER_JSON_VALUE, MAX_JSON_VALUES};
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
@@ -11,38 +11,38 @@ use std::fmt;
 pub(super) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// A special key whose string value `serde_json` parses as nested JSON, which could bypass the
 /// value limit.
-const EMBEDDED_JSON: &str = "$serde_json::private::RawValue";
+const RAW_VALUE_KEY: &str = "$serde_json::private::RawValue";
 
 /// Estimates the peak memory, in bytes, needed to process `json`. Returns an error message if the
 /// document exceeds a limit.
-pub(super) fn of(json: &[u8]) -> Result<usize, String> {
-    let mut count = Count::default();
+pub(super) fn estimate_memory(json: &[u8]) -> Result<usize, String> {
+    let mut counter = ValueCounter::default();
     let json = json.strip_prefix(BYTE_ORDER_MARK).unwrap_or(json);
     // Ignore syntax errors here. The real parser stops at the same position and reports them.
-    (&mut count).deserialize(&mut serde_json::Deserializer::from_slice(json)).ok();
+    (&mut counter).deserialize(&mut serde_json::Deserializer::from_slice(json)).ok();
 
-    if count.values > JSON_VALUES {
-        return Err(format!("must have at most {JSON_VALUES} JSON values"));
+    if counter.values > MAX_JSON_VALUES {
+        return Err(format!("must have at most {MAX_JSON_VALUES} JSON values"));
     }
-    if count.longest_name > JSON_NAME_BYTES {
-        return Err(format!("must have no field name of more than {JSON_NAME_BYTES} bytes"));
+    if counter.max_key_len > MAX_JSON_KEY_BYTES {
+        return Err(format!("must have no field name of more than {MAX_JSON_KEY_BYTES} bytes"));
     }
-    Ok(count.values * JSON_VALUE_MEMORY + json.len() * JSON_COPIES)
+    Ok(counter.values * BYTES_PER_JSON_VALUE + json.len() * JSON_TEXT_COPIES)
 }
 
 /// A visitor that counts JSON values, stopping as soon as the limit is exceeded.
 #[derive(Default)]
-struct Count {
+struct ValueCounter {
     values: usize,
-    longest_name: usize,
+    max_key_len: usize,
 }
 
-impl<'de> DeserializeSeed<'de> for &mut Count {
+impl<'de> DeserializeSeed<'de> for &mut ValueCounter {
     type Value = ();
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
         self.values += 1;
-        if self.values > JSON_VALUES {
+        if self.values > MAX_JSON_VALUES {
             return Err(D::Error::custom("too many values"));
         }
         deserializer.deserialize_any(self)
@@ -57,7 +57,7 @@ macro_rules! plain_values {
     };
 }
 
-impl<'de> Visitor<'de> for &mut Count {
+impl<'de> Visitor<'de> for &mut ValueCounter {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -75,10 +75,10 @@ impl<'de> Visitor<'de> for &mut Count {
 
     fn visit_map<A: MapAccess<'de>>(self, mut fields: A) -> Result<(), A::Error> {
         while let Some(name) = fields.next_key::<String>()? {
-            if name == EMBEDDED_JSON {
-                self.values += JSON_VALUES;
+            if name == RAW_VALUE_KEY {
+                self.values += MAX_JSON_VALUES;
             }
-            self.longest_name = self.longest_name.max(name.len());
+            self.max_key_len = self.max_key_len.max(name.len());
             fields.next_value_seed(&mut *self)?;
         }
         Ok(())
@@ -90,18 +90,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn too_many_values_are_refused_in_every_form() {
-        let list = |count| format!("[{}]", vec!["0"; count].join(","));
-        assert!(of(list(JSON_VALUES - 1).as_bytes()).is_ok());
-        let many = list(JSON_VALUES);
-        assert!(of(format!("\"{many}\"").as_bytes()).is_ok(), "text is one value");
+    fn value_limit_cannot_be_bypassed() {
+        let array_of = |count| format!("[{}]", vec!["0"; count].join(","));
+        assert!(estimate_memory(array_of(MAX_JSON_VALUES - 1).as_bytes()).is_ok());
+        let oversized = array_of(MAX_JSON_VALUES);
+        assert!(estimate_memory(format!("\"{oversized}\"").as_bytes()).is_ok(), "text is one value");
         for json in [
-            format!("\u{feff}{many}"),
-            format!("{{\"a\": {many}, broken"),
-            format!("{{\"{EMBEDDED_JSON}\": \"{many}\"}}"),
-            many,
+            format!("\u{feff}{oversized}"),
+            format!("{{\"a\": {oversized}, broken"),
+            format!("{{\"{RAW_VALUE_KEY}\": \"{oversized}\"}}"),
+            oversized,
         ] {
-            assert!(of(json.as_bytes()).is_err(), "{json:.40}");
+            assert!(estimate_memory(json.as_bytes()).is_err(), "{json:.40}");
         }
     }
 }

@@ -5,7 +5,7 @@ use axum::extract::{ConnectInfo, Request};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use http::StatusCode;
-use hyperverge_control_api::client::client_behind;
+use hyperverge_control_api::client::resolve_client_ip;
 use hyperverge_control_gateway::link::WebSocketAcceptor;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_protocol::LINK_PATH;
@@ -20,7 +20,7 @@ pub(super) fn router(shared: Arc<Shared>, entrance: Option<WebSocketAcceptor>) -
             let text = "Send this path to a process with the role gateway.\n";
             return (StatusCode::MISDIRECTED_REQUEST, text).into_response();
         };
-        let client = client_behind(peer.ip(), request.headers(), &shared.settings().server);
+        let client = resolve_client_ip(peer.ip(), request.headers(), &shared.settings().server);
         entrance.handle_request(request, client)
     };
     Router::new().route(LINK_PATH, get(answer))

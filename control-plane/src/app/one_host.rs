@@ -3,7 +3,7 @@
 
 use crate::limits::OWNER_LOOK;
 use anyhow::Context;
-use hyperverge_control_api::own_agent_token;
+use hyperverge_control_api::issue_local_agent_token;
 use hyperverge_control_base::one_host::SingleHostSetup;
 use hyperverge_control_base::telemetry::error_chain;
 use hyperverge_control_services::shared::Shared;
@@ -26,7 +26,7 @@ pub(super) async fn invite_owner(shared: &Shared, host: &SingleHostSetup) -> any
 pub(super) async fn enrol_agent(shared: Arc<Shared>, host: SingleHostSetup, stop: CancellationToken) {
     let enrolling = async {
         while !host.is_complete() {
-            match own_agent_token(&shared).await {
+            match issue_local_agent_token(&shared).await {
                 Ok(Some(token)) => return host.complete(&token),
                 Ok(None) => {}
                 Err(error) => error!(error = error_chain(&error), "this host's agent has no token yet"),

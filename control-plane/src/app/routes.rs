@@ -26,5 +26,5 @@ pub(super) fn router(
         true => operations.merge(api::routes(shared.clone(), bulk_writes, CONSOLE)),
         false => operations,
     };
-    api::around(router, shared)
+    api::with_outer_middleware(router, shared)
 }

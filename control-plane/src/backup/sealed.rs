@@ -7,7 +7,7 @@
 use super::{Resealed, SecretKind, Unreadable};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hyperverge_control_api::create::sealed_answer_place;
+use hyperverge_control_api::create::response_encryption_context;
 use hyperverge_control_base::keys::{Keys, DecryptError};
 use hyperverge_control_core::ids::{Id, MonitorId, OrganisationId};
 use hyperverge_control_services::notify::{
@@ -186,7 +186,7 @@ async fn answers(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<
         let key: String = row.get("idempotency_key")?;
         let sealed = STANDARD.decode(row.get::<String>("body")?).unwrap_or_default();
         // Skip responses that can't be decrypted, since they are unusable and expire within a day.
-        if let Ok(sealed) = rekey.turn(&sealed_answer_place(organisation, &key), &sealed) {
+        if let Ok(sealed) = rekey.turn(&response_encryption_context(organisation, &key), &sealed) {
             let values = params![organisation, key, STANDARD.encode(sealed)];
             done.count += tx.execute(WRITE, values).await?;
         }

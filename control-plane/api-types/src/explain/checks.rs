@@ -1,6 +1,6 @@
 //! Region states and checks, as shown in explanations.
 
-use crate::{Timestamp, Word};
+use crate::{Timestamp, OpenEnum};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
 use hyperverge_protocol::outcome::Outcome;
 use serde::{Deserialize, Serialize};
@@ -11,10 +11,10 @@ use uuid::Uuid;
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct VoteCount {
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
-    pub verdict: Word<Verdict>,
+    pub verdict: OpenEnum<Verdict>,
     /// `local`, `regional` or `global`. Null if no region is failing.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
-    pub scope: Option<Word<Scope>>,
+    pub scope: Option<OpenEnum<Scope>>,
     /// When the deciding region entered its state. Null if that predates the stored results.
     pub since: Option<Timestamp>,
     /// The number of regions, including those without data.
@@ -38,7 +38,7 @@ pub struct Vote {
     pub region: String,
     /// `up`, `degraded`, `down` or `unknown`.
     #[cfg_attr(feature = "openapi", schema(value_type = RegionHealth))]
-    pub state: Word<RegionHealth>,
+    pub state: OpenEnum<RegionHealth>,
     pub since: Option<Timestamp>,
     pub reason: Option<String>,
     pub message: Option<String>,
@@ -65,7 +65,7 @@ pub struct ExplainedCheck {
     /// When the result was stored. Results that arrive too late do not affect alerting decisions.
     pub received_at: Timestamp,
     #[cfg_attr(feature = "openapi", schema(value_type = Outcome))]
-    pub outcome: Word<Outcome>,
+    pub outcome: OpenEnum<Outcome>,
     pub reason: Option<String>,
     pub message: Option<String>,
 }

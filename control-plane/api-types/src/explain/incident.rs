@@ -2,7 +2,7 @@
 
 use crate::{
     ConfirmationRound, ExplainedCheck, ExplainedDelivery, GroupCause, GroupMember, Incident,
-    PlannedNotification, SkippedConfirmation, Timestamp, VoteCount, Word,
+    PlannedNotification, SkippedConfirmation, Timestamp, VoteCount, OpenEnum,
 };
 use hyperverge_control_core::explain::{ReplayOutcome as ReplayResult, Role as GroupRole};
 use hyperverge_control_core::paging::GroupState;
@@ -64,7 +64,7 @@ pub struct ExplainedReplay {
     /// `same`, `different`, `unknown` (this version cannot read the stored input), or `nobody` (the
     /// event was a user action or a consequence of another decision).
     #[cfg_attr(feature = "openapi", schema(value_type = ReplayResult))]
-    pub result: Word<ReplayResult>,
+    pub result: OpenEnum<ReplayResult>,
     /// The differences found, or the reason that the result is unknown.
     pub with: Vec<String>,
 }
@@ -79,14 +79,14 @@ pub struct ExplainedGroup {
     pub summary: String,
     /// `open` or `resolved`.
     #[cfg_attr(feature = "openapi", schema(value_type = GroupState))]
-    pub state: Word<GroupState>,
+    pub state: OpenEnum<GroupState>,
     pub opened_at: Timestamp,
     pub resolved_at: Option<Timestamp>,
     /// The incident's role in the group: `lead` (its notifications cover the group), `member` (it
     /// was included in the group's notification) or `listed` (its notification is suppressed
     /// because it depends on another monitor).
     #[cfg_attr(feature = "openapi", schema(value_type = GroupRole))]
-    pub role: Word<GroupRole>,
+    pub role: OpenEnum<GroupRole>,
     /// When the incident joined the group.
     pub joined_at: Timestamp,
     /// A description of how users were notified of the incident.

@@ -2,7 +2,7 @@
 
 use crate::{
     ConfirmationRound, Embedded, ExplainedCheck, ExplainedDelivery, ExplainedGroup, Incident,
-    PlannedNotification, SkippedConfirmation, Timestamp, VoteCount, Word,
+    PlannedNotification, SkippedConfirmation, Timestamp, VoteCount, OpenEnum,
 };
 use hyperverge_protocol::monitor::Policy;
 use serde::{Deserialize, Serialize};
@@ -20,7 +20,7 @@ pub struct MomentExplanation {
     /// received by then. `forgotten`: the results have been deleted, or this is a heartbeat
     /// monitor, which has none.
     #[cfg_attr(feature = "openapi", schema(value_type = ExplanationSource))]
-    pub source: Word<ExplanationSource>,
+    pub source: OpenEnum<ExplanationSource>,
     /// When the stored decision was made.
     pub decided_at: Option<Timestamp>,
     /// Describes the data from which the state was reconstructed.

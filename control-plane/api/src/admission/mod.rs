@@ -9,11 +9,11 @@
 mod memory;
 mod tokens;
 
-pub(super) use memory::Memory;
+pub(super) use memory::RequestMemory;
 
 use super::client::ClientNetwork;
 use super::{Api, Problem};
-use crate::limits::{RATE_BURST, RATE_CLIENTS, REQUESTS_MEMORY};
+use crate::limits::{RATE_LIMIT_BURST, MAX_RATE_LIMIT_CLIENTS, REQUEST_MEMORY_BUDGET};
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
@@ -26,16 +26,16 @@ use hyperverge_control_services::metrics::Metrics;
 use hyperverge_control_services::metrics::labels::RequestLimit;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
-use tokens::KnownTokens;
+use tokens::TokenCache;
 use uuid::Uuid;
 
 /// This process's rate limit and memory accounting.
 #[derive(Debug)]
 pub(super) struct Admission {
-    began: Instant,
-    known: KnownTokens,
-    tokens: Mutex<TokenBuckets<Uuid>>,
-    addresses: Mutex<TokenBuckets<Network>>,
+    started_at: Instant,
+    token_cache: TokenCache,
+    token_buckets: Mutex<TokenBuckets<Uuid>>,
+    address_buckets: Mutex<TokenBuckets<Network>>,
     /// Reserved memory, keyed by organisation. Unauthenticated requests use the key `None`.
     memory: Mutex<MemoryBudget<Option<OrganisationId>>>,
 }
@@ -43,30 +43,30 @@ pub(super) struct Admission {
 impl Default for Admission {
     fn default() -> Self {
         Self {
-            began: clock::monotonic(),
-            known: KnownTokens::default(),
-            tokens: Mutex::new(TokenBuckets::new(RATE_CLIENTS)),
-            addresses: Mutex::new(TokenBuckets::new(RATE_CLIENTS)),
-            memory: Mutex::new(MemoryBudget::new(REQUESTS_MEMORY)),
+            started_at: clock::monotonic(),
+            token_cache: TokenCache::default(),
+            token_buckets: Mutex::new(TokenBuckets::new(MAX_RATE_LIMIT_CLIENTS)),
+            address_buckets: Mutex::new(TokenBuckets::new(MAX_RATE_LIMIT_CLIENTS)),
+            memory: Mutex::new(MemoryBudget::new(REQUEST_MEMORY_BUDGET)),
         }
     }
 }
 
 /// Determines which requests to a route count towards the rate limit.
-enum Counting {
+enum RateLimitMode {
     All,
     /// Only pings with an unknown key count, so that real heartbeats are never rejected.
     UnknownKeys,
     /// The route is exempt, because it is served from memory and many visitors may share a caching
     /// proxy's address.
-    Never,
+    Exempt,
 }
 
-impl Counting {
-    fn of(route: &str) -> Self {
+impl RateLimitMode {
+    fn for_route(route: &str) -> Self {
         match route {
-            "/" | "/ui" | "/ui/" | "/ui/{*page}" | "/assets/{file}" => Self::Never,
-            "/pages.css" | "/status/{file}" => Self::Never,
+            "/" | "/ui" | "/ui/" | "/ui/{*page}" | "/assets/{file}" => Self::Exempt,
+            "/pages.css" | "/status/{file}" => Self::Exempt,
             _ if route.starts_with("/ping/") => Self::UnknownKeys,
             _ => Self::All,
         }
@@ -81,54 +81,54 @@ pub(super) async fn admit(
     next: Next,
 ) -> Result<Response, Problem> {
     let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
-    let counting = Counting::of(route);
+    let mode = RateLimitMode::for_route(route);
     let (mut parts, body) = request.into_parts();
 
     let mut organisation = None;
-    if let Counting::All = counting {
-        match api.admission.known.holder(&api, &mut parts).await? {
-            Some(holder) => {
-                count_token(&api, holder.id)?;
-                organisation = Some(holder.organisation);
+    if let RateLimitMode::All = mode {
+        match api.admission.token_cache.identify(&api, &mut parts).await? {
+            Some(identity) => {
+                charge_token(&api, identity.id)?;
+                organisation = Some(identity.organisation);
             }
-            None => count_address(&api, network)?,
+            None => charge_address(&api, network)?,
         }
     }
 
-    let memory = Memory::new(&api, organisation);
+    let memory = RequestMemory::new(&api, organisation);
     parts.extensions.insert(memory.clone());
     let response = next.run(Request::from_parts(parts, body)).await;
     drop(memory);
 
-    if matches!(counting, Counting::UnknownKeys) && response.status() == StatusCode::NOT_FOUND {
-        count_address(&api, network)?;
+    if matches!(mode, RateLimitMode::UnknownKeys) && response.status() == StatusCode::NOT_FOUND {
+        charge_address(&api, network)?;
     }
     Ok(response)
 }
 
-fn count_token(api: &Api, token: Uuid) -> Result<(), Problem> {
+fn charge_token(api: &Api, token: Uuid) -> Result<(), Problem> {
     let per_second = api.shared.settings().limits.token_requests_per_second;
-    let (rate, now) = (Rate::per_second(per_second, RATE_BURST), api.admission.began.elapsed());
-    let taken = lock(&api.admission.tokens).try_acquire(token, rate, now);
-    taken.map_err(|wait| refusal(&api.shared.metrics, RequestLimit::Token, wait))
+    let (rate, now) = (Rate::per_second(per_second, RATE_LIMIT_BURST), api.admission.started_at.elapsed());
+    let result = lock(&api.admission.token_buckets).try_acquire(token, rate, now);
+    result.map_err(|retry_after| rate_limit_error(&api.shared.metrics, RequestLimit::Token, retry_after))
 }
 
-fn count_address(api: &Api, network: Network) -> Result<(), Problem> {
+fn charge_address(api: &Api, network: Network) -> Result<(), Problem> {
     let per_second = api.shared.settings().limits.address_requests_per_second;
-    let (rate, now) = (Rate::per_second(per_second, RATE_BURST), api.admission.began.elapsed());
-    let taken = lock(&api.admission.addresses).try_acquire(network, rate, now);
-    taken.map_err(|wait| refusal(&api.shared.metrics, RequestLimit::Address, wait))
+    let (rate, now) = (Rate::per_second(per_second, RATE_LIMIT_BURST), api.admission.started_at.elapsed());
+    let result = lock(&api.admission.address_buckets).try_acquire(network, rate, now);
+    result.map_err(|retry_after| rate_limit_error(&api.shared.metrics, RequestLimit::Address, retry_after))
 }
 
 /// Records a rejected request in the metrics, and returns its HTTP 429 error.
-fn refusal(metrics: &Metrics, limit: RequestLimit, wait: Duration) -> Problem {
+fn rate_limit_error(metrics: &Metrics, limit: RequestLimit, retry_after: Duration) -> Problem {
     metrics.http_requests_limited_total.with_label_values(&[limit.as_ref()]).inc();
     let cause = match limit {
         RequestLimit::Token => "too many requests with this token",
         RequestLimit::Address => "too many requests without a valid token from this address",
         RequestLimit::Memory => "too many large requests at once",
     };
-    Problem::limited(cause, wait)
+    Problem::rate_limited(cause, retry_after)
 }
 
 /// Locks `mutex`, ignoring poisoning. No code panics while holding these locks, so the counters are

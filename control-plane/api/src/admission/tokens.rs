@@ -4,7 +4,7 @@
 //! database.
 
 use super::lock;
-use crate::limits::{RATE_CLIENTS, RATE_TOKEN_KNOWN};
+use crate::limits::{MAX_RATE_LIMIT_CLIENTS, TOKEN_CACHE_TTL};
 use crate::{Api, Problem};
 use axum::extract::FromRequestParts;
 use http::header::AUTHORIZATION;
@@ -20,7 +20,7 @@ use uuid::Uuid;
 
 /// The identity that a token's requests are charged to.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Holder {
+pub(super) struct TokenIdentity {
     /// The ID of the API token or session. Refreshing an access token does not change its session.
     pub(super) id: Uuid,
     pub(super) organisation: OrganisationId,
@@ -28,34 +28,34 @@ pub(super) struct Holder {
 
 /// Maps the hash of a valid `Authorization` header to its identity and the time it was validated.
 #[derive(Debug, Default)]
-pub(super) struct KnownTokens(Mutex<HashMap<[u8; 32], (Holder, Instant)>>);
+pub(super) struct TokenCache(Mutex<HashMap<[u8; 32], (TokenIdentity, Instant)>>);
 
-impl KnownTokens {
+impl TokenCache {
     /// Returns the identity of the request's token, or `None` if there is no valid token.
-    pub(super) async fn holder(
+    pub(super) async fn identify(
         &self,
         api: &Api,
         parts: &mut Parts,
-    ) -> Result<Option<Holder>, Problem> {
+    ) -> Result<Option<TokenIdentity>, Problem> {
         let Some(header) = parts.headers.get(AUTHORIZATION) else { return Ok(None) };
         let hash: [u8; 32] = Sha256::digest(header.as_bytes()).into();
-        let known = lock(&self.0).get(&hash).copied();
-        if let Some((holder, _)) = known.filter(|(_, at)| at.elapsed() < RATE_TOKEN_KNOWN) {
-            return Ok(Some(holder));
+        let cached = lock(&self.0).get(&hash).copied();
+        if let Some((identity, _)) = cached.filter(|(_, validated_at)| validated_at.elapsed() < TOKEN_CACHE_TTL) {
+            return Ok(Some(identity));
         }
 
         let caller = match Caller::from_request_parts(parts, api).await {
             Ok(caller) => caller,
-            Err(problem) => return problem.into_errors().map(|_| None),
+            Err(problem) => return problem.into_field_errors().map(|_| None),
         };
         let id = caller.token_family.map_or(caller.user.as_uuid(), SessionId::as_uuid);
-        let holder = Holder { id, organisation: caller.organisation };
+        let identity = TokenIdentity { id, organisation: caller.organisation };
 
-        let mut all = lock(&self.0);
-        if all.len() >= RATE_CLIENTS {
-            all.clear();
+        let mut cache = lock(&self.0);
+        if cache.len() >= MAX_RATE_LIMIT_CLIENTS {
+            cache.clear();
         }
-        all.insert(hash, (holder, clock::monotonic()));
-        Ok(Some(holder))
+        cache.insert(hash, (identity, clock::monotonic()));
+        Ok(Some(identity))
     }
 }

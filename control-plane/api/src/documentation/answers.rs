@@ -14,7 +14,7 @@ use utoipa::openapi::{
 
 /// The name of the shared HTTP 304 response.
 const NOT_MODIFIED: &str = "NotModified";
-const PROBLEM_TYPE: &str = "application/problem+json";
+const PROBLEM_CONTENT_TYPE: &str = "application/problem+json";
 
 /// An error that several operations can return.
 struct SharedProblem {
@@ -22,13 +22,13 @@ struct SharedProblem {
     /// The response's name in the OpenAPI document.
     name: &'static str,
     description: &'static str,
-    occurs: fn(&Shape) -> bool,
+    applies_to: fn(&OperationShape) -> bool,
 }
 
 /// The properties of an operation that determine which errors it can return.
-struct Shape {
-    writes: bool,
-    signed_in: bool,
+struct OperationShape {
+    is_write: bool,
+    requires_auth: bool,
     has_body: bool,
     has_path_id: bool,
     has_query: bool,
@@ -37,19 +37,19 @@ struct Shape {
 }
 
 #[rustfmt::skip]
-const PROBLEMS: [SharedProblem; 13] = [
+const SHARED_PROBLEMS: [SharedProblem; 13] = [
     problem("400", "Malformed", "The server cannot read the body, the query string or a header.",
         |shape| shape.has_body || shape.has_query || shape.has_precondition),
     problem("401", "Unauthenticated", "The access token is missing, invalid or expired. Sign in, or refresh the session.",
-        |shape| shape.signed_in),
+        |shape| shape.requires_auth),
     problem("403", "Forbidden", "Your role does not allow this.",
-        |shape| shape.signed_in || shape.writes),
+        |shape| shape.requires_auth || shape.is_write),
     problem("404", "NotFound", "Your organisation has nothing with this id.",
         |shape| shape.has_path_id),
     problem("408", "TimedOut", "The body took too long to arrive.",
         |shape| shape.has_body),
     problem("409", "Conflict", "The change conflicts with the present state. For example, the name is taken.",
-        |shape| shape.writes && shape.signed_in),
+        |shape| shape.is_write && shape.requires_auth),
     problem("412", "PreconditionFailed", "It has changed since you read it. Read it again.",
         |shape| shape.has_precondition),
     problem("413", "TooLarge", "The body is too large.",
@@ -70,17 +70,17 @@ const fn problem(
     status: &'static str,
     name: &'static str,
     description: &'static str,
-    occurs: fn(&Shape) -> bool,
+    applies_to: fn(&OperationShape) -> bool,
 ) -> SharedProblem {
-    SharedProblem { status, name, description, occurs }
+    SharedProblem { status, name, description, applies_to }
 }
 
 /// Registers the shared responses as reusable components.
 pub(super) fn add_shared(components: &mut Components) {
-    let same = ResponseBuilder::new().description("Your copy is up to date (`If-None-Match`).");
-    components.responses.insert(NOT_MODIFIED.to_owned(), same.build().into());
+    let not_modified = ResponseBuilder::new().description("Your copy is up to date (`If-None-Match`).");
+    components.responses.insert(NOT_MODIFIED.to_owned(), not_modified.build().into());
 
-    for problem in &PROBLEMS {
+    for problem in &SHARED_PROBLEMS {
         let mut response = ResponseBuilder::new().description(problem.description).build();
         add_problem_body(&mut response);
         let header = match problem.status {
@@ -94,30 +94,30 @@ pub(super) fn add_shared(components: &mut Components) {
 }
 
 /// Fills in the responses declared by the handler, and adds the shared errors that apply.
-pub(super) fn complete(path: &str, writes: bool, operation: &mut Operation, known: &Components) {
-    let shape = Shape::of(path, writes, operation);
-    let answers = &mut operation.responses.responses;
-    for (status, answer) in answers.iter_mut() {
-        let RefOr::T(answer) = answer else { continue };
+pub(super) fn complete_responses(path: &str, is_write: bool, operation: &mut Operation, components: &Components) {
+    let shape = OperationShape::new(path, is_write, operation);
+    let responses = &mut operation.responses.responses;
+    for (status, response) in responses.iter_mut() {
+        let RefOr::T(response) = response else { continue };
         if status.starts_with('2') {
-            describe_success(status, answer, known);
-        } else if !status.starts_with('3') && answer.content.is_empty() {
-            add_problem_body(answer);
+            describe_success(status, response, components);
+        } else if !status.starts_with('3') && response.content.is_empty() {
+            add_problem_body(response);
         }
     }
 
-    if !writes {
-        let same = Ref::from_response_name(NOT_MODIFIED).into();
-        answers.insert("304".to_owned(), same);
+    if !is_write {
+        let not_modified = Ref::from_response_name(NOT_MODIFIED).into();
+        responses.insert("304".to_owned(), not_modified);
     }
-    for problem in PROBLEMS.iter().filter(|problem| (problem.occurs)(&shape)) {
-        let shared = || Ref::from_response_name(problem.name).into();
-        answers.entry(problem.status.to_owned()).or_insert_with(shared);
+    for problem in SHARED_PROBLEMS.iter().filter(|problem| (problem.applies_to)(&shape)) {
+        let reference = || Ref::from_response_name(problem.name).into();
+        responses.entry(problem.status.to_owned()).or_insert_with(reference);
     }
 }
 
-impl Shape {
-    fn of(path: &str, writes: bool, operation: &Operation) -> Self {
+impl OperationShape {
+    fn new(path: &str, is_write: bool, operation: &Operation) -> Self {
         let parameters = operation.parameters.iter().flatten().filter_map(|parameter| {
             let RefOr::T(parameter) = parameter else { return None };
             Some((&parameter.parameter_in, parameter.name.as_str()))
@@ -126,53 +126,53 @@ impl Shape {
         let has_header = |name| parameters.contains(&(&ParameterIn::Header, name));
 
         Self {
-            writes,
+            is_write,
             // Authentication is required by default, and only public operations override
             // `security`.
-            signed_in: operation.security.is_none(),
+            requires_auth: operation.security.is_none(),
             has_body: operation.request_body.is_some(),
             has_path_id: path.contains('{'),
-            has_query: parameters.iter().any(|(place, _)| **place == ParameterIn::Query),
+            has_query: parameters.iter().any(|(location, _)| **location == ParameterIn::Query),
             has_precondition: has_header("If-Match"),
             has_idempotency_key: has_header("Idempotency-Key"),
         }
     }
 }
 
-fn add_problem_body(answer: &mut Response) {
+fn add_problem_body(response: &mut Response) {
     let schema = Ref::from_schema_name(ProblemBody::name());
-    answer.content.insert(PROBLEM_TYPE.to_owned(), Content::new(Some(schema)).into());
+    response.content.insert(PROBLEM_CONTENT_TYPE.to_owned(), Content::new(Some(schema)).into());
 }
 
 /// Gives a success response a default description, taken from the first sentence of its schema's
 /// description.
-fn describe_success(status: &str, answer: &mut Response, known: &Components) {
+fn describe_success(status: &str, response: &mut Response, components: &Components) {
     if status == "201" {
-        let place = text_header("Path of the new resource, if it has one");
-        answer.headers.entry("Location".to_owned()).or_insert(place.into());
+        let location = text_header("Path of the new resource, if it has one");
+        response.headers.entry("Location".to_owned()).or_insert(location.into());
     }
-    if !answer.description.is_empty() {
+    if !response.description.is_empty() {
         return;
     }
 
-    let content = answer.content.values().find_map(|content| match content {
+    let content = response.content.values().find_map(|content| match content {
         RefOr::T(content) => content.schema.as_ref(),
         RefOr::Ref(_) => None,
     });
-    let held = content.and_then(|schema| summary(schema, known));
-    answer.description = match (status, held) {
-        ("201", Some(held)) => format!("Created: {held}"),
-        (_, Some(held)) => held,
+    let body_summary = content.and_then(|schema| schema_summary(schema, components));
+    response.description = match (status, body_summary) {
+        ("201", Some(text)) => format!("Created: {text}"),
+        (_, Some(text)) => text,
         ("204", None) => "Done. The answer has no body.".to_owned(),
         (_, None) => "Success.".to_owned(),
     };
 }
 
 /// Returns the first sentence of a referenced schema's description.
-fn summary(schema: &RefOr<Schema>, known: &Components) -> Option<String> {
+fn schema_summary(schema: &RefOr<Schema>, components: &Components) -> Option<String> {
     let RefOr::Ref(reference) = schema else { return None };
     let name = reference.ref_location.rsplit('/').next()?;
-    let RefOr::T(Schema::Object(object)) = known.schemas.get(name)? else { return None };
+    let RefOr::T(Schema::Object(object)) = components.schemas.get(name)? else { return None };
     let description = object.description.as_deref()?;
     let sentence = description.split(". ").next().unwrap_or(description).replace('\n', " ");
     Some(sentence.trim_end_matches('.').to_owned() + ".")

@@ -38,8 +38,8 @@ pub fn openapi() -> OpenApi {
     let mut nested = Vec::new();
     ProblemBody::schemas(&mut nested);
     components.schemas.extend(nested);
-    schemas::finish(components);
-    requests::describe(components);
+    schemas::simplify(components);
+    requests::extend_schemas(components);
 
     components.add_security_scheme(
         "bearer",
@@ -51,9 +51,9 @@ pub fn openapi() -> OpenApi {
 
     answers::add_shared(components);
     for (path, item) in &mut document.paths.paths {
-        for (writes, operation) in operations(item) {
-            parameters::finish(path, operation);
-            answers::complete(path, writes, operation, components);
+        for (is_write, operation) in operations(item) {
+            parameters::complete_parameters(path, operation);
+            answers::complete_responses(path, is_write, operation, components);
         }
     }
     document

@@ -7,24 +7,24 @@ use utoipa::openapi::schema::{ArrayItems, OneOf};
 use utoipa::openapi::{Components, Object, Ref, RefOr, Schema};
 
 /// Prefix of a paginated list's schema name. It is followed by the name of the item type.
-const PAGE: &str = "Page_";
+const PAGE_SCHEMA_PREFIX: &str = "Page_";
 
-pub(super) fn finish(components: &mut Components) {
-    name_items(components);
-    flatten(components);
+pub(super) fn simplify(components: &mut Components) {
+    extract_item_schemas(components);
+    merge_all_of(components);
     for schema in components.schemas.values_mut() {
         if let RefOr::T(Schema::OneOf(alternatives)) = schema {
-            join_words(alternatives);
+            merge_enum_alternatives(alternatives);
         }
     }
 }
 
 /// Replaces inline item schemas in lists with references, because other operations return the same
 /// types.
-fn name_items(components: &mut Components) {
+fn extract_item_schemas(components: &mut Components) {
     let mut items = Vec::new();
     for (name, schema) in &mut components.schemas {
-        if let Some(name) = name.strip_prefix(PAGE)
+        if let Some(name) = name.strip_prefix(PAGE_SCHEMA_PREFIX)
             && let RefOr::T(Schema::Object(page)) = schema
             && let Some(RefOr::T(Schema::Array(list))) = page.properties.get_mut("items")
             && let ArrayItems::RefOrSchema(item) = &mut list.items
@@ -41,47 +41,47 @@ fn name_items(components: &mut Components) {
 
 /// Merges each flattened struct into a single object. The generated `allOf` could never match,
 /// because each part rejects the other parts' fields.
-fn flatten(components: &mut Components) {
-    let known = components.schemas.clone();
+fn merge_all_of(components: &mut Components) {
+    let original_schemas = components.schemas.clone();
     for schema in components.schemas.values_mut() {
         let RefOr::T(Schema::AllOf(parts)) = schema else { continue };
-        let mut whole = Object::new();
-        whole.description = parts.description.take();
+        let mut merged = Object::new();
+        merged.description = parts.description.take();
         for part in &parts.items {
             let part = match part {
                 RefOr::Ref(reference) => {
                     let name = reference.ref_location.rsplit('/').next().unwrap_or_default();
-                    known.get(name)
+                    original_schemas.get(name)
                 }
                 RefOr::T(_) => Some(part),
             };
             if let Some(RefOr::T(Schema::Object(object))) = part {
-                whole.properties.extend(object.properties.clone());
-                whole.required.extend(object.required.clone());
+                merged.properties.extend(object.properties.clone());
+                merged.required.extend(object.required.clone());
             }
         }
-        *schema = RefOr::T(Schema::Object(whole));
+        *schema = RefOr::T(Schema::Object(merged));
     }
 }
 
 /// Merges the string alternatives of a `oneOf` into a single enum.
-fn join_words(alternatives: &mut OneOf) {
-    let words = |item: &RefOr<Schema>| match item {
+fn merge_enum_alternatives(alternatives: &mut OneOf) {
+    let enum_values = |item: &RefOr<Schema>| match item {
         RefOr::T(Schema::Object(object)) => object.enum_values.clone(),
         _ => None,
     };
-    let all: Vec<_> = alternatives.items.iter().filter_map(words).flatten().collect();
-    let Some(first) = alternatives.items.iter().position(|item| words(item).is_some()) else {
+    let all_values: Vec<_> = alternatives.items.iter().filter_map(enum_values).flatten().collect();
+    let Some(first) = alternatives.items.iter().position(|item| enum_values(item).is_some()) else {
         return;
     };
 
     let mut index = 0;
     alternatives.items.retain(|item| {
         index += 1;
-        index - 1 == first || words(item).is_none()
+        index - 1 == first || enum_values(item).is_none()
     });
-    if let RefOr::T(Schema::Object(joined)) = &mut alternatives.items[first] {
-        joined.enum_values = Some(all);
-        joined.description = None;
+    if let RefOr::T(Schema::Object(merged)) = &mut alternatives.items[first] {
+        merged.enum_values = Some(all_values);
+        merged.description = None;
     }
 }

@@ -6,51 +6,51 @@ use crate::Api;
 use sha2::{Digest, Sha256};
 use url::{Host, Url};
 
-const SCRIPT: &str = include_str!("agent.sh");
+const SCRIPT_TEMPLATE: &str = include_str!("agent.sh");
 
 /// The information that a new host needs to install the agent from this control plane.
 #[derive(Debug)]
 pub(crate) struct Installer {
     url: String,
-    folder: String,
+    package_dir: String,
     packages: Vec<Package>,
 }
 
 impl Installer {
-    pub(crate) async fn of(api: &Api) -> Self {
+    pub(crate) async fn load(api: &Api) -> Self {
         let settings = api.shared.settings();
-        let folder = settings.server.agent_packages.clone();
-        let packages = api.agent_packages.list(&folder).await;
-        Self { url: settings.server.public_url.trim_end_matches('/').to_owned(), folder, packages }
+        let package_dir = settings.server.agent_packages.clone();
+        let packages = api.agent_packages.list(&package_dir).await;
+        Self { url: settings.server.public_url.trim_end_matches('/').to_owned(), package_dir, packages }
     }
 
     pub(super) fn script(&self) -> String {
-        let sums = self.packages.iter().map(|it| format!("{}  {}", it.sha256, it.name));
-        let sums = sums.collect::<Vec<_>>().join("\n");
-        let values = format!("\nurl={}\npackages={}\n", quoted(&self.url), quoted(&sums));
-        SCRIPT.replacen("\nurl=''\npackages=''\n", &values, 1)
+        let checksums = self.packages.iter().map(|package| format!("{}  {}", package.sha256, package.name));
+        let checksums = checksums.collect::<Vec<_>>().join("\n");
+        let assignments = format!("\nurl={}\npackages={}\n", shell_quote(&self.url), shell_quote(&checksums));
+        SCRIPT_TEMPLATE.replacen("\nurl=''\npackages=''\n", &assignments, 1)
     }
 
     /// Returns the install command, or `None` if there are no packages.
     ///
     /// The token is passed with the `echo` builtin, which keeps it out of process lists and sudo
     /// logs. The command avoids `: ` and ` #`, which have special meanings in cloud-init YAML.
-    pub(crate) fn line(&self, token: &str) -> Option<String> {
-        let url = quoted(&format!("{}{SCRIPT_PATH}", self.url));
-        let sum = hex::encode(Sha256::digest(self.script()));
-        let line = format!(
-            "f=$(mktemp) && curl -fsSgo \"$f\" {url} && echo \"{sum}  $f\" | sha256sum -c --quiet \
+    pub(crate) fn install_command(&self, token: &str) -> Option<String> {
+        let url = shell_quote(&format!("{}{SCRIPT_PATH}", self.url));
+        let checksum = hex::encode(Sha256::digest(self.script()));
+        let command = format!(
+            "f=$(mktemp) && curl -fsSgo \"$f\" {url} && echo \"{checksum}  $f\" | sha256sum -c --quiet \
              && echo {token} | sh \"$f\""
         );
-        (!self.packages.is_empty()).then_some(line)
+        (!self.packages.is_empty()).then_some(command)
     }
 
-    pub(crate) fn note(&self) -> Option<String> {
-        let Self { url, folder, packages } = self;
+    pub(crate) fn warning(&self) -> Option<String> {
+        let Self { url, package_dir, packages } = self;
         if packages.is_empty() {
             return Some(format!(
                 "There is no line to paste, because the control plane has no package of the agent in \
-                 {folder} (`server.agent_packages`)."
+                 {package_dir} (`server.agent_packages`)."
             ));
         }
         is_loopback(url).then(|| {
@@ -62,7 +62,7 @@ impl Installer {
     }
 }
 
-fn quoted(text: &str) -> String {
+fn shell_quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 

@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 /// Maximum length of a source name.
-pub const SOURCE_CHARS: usize = 200;
+pub const MAX_SOURCE_CHARS: usize = 200;
 /// Limits on the `paths` of an apply request, as `(count, total bytes)`.
-pub const SOURCE_PATHS: (usize, usize) = (100, 8_192);
+pub const SOURCE_PATH_LIMITS: (usize, usize) = (100, 8_192);
 /// Maximum number of monitors that an organisation's test runs can check per minute.
-pub const TESTED_A_MINUTE: i64 = 5_000;
+pub const MAX_TESTED_MONITORS_PER_MINUTE: i64 = 5_000;
 /// Maximum time that a check in a test run can spend queued.
-pub const TEST_QUEUE: Duration = Duration::from_secs(600);
+pub const TEST_QUEUE_TIMEOUT: Duration = Duration::from_secs(600);
 /// How often a test run polls for results.
-pub const TEST_POLL: Duration = Duration::from_millis(100);
+pub const TEST_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Maximum gap between lines of a streamed test response, so that proxies keep the connection open.
-pub const TEST_LINE: Duration = Duration::from_secs(10);
+pub const TEST_KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// Maximum time that a check waits for a monitor's latest revision to reach its agents.
-pub const CHANGE_ARRIVES: Duration = Duration::from_secs(10);
+pub const REVISION_PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);

@@ -1,14 +1,14 @@
 //! Limits for SLOs, reports and corrections.
 
 /// Maximum number of SLOs per organisation.
-pub const OBJECTIVES: i64 = 2_000;
+pub const MAX_OBJECTIVES: i64 = 2_000;
 /// Maximum number of corrections per organisation.
-pub const CORRECTIONS: i64 = 10_000;
+pub const MAX_CORRECTIONS: i64 = 10_000;
 /// Maximum length of a correction's reason.
-pub const CORRECTION_REASON_CHARS: usize =
+pub const MAX_CORRECTION_REASON_CHARS: usize =
     hyperverge_control_core::notification::limits::MAX_SUPPRESSION_TEXT_CHARS;
 /// Maximum number of monitors for which an on-demand report reads uncompacted checks, which is the
 /// slowest part of building it.
-pub const REPORT_RECENT_MONITORS: usize = 2_000;
+pub const MAX_REPORT_UNCOMPACTED_MONITORS: usize = 2_000;
 /// Maximum number of report schedules per organisation.
-pub const REPORT_SCHEDULES: i64 = 1_000;
+pub const MAX_REPORT_SCHEDULES: i64 = 1_000;

@@ -4,7 +4,7 @@
 //! page explains the action and has a button to confirm it.
 
 use super::action::{acknowledge, silence};
-use super::page;
+use super::render_page;
 use crate::client::ClientNetwork;
 use crate::{Api, Problem};
 use axum::extract::{Form, Path, State};
@@ -22,143 +22,143 @@ use maud::{Markup, html};
 use serde::Deserialize;
 
 /// The silence durations offered to users without an account, in hours.
-const HOURS: [u32; 4] = [1, 4, 12, 24];
+const SILENCE_HOURS: [u32; 4] = [1, 4, 12, 24];
 /// Maximum length of the name entered in the form.
-pub(super) const NAME_CHARS: usize = 80;
+pub(super) const MAX_NAME_CHARS: usize = 80;
 
 /// The form submitted from a confirmation page.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Chosen {
+pub(super) struct ActionForm {
     pub(super) name: String,
     pub(super) hours: String,
 }
 
 /// The caller, channel and incident resolved from a link's token.
-pub(super) struct Linked {
+pub(super) struct ResolvedLink {
     pub(super) caller: Caller,
     pub(super) channel: Channel,
     /// The ID of the incident in the link.
-    pub(super) named: IncidentId,
+    pub(super) linked_incident_id: IncidentId,
     /// The linked incident, or a member of its group that still needs acknowledging.
     pub(super) incident: Incident,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Act {
+enum LinkAction {
     Acknowledge,
     Silence,
 }
 
 pub(super) fn router() -> Router<Api> {
-    let path = |act: &str| format!("/{act}/{{token}}");
+    let path = |action: &str| format!("/{action}/{{token}}");
     Router::new()
         .route(
             &path("acknowledge"),
-            get(async |api, network, token| show(Act::Acknowledge, api, network, token).await)
+            get(async |api, network, token| show_confirmation(LinkAction::Acknowledge, api, network, token).await)
                 .post(async |api, network, token, form| {
-                    act(Act::Acknowledge, api, network, token, form).await
+                    perform_action(LinkAction::Acknowledge, api, network, token, form).await
                 }),
         )
         .route(
             &path("silence"),
-            get(async |api, network, token| show(Act::Silence, api, network, token).await).post(
+            get(async |api, network, token| show_confirmation(LinkAction::Silence, api, network, token).await).post(
                 async |api, network, token, form| {
-                    act(Act::Silence, api, network, token, form).await
+                    perform_action(LinkAction::Silence, api, network, token, form).await
                 },
             ),
         )
 }
 
-async fn show(
-    act: Act,
+async fn show_confirmation(
+    action: LinkAction,
     State(api): State<Api>,
     network: ClientNetwork,
     Path(token): Path<String>,
 ) -> Result<Response, Problem> {
-    let Some(linked) = find(&api, network, act, &token).await? else { return Ok(expired()) };
-    let summary = &linked.incident.summary;
-    if linked.incident.state == IncidentState::Resolved {
-        return Ok(done("It is over", &html! { p { (summary) } }));
+    let Some(link) = resolve_link(&api, network, action, &token).await? else { return Ok(expired_page()) };
+    let summary = &link.incident.summary;
+    if link.incident.state == IncidentState::Resolved {
+        return Ok(result_page("It is over", &html! { p { (summary) } }));
     }
 
-    let body = match act {
-        Act::Acknowledge if linked.incident.state == IncidentState::Acknowledged => {
-            return Ok(done("Already acknowledged", &html! { p { (summary) } }));
+    let body = match action {
+        LinkAction::Acknowledge if link.incident.state == IncidentState::Acknowledged => {
+            return Ok(result_page("Already acknowledged", &html! { p { (summary) } }));
         }
-        Act::Acknowledge => html! {
+        LinkAction::Acknowledge => html! {
             h1 { (summary) }
             p { "Acknowledging shows others that you work on it, and stops reminders and escalation. People are still notified if it gets worse or ends." }
             form method="post" {
                 label {
                     "Your name"
-                    input name="name" maxlength=(NAME_CHARS) autocomplete="name";
+                    input name="name" maxlength=(MAX_NAME_CHARS) autocomplete="name";
                 }
                 button { "Acknowledge" }
             }
         },
-        Act::Silence if linked.incident.subject_kind != SubjectKind::Monitor => {
-            return Ok(expired());
+        LinkAction::Silence if link.incident.subject_kind != SubjectKind::Monitor => {
+            return Ok(expired_page());
         }
-        Act::Silence => html! {
+        LinkAction::Silence => html! {
             h1 { (summary) }
-            p { "Nobody is notified of " b { (linked.incident.subject_name) } " for this time. Checks go on." }
+            p { "Nobody is notified of " b { (link.incident.subject_name) } " for this time. Checks go on." }
             form method="post" {
                 label {
                     "For"
                     select name="hours" {
-                        @for hours in HOURS { option value=(hours) { (in_hours(hours)) } }
+                        @for hours in SILENCE_HOURS { option value=(hours) { (format_hours(hours)) } }
                     }
                 }
                 label {
                     "Your name"
-                    input name="name" maxlength=(NAME_CHARS) autocomplete="name";
+                    input name="name" maxlength=(MAX_NAME_CHARS) autocomplete="name";
                 }
                 button { "Silence" }
             }
         },
     };
-    Ok(page(StatusCode::OK, summary, &body))
+    Ok(render_page(StatusCode::OK, summary, &body))
 }
 
-async fn act(
-    act: Act,
+async fn perform_action(
+    action: LinkAction,
     State(api): State<Api>,
     network: ClientNetwork,
     Path(token): Path<String>,
-    Form(chosen): Form<Chosen>,
+    Form(form): Form<ActionForm>,
 ) -> Result<Response, Problem> {
-    let Some(linked) = find(&api, network, act, &token).await? else { return Ok(expired()) };
-    if linked.incident.state == IncidentState::Resolved {
-        return Ok(done("It is over", &html! { p { (linked.incident.summary) } }));
+    let Some(link) = resolve_link(&api, network, action, &token).await? else { return Ok(expired_page()) };
+    if link.incident.state == IncidentState::Resolved {
+        return Ok(result_page("It is over", &html! { p { (link.incident.summary) } }));
     }
 
-    let body = html! { p { (linked.incident.summary) } };
-    match act {
-        Act::Acknowledge => {
-            acknowledge(&api, linked, &chosen).await?;
-            Ok(done("Acknowledged", &body))
+    let body = html! { p { (link.incident.summary) } };
+    match action {
+        LinkAction::Acknowledge => {
+            acknowledge(&api, link, &form).await?;
+            Ok(result_page("Acknowledged", &body))
         }
-        Act::Silence => {
-            let hours = HOURS.into_iter().find(|hours| hours.to_string() == chosen.hours);
-            let hours = hours.unwrap_or(HOURS[0]);
-            silence(&api, linked, &chosen, hours).await?;
-            Ok(done(&format!("Silenced for {}", in_hours(hours)), &body))
+        LinkAction::Silence => {
+            let hours = SILENCE_HOURS.into_iter().find(|hours| hours.to_string() == form.hours);
+            let hours = hours.unwrap_or(SILENCE_HOURS[0]);
+            silence(&api, link, &form, hours).await?;
+            Ok(result_page(&format!("Silenced for {}", format_hours(hours)), &body))
         }
     }
 }
 
-fn in_hours(hours: u32) -> String {
+fn format_hours(hours: u32) -> String {
     if hours == 1 { "1 hour".to_owned() } else { format!("{hours} hours") }
 }
 
 /// Resolves a link's token. Returns `None` if it is invalid or has expired.
-async fn find(
+async fn resolve_link(
     api: &Api,
     ClientNetwork(network): ClientNetwork,
-    act: Act,
+    action: LinkAction,
     token: &str,
-) -> Result<Option<Linked>, Problem> {
+) -> Result<Option<ResolvedLink>, Problem> {
     let Some(ticket) = ActionTicket::decrypt(&api.shared.keys, token) else { return Ok(None) };
     let organisation = ticket.organisation;
     let mut tx = api.shared.store.read().await?;
@@ -166,12 +166,12 @@ async fn find(
         return Ok(None);
     }
 
-    let named = ticket.incident;
-    let mut incident = incidents::get(&mut tx, organisation, named).await?;
-    if act == Act::Acknowledge
-        && incident.as_ref().is_some_and(|it| it.state != IncidentState::Open)
+    let linked_incident_id = ticket.incident;
+    let mut incident = incidents::get(&mut tx, organisation, linked_incident_id).await?;
+    if action == LinkAction::Acknowledge
+        && incident.as_ref().is_some_and(|incident| incident.state != IncidentState::Open)
     {
-        incident = incidents::find_open_member(&mut tx, organisation, named).await?.or(incident);
+        incident = incidents::find_open_member(&mut tx, organisation, linked_incident_id).await?.or(incident);
     }
 
     let channel = channels::get(&mut tx, organisation, ticket.channel).await?;
@@ -183,18 +183,18 @@ async fn find(
         token_family: None,
         network,
     };
-    Ok(incident.zip(channel).map(|(incident, channel)| Linked { caller, channel, named, incident }))
+    Ok(incident.zip(channel).map(|(incident, channel)| ResolvedLink { caller, channel, linked_incident_id, incident }))
 }
 
-fn done(title: &str, body: &Markup) -> Response {
-    page(StatusCode::OK, title, &html! { h1 { (title) } (body) })
+fn result_page(title: &str, body: &Markup) -> Response {
+    render_page(StatusCode::OK, title, &html! { h1 { (title) } (body) })
 }
 
-fn expired() -> Response {
+fn expired_page() -> Response {
     let title = "This link no longer works";
     let body = html! {
         h1 { (title) }
         p { "It worked for three days after its notification. " a href={ (crate::base_path()) "/" } { "Sign in" } " to see how things stand." }
     };
-    page(StatusCode::GONE, title, &body)
+    render_page(StatusCode::GONE, title, &body)
 }

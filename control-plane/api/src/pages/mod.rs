@@ -6,7 +6,7 @@ mod incident_link;
 mod status;
 
 use crate::Api;
-use crate::limits::FORM_BYTES;
+use crate::limits::MAX_FORM_BYTES;
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
 use axum::response::{Html, IntoResponse, Response};
@@ -16,23 +16,23 @@ use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use hyperverge_control_services::look::DESIGN_TOKENS;
 use maud::{DOCTYPE, Markup, html};
 
-const STYLE: &str = include_str!("pages.css");
+const STYLESHEET: &str = include_str!("pages.css");
 
 pub(crate) fn router() -> Router<Api> {
     Router::new()
-        .route("/pages.css", get(style))
+        .route("/pages.css", get(serve_stylesheet))
         .merge(incident_link::router())
         .merge(status::router())
-        .layer(DefaultBodyLimit::max(FORM_BYTES))
+        .layer(DefaultBodyLimit::max(MAX_FORM_BYTES))
 }
 
-async fn style() -> impl IntoResponse {
-    let kind = (CONTENT_TYPE, "text/css; charset=utf-8");
-    ([kind, (CACHE_CONTROL, "public, max-age=3600")], [DESIGN_TOKENS, STYLE].concat())
+async fn serve_stylesheet() -> impl IntoResponse {
+    let content_type = (CONTENT_TYPE, "text/css; charset=utf-8");
+    ([content_type, (CACHE_CONTROL, "public, max-age=3600")], [DESIGN_TOKENS, STYLESHEET].concat())
 }
 
 /// Renders a complete HTML page. Interpolated values are escaped.
-fn page(status: StatusCode, title: &str, body: &Markup) -> Response {
+fn render_page(status: StatusCode, title: &str, body: &Markup) -> Response {
     let page = html! {
         (DOCTYPE)
         html lang="en" {

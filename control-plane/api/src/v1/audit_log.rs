@@ -2,7 +2,7 @@
 
 use crate::caller::Admin;
 use crate::input::Params;
-use crate::limits::{AUDIT_EXPORT, PAGE_MAX};
+use crate::limits::{MAX_AUDIT_EXPORT_ENTRIES, MAX_PAGE_SIZE};
 use crate::page::{Page, PageQuery, Paged};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::body::Body;
@@ -99,10 +99,10 @@ async fn list(
     Params(query): Params<AuditQuery>,
 ) -> Result<Paged<EntryView>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let before = page.after_id()?.unwrap_or(AuditEntryId::max());
-    let filter = filter(query.actor, query.kind, query.subject, (query.from, query.to));
+    let before = page.cursor_id()?.unwrap_or(AuditEntryId::max());
+    let filter = build_filter(query.actor, query.kind, query.subject, (query.from, query.to));
     let mut tx = api.shared.store.read().await?;
-    let rows = audit::list_page(&mut tx, caller.organisation, &filter, before, page.rows()?).await?;
+    let rows = audit::list_page(&mut tx, caller.organisation, &filter, before, page.fetch_limit()?).await?;
     Ok(Paged::new(rows, &page, |entry| entry.id.to_string())?.map(EntryView::from))
 }
 
@@ -114,53 +114,53 @@ async fn export(
     Admin(caller): Admin,
     Params(query): Params<ExportQuery>,
 ) -> Result<Response, Problem> {
-    let (kind, write): (_, fn(&EntryView) -> String) = match query.format.as_deref() {
-        None | Some("jsonl") => ("jsonl", line),
-        Some("csv") => ("csv", row),
-        Some(_) => return Err(Problem::field("format", "must be jsonl or csv")),
+    let (extension, format_entry): (_, fn(&EntryView) -> String) = match query.format.as_deref() {
+        None | Some("jsonl") => ("jsonl", to_json_line),
+        Some("csv") => ("csv", to_csv_row),
+        Some(_) => return Err(Problem::invalid_field("format", "must be jsonl or csv")),
     };
-    let filter = filter(query.actor, query.kind, query.subject, (query.from, query.to));
+    let filter = build_filter(query.actor, query.kind, query.subject, (query.from, query.to));
 
     let mut tx = api.shared.store.read().await?;
-    let newest = audit::list_page(&mut tx, caller.organisation, &filter, AuditEntryId::max(), 1).await?;
+    let latest = audit::list_page(&mut tx, caller.organisation, &filter, AuditEntryId::max(), 1).await?;
     // Entries are immutable, so the latest entry's ID can serve as the `ETag` for the whole export.
-    let newest = newest.first().map(|entry| entry.id).unwrap_or_default();
+    let latest_id = latest.first().map(|entry| entry.id).unwrap_or_default();
     drop(tx);
 
-    let head = if kind == "csv" { HEAD } else { "" };
+    let header_row = if extension == "csv" { CSV_HEADER } else { "" };
     // Stream the entries one page at a time to keep memory use low.
-    let parts = stream::try_unfold((AuditEntryId::max(), AUDIT_EXPORT), move |(before, left)| {
+    let chunks = stream::try_unfold((AuditEntryId::max(), MAX_AUDIT_EXPORT_ENTRIES), move |(before, remaining)| {
         let (shared, filter) = (api.shared.clone(), filter.clone());
         async move {
             let mut tx = shared.store.read().await?;
-            let rows = left.min(PAGE_MAX);
-            let entries = audit::list_page(&mut tx, caller.organisation, &filter, before, rows).await?;
-            let next = entries.last().map(|last| (last.id, left - rows));
-            let text: String = entries.into_iter().map(|entry| write(&entry.into())).collect();
+            let page_size = remaining.min(MAX_PAGE_SIZE);
+            let entries = audit::list_page(&mut tx, caller.organisation, &filter, before, page_size).await?;
+            let next = entries.last().map(|last| (last.id, remaining - page_size));
+            let text: String = entries.into_iter().map(|entry| format_entry(&entry.into())).collect();
             Ok::<_, StoreError>(next.map(|next| (text, next)))
         }
     });
 
     let headers = [
         (CONTENT_TYPE, "text/plain; charset=utf-8".to_owned()),
-        (CONTENT_DISPOSITION, format!("attachment; filename=audit-log.{kind}")),
-        (ETAG, format!("\"{newest}\"")),
+        (CONTENT_DISPOSITION, format!("attachment; filename=audit-log.{extension}")),
+        (ETAG, format!("\"{latest_id}\"")),
     ];
-    let body = stream::iter([Ok(head.to_owned())]).chain(parts);
+    let body = stream::iter([Ok(header_row.to_owned())]).chain(chunks);
     Ok((headers, Body::from_stream(body)).into_response())
 }
 
-const HEAD: &str = "at,actor,origin,action,kind,subject_id,subject,changes\r\n";
+const CSV_HEADER: &str = "at,actor,origin,action,kind,subject_id,subject,changes\r\n";
 
-fn line(entry: &EntryView) -> String {
+fn to_json_line(entry: &EntryView) -> String {
     serde_json::to_string(entry).map(|line| line + "\n").unwrap_or_default()
 }
 
-fn row(entry: &EntryView) -> String {
-    let at = serde_json::to_value(entry.at).unwrap_or_default();
+fn to_csv_row(entry: &EntryView) -> String {
+    let timestamp = serde_json::to_value(entry.at).unwrap_or_default();
     let changes = Value::Object(entry.changes.clone()).to_string();
     let cells = [
-        at.as_str().unwrap_or_default(),
+        timestamp.as_str().unwrap_or_default(),
         &entry.actor,
         &entry.origin,
         &entry.action,
@@ -172,7 +172,7 @@ fn row(entry: &EntryView) -> String {
     cells.map(escape_csv_cell).join(",") + "\r\n"
 }
 
-fn filter(
+fn build_filter(
     actor: Option<String>,
     kind: Option<String>,
     subject: Option<String>,
@@ -187,8 +187,8 @@ fn filter(
 
 impl From<Entry> for EntryView {
     fn from(entry: Entry) -> Self {
-        let Entry { id, at, actor, origin, action, kind, subject_id, subject, changes } = entry;
-        let at = ApiTimestamp::from(at);
+        let Entry { id, at: time, actor, origin, action, kind, subject_id, subject, changes } = entry;
+        let at = ApiTimestamp::from(time);
         Self { id: id.as_uuid(), at, actor, origin, action, kind, subject_id, subject, changes }
     }
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-const DAYS: std::ops::RangeInclusive<u32> = 1..=3_650;
+const RETENTION_DAYS_RANGE: std::ops::RangeInclusive<u32> = 1..=3_650;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(capacity))
@@ -68,31 +68,31 @@ async fn capacity(
     Params(query): Params<CapacityQuery>,
 ) -> Result<Json<CapacityView>, Problem> {
     let settings = api.shared.settings();
-    let set = &settings.retention;
+    let retention = &settings.retention;
     let fields = [("results_days", query.results_days), ("uptime_days", query.uptime_days)];
     for (field, days) in fields {
-        if days.is_some_and(|days| !DAYS.contains(&days)) {
-            return Err(Problem::field(field, "must be 1 to 3650"));
+        if days.is_some_and(|days| !RETENTION_DAYS_RANGE.contains(&days)) {
+            return Err(Problem::invalid_field(field, "must be 1 to 3650"));
         }
     }
 
     let mut tx = api.shared.store.read().await?;
-    let DatabaseSize { database_bytes, usage: measured } =
+    let DatabaseSize { database_bytes, usage } =
         size::measure(&mut tx, settings.sqlite_file().as_deref()).await?;
-    let view = |results_days: u32, uptime_days: u32| {
-        let Forecast { total_bytes: bytes, days_until_full } =
-            measured.forecast(i64::from(results_days), i64::from(uptime_days));
-        RetentionView { results_days, uptime_days, bytes, days_until_full }
+    let forecast_for = |results_days: u32, uptime_days: u32| {
+        let Forecast { total_bytes, days_until_full } =
+            usage.forecast(i64::from(results_days), i64::from(uptime_days));
+        RetentionView { results_days, uptime_days, bytes: total_bytes, days_until_full }
     };
 
     Ok(Json(CapacityView {
         database_bytes,
-        free_bytes: measured.free_bytes,
-        bytes_a_day: measured.bytes_per_day(),
-        retention: view(set.results_days, set.uptime_days),
-        asked: view(
-            query.results_days.unwrap_or(set.results_days),
-            query.uptime_days.unwrap_or(set.uptime_days),
+        free_bytes: usage.free_bytes,
+        bytes_a_day: usage.bytes_per_day(),
+        retention: forecast_for(retention.results_days, retention.uptime_days),
+        asked: forecast_for(
+            query.results_days.unwrap_or(retention.results_days),
+            query.uptime_days.unwrap_or(retention.uptime_days),
         ),
     }))
 }

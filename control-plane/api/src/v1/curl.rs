@@ -37,8 +37,8 @@ struct CurlConversion {
 #[utoipa::path(post, path = "/imports/curl", tag = "monitors", operation_id = "convert_curl",
     request_body = CurlCommand, responses((status = 200, body = CurlConversion)))]
 async fn convert(_editor: Editor, body: JsonBody) -> Result<Json<CurlConversion>, Problem> {
-    let CurlCommand { command } = body.read()?;
+    let CurlCommand { command } = body.parse()?;
     let Conversion { monitor, left_out } =
-        curl::convert(&command).map_err(|rule| Problem::field("command", rule.to_string()))?;
+        curl::convert(&command).map_err(|error| Problem::invalid_field("command", error.to_string()))?;
     Ok(Json(CurlConversion { monitor, left_out }))
 }

@@ -79,15 +79,15 @@ async fn list(
     ];
     let filter = DeliveryFilter {
         channel: query.channel.map(ChannelId::from_uuid),
-        state: named::word("state", query.state.as_deref(), &states)?,
+        state: named::parse_choice("state", query.state.as_deref(), &states)?,
         since: query.since.map(Timestamp::from),
     };
 
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let (before, rows) = (page.after_id()?, page.rows()?);
+    let (before, rows) = (page.cursor_id()?, page.fetch_limit()?);
     let mut tx = api.shared.store.read().await?;
-    let found = deliveries::list_page(&mut tx, caller.organisation, &filter, before, rows).await?;
-    Ok(Paged::new(found, &page, |one| one.id.to_string())?.map(DeliveryView::from))
+    let items = deliveries::list_page(&mut tx, caller.organisation, &filter, before, rows).await?;
+    Ok(Paged::new(items, &page, |delivery| delivery.id.to_string())?.map(DeliveryView::from))
 }
 
 impl From<Delivery> for DeliveryView {

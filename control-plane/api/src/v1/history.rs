@@ -2,7 +2,7 @@
 
 use crate::caller::Viewer;
 use crate::input::Params;
-use crate::limits::{UPTIME_DAYS, UPTIME_MONITORS};
+use crate::limits::{MAX_UPTIME_DAYS, MAX_UPTIME_MONITORS};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
@@ -20,9 +20,9 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use uuid::Uuid;
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 /// Lengths, in days, of the trailing windows for which uptime is always reported.
-const LAST_DAYS: [i64; 5] = [1, 7, 30, 90, 365];
+const UPTIME_WINDOW_DAYS: [i64; 5] = [1, 7, 30, 90, 365];
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(history))
@@ -74,7 +74,7 @@ struct MonitorHistoryView {
     time: TimeByVerdict,
     /// The `uptime` and `time` values before corrections. Omitted if there are no corrections.
     #[serde(skip_serializing_if = "Option::is_none")]
-    measured: Option<UptimeFigures>,
+    measured: Option<UptimeStats>,
     /// The corrections applied to these values. Omitted if empty.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     corrections: Vec<CorrectedSpan>,
@@ -93,7 +93,8 @@ struct MonitorHistoryView {
 
 /// A monitor's uptime and the time it spent in each state.
 #[derive(Serialize, utoipa::ToSchema)]
-struct UptimeFigures {
+#[schema(as = UptimeFigures)]
+struct UptimeStats {
     uptime: BTreeMap<i64, Option<f64>>,
     time: TimeByVerdict,
 }
@@ -116,49 +117,49 @@ async fn history(
     Viewer(caller): Viewer,
     Params(query): Params<HistoryQuery>,
 ) -> Result<Json<HistoryView>, Problem> {
-    let (organisation, ids) = (caller.organisation, monitor_ids(&query.monitor)?);
+    let (organisation, ids) = (caller.organisation, parse_monitor_ids(&query.monitor)?);
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let asked = query.times(now)?;
+    let requested = query.resolve_period(now)?;
 
-    let first = asked.first_day.min(asked.time.start).min(now - 365 * DAY_MS);
-    let mut pasts = pasts::load(&mut tx, organisation, &ids, &(first..now)).await?;
-    let since = uptime::monitored_since(&mut tx, organisation, ids.clone()).await?;
-    let figures = |timeline: &Timeline| UptimeFigures {
-        uptime: LAST_DAYS
-            .map(|days| (days, timeline.time_spent(now - days * DAY_MS..now).uptime()))
+    let earliest = requested.first_day.min(requested.range.start).min(now - 365 * DAY);
+    let mut histories = pasts::load(&mut tx, organisation, &ids, &(earliest..now)).await?;
+    let monitored_since = uptime::monitored_since(&mut tx, organisation, ids.clone()).await?;
+    let compute_stats = |timeline: &Timeline| UptimeStats {
+        uptime: UPTIME_WINDOW_DAYS
+            .map(|days| (days, timeline.time_spent(now - days * DAY..now).uptime()))
             .into(),
-        time: timeline.time_spent(asked.time.clone()).into(),
+        time: timeline.time_spent(requested.range.clone()).into(),
     };
 
     let specs = monitors::latest_specs(&mut tx, organisation, ids.clone()).await?;
-    let (mut items, has_checks) = (Vec::new(), query.checks.unwrap_or(ids.len() == 1));
+    let (mut items, include_checks) = (Vec::new(), query.checks.unwrap_or(ids.len() == 1));
     for id in ids.into_iter().filter(|id| specs.contains_key(id)) {
-        let past = pasts.remove(&id).unwrap_or_default();
-        let corrected = past.corrected_timeline();
-        let UptimeFigures { uptime, time } = figures(&corrected);
+        let monitor_history = histories.remove(&id).unwrap_or_default();
+        let corrected = monitor_history.corrected_timeline();
+        let UptimeStats { uptime, time } = compute_stats(&corrected);
         let last_day = match query.latency {
             Some(true) => charts::load_last_day_medians(&mut tx, organisation, id, now).await?,
             _ => charts::HalfHourlyMedians::default(),
         };
-        let checks = match has_checks {
-            true => Some(charts::count_checks(&mut tx, (organisation, id), &asked.time, now).await?),
+        let checks = match include_checks {
+            true => Some(charts::count_checks(&mut tx, (organisation, id), &requested.range, now).await?),
             false => None,
         };
 
         items.push(MonitorHistoryView {
             monitor: id.as_uuid(),
-            watched_since: since.get(&id).copied().map(ApiTimestamp::from),
+            watched_since: monitored_since.get(&id).copied().map(ApiTimestamp::from),
             uptime,
             time,
-            measured: (!past.corrections.is_empty()).then(|| figures(&past.measured_timeline())),
-            corrections: past.corrections.iter().map(CorrectedSpan::from).collect(),
+            measured: (!monitor_history.corrections.is_empty()).then(|| compute_stats(&monitor_history.measured_timeline())),
+            corrections: monitor_history.corrections.iter().map(CorrectedSpan::from).collect(),
             checks: checks.map(CheckCounts::new),
-            days: days(&corrected, asked.first_day, now),
+            days: daily_breakdown(&corrected, requested.first_day, now),
             latency: last_day
                 .all_regions
                 .iter()
-                .map(|us| us.map(|us| us.as_micros() as f64 / 1e3))
+                .map(|micros| micros.map(|micros| micros.as_micros() as f64 / 1e3))
                 .collect(),
             latency_change: max_slowdown_ratios(&last_day.per_region),
         });
@@ -167,46 +168,46 @@ async fn history(
 }
 
 /// The validated time range of a history request.
-struct Asked {
+struct RequestedPeriod {
     first_day: Timestamp,
-    time: Range<Timestamp>,
+    range: Range<Timestamp>,
 }
 
 impl HistoryQuery {
-    fn times(&self, now: Timestamp) -> Result<Asked, Problem> {
+    fn resolve_period(&self, now: Timestamp) -> Result<RequestedPeriod, Problem> {
         let days = self.days.unwrap_or(90);
-        if !(1..=UPTIME_DAYS).contains(&days) {
-            return Err(Problem::field("days", format!("must be 1 to {UPTIME_DAYS}")));
+        if !(1..=MAX_UPTIME_DAYS).contains(&days) {
+            return Err(Problem::invalid_field("days", format!("must be 1 to {MAX_UPTIME_DAYS}")));
         }
-        let first_day = now.floor(DAY_MS) - (days - 1) * DAY_MS;
-        let time = self.from.map_or(first_day, Timestamp::from)
+        let first_day = now.floor(DAY) - (days - 1) * DAY;
+        let range = self.from.map_or(first_day, Timestamp::from)
             ..self.to.map_or(now, |to| Timestamp::from(to).min(now));
-        match time.start < time.end {
-            true => Ok(Asked { first_day, time }),
-            false => Err(Problem::field("from", "must be before `to`, and before now")),
+        match range.start < range.end {
+            true => Ok(RequestedPeriod { first_day, range }),
+            false => Err(Problem::invalid_field("from", "must be before `to`, and before now")),
         }
     }
 }
 
-fn days(timeline: &Timeline, first: Timestamp, now: Timestamp) -> Vec<DayView> {
-    let days = (first.as_millis()..now.as_millis())
-        .step_by(DAY_MS.as_millis() as usize)
+fn daily_breakdown(timeline: &Timeline, first_day: Timestamp, now: Timestamp) -> Vec<DayView> {
+    let days = (first_day.as_millis()..now.as_millis())
+        .step_by(DAY.as_millis() as usize)
         .map(Timestamp::from_millis);
-    days.filter_map(|begin| {
-        let time = timeline.time_spent(begin..(begin + DAY_MS).min(now));
-        let is_well = TimeSpent { up: TimeDelta::ZERO, ..time } == TimeSpent::default();
-        let date = hyperverge_protocol::date::utc(begin.as_millis()).date();
-        (!is_well).then(|| DayView { day: date.to_string(), time: time.into() })
+    days.filter_map(|day_start| {
+        let time = timeline.time_spent(day_start..(day_start + DAY).min(now));
+        let is_fully_up = TimeSpent { up: TimeDelta::ZERO, ..time } == TimeSpent::default();
+        let date = hyperverge_protocol::date::utc(day_start.as_millis()).date();
+        (!is_fully_up).then(|| DayView { day: date.to_string(), time: time.into() })
     })
     .collect()
 }
 
 /// Parses the `monitor` query parameter into a sorted list of unique IDs.
-pub(super) fn monitor_ids(list: &str) -> Result<Vec<MonitorId>, Problem> {
+pub(super) fn parse_monitor_ids(list: &str) -> Result<Vec<MonitorId>, Problem> {
     let ids: Result<Vec<MonitorId>, _> = list.split(',').map(|id| id.trim().parse()).collect();
-    let mut ids = ids.ok().filter(|ids| ids.len() <= UPTIME_MONITORS).ok_or_else(|| {
-        let rule = format!("must be 1 to {UPTIME_MONITORS} ids, separated by commas");
-        Problem::field("monitor", rule)
+    let mut ids = ids.ok().filter(|ids| ids.len() <= MAX_UPTIME_MONITORS).ok_or_else(|| {
+        let message = format!("must be 1 to {MAX_UPTIME_MONITORS} ids, separated by commas");
+        Problem::invalid_field("monitor", message)
     })?;
     ids.sort_unstable();
     ids.dedup();

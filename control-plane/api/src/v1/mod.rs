@@ -43,11 +43,11 @@ mod status_posts;
 mod status_subscribers;
 mod suppressions;
 
-pub(super) use apply::Put;
-pub(super) use board::Boards;
+pub(super) use apply::UpsertOutcome;
+pub(super) use board::BoardCache;
 pub(super) use comparison::DifferenceCache;
-pub use enrollment_tokens::own_agent_token;
-pub(crate) use imports::Converters;
+pub use enrollment_tokens::issue_local_agent_token;
+pub(crate) use imports::ConverterPool;
 pub use imports::convert_upload;
 
 use super::Api;
@@ -100,6 +100,6 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
 
     // Also serve these routes without the prefix, for older scripts. Only the prefixed paths appear
     // in the OpenAPI document.
-    let (original, _) = auth::router().merge(monitors::router()).split_for_parts();
-    OpenApiRouter::default().nest("/api/v1", v1).merge(original.into())
+    let (legacy_routes, _) = auth::router().merge(monitors::router()).split_for_parts();
+    OpenApiRouter::default().nest("/api/v1", v1).merge(legacy_routes.into())
 }

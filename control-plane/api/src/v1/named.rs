@@ -8,22 +8,22 @@ use hyperverge_control_store::{Tx, monitors};
 use hyperverge_protocol::names::to_slug;
 
 /// Parses an optional parameter by matching it case-insensitively against `choices`.
-pub(super) fn word<T: Copy>(
+pub(super) fn parse_choice<T: Copy>(
     field: &str,
-    given: Option<&str>,
-    words: &[(&str, T)],
+    input: Option<&str>,
+    choices: &[(&str, T)],
 ) -> Result<Option<T>, Problem> {
-    let Some(given) = given else { return Ok(None) };
-    let known = words.iter().find(|(word, _)| word.eq_ignore_ascii_case(given.trim()));
-    known.map(|(_, meaning)| Some(*meaning)).ok_or_else(|| {
-        let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
-        let (last, others) = words.split_last().unwrap_or((&"", &[]));
-        Problem::field(field, format!("must be {} or {last}", others.join(", ")))
+    let Some(input) = input else { return Ok(None) };
+    let matched = choices.iter().find(|(name, _)| name.eq_ignore_ascii_case(input.trim()));
+    matched.map(|(_, value)| Some(*value)).ok_or_else(|| {
+        let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
+        let (last, others) = names.split_last().unwrap_or((&"", &[]));
+        Problem::invalid_field(field, format!("must be {} or {last}", others.join(", ")))
     })
 }
 
 /// Looks up a region by name, including retired regions.
-pub(super) async fn region(
+pub(super) async fn resolve_region(
     tx: &mut Tx,
     organisation: OrganisationId,
     name: Option<&str>,
@@ -31,25 +31,25 @@ pub(super) async fn region(
     let Some(name) = name else { return Ok(None) };
     let region = regions::find_by_name(tx, organisation, &to_slug(name.to_owned())).await?;
     region.map(Some).ok_or_else(|| {
-        Problem::field("region", "must name an existing region (see GET /api/v1/regions)")
+        Problem::invalid_field("region", "must name an existing region (see GET /api/v1/regions)")
     })
 }
 
 /// Resolves a monitor name or ID to an ID. IDs of deleted monitors are accepted.
-pub(super) async fn monitor(
+pub(super) async fn resolve_monitor_id(
     tx: &mut Tx,
     organisation: OrganisationId,
-    given: Option<&str>,
+    name_or_id: Option<&str>,
 ) -> Result<Option<MonitorId>, Problem> {
-    let Some(given) = given else { return Ok(None) };
-    let id = match given.parse() {
+    let Some(name_or_id) = name_or_id else { return Ok(None) };
+    let id = match name_or_id.parse() {
         Ok(id) => monitors::ever_existed(tx, organisation, id).await?.then_some(id),
         Err(_) => {
-            let name = to_slug(given.to_owned());
+            let name = to_slug(name_or_id.to_owned());
             monitors::find_by_name(tx, organisation, &name).await?.map(|monitor| monitor.id)
         }
     };
     id.map(Some).ok_or_else(|| {
-        Problem::field("monitor", "must name an existing monitor (see GET /api/v1/monitors)")
+        Problem::invalid_field("monitor", "must name an existing monitor (see GET /api/v1/monitors)")
     })
 }

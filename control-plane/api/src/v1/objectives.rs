@@ -4,7 +4,7 @@
 use super::definition_routes::definition_routes;
 use super::definitions::{self, SpecChange};
 use crate::limits;
-use crate::resource::{Context, View};
+use crate::resource::{Context, CrudResource};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types::Objective;
@@ -39,63 +39,63 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     operations::router()
 }
 
-impl View for Objective {
+impl CrudResource for Objective {
     type Row = StoredObjective;
     type New = ObjectiveSpec;
-    type Change = SpecChange<ObjectiveSpec>;
+    type Update = SpecChange<ObjectiveSpec>;
 
     const TABLE: &'static Table<Self::Row> = ObjectiveSpec::TABLE;
     const NAME: &'static str = "objective";
-    const LIMIT: (i64, &'static str) = (limits::OBJECTIVES, "objectives");
+    const LIMIT: (i64, &'static str) = (limits::MAX_OBJECTIVES, "objectives");
 
-    async fn create(at: &mut Context<'_>, spec: Self::New) -> Result<Self::Row, Problem> {
-        Ok(definitions::new_row(spec, at.now))
+    async fn build_row(ctx: &mut Context<'_>, spec: Self::New) -> Result<Self::Row, Problem> {
+        Ok(definitions::new_row(spec, ctx.now))
     }
 
-    fn change(
+    fn apply_update(
         row: &mut Self::Row,
-        change: Self::Change,
+        change: Self::Update,
         _: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
         change.apply(row)
     }
 
-    async fn check(at: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
-        let mut unknown =
-            definitions::check_monitors::<ObjectiveSpec>(at, row.id, &row.spec.monitors).await?;
-        for index in channels::lock_by_names(at.tx, at.caller.organisation, &row.spec.notify).await? {
-            unknown.push(FieldProblem::new(
+    async fn validate(ctx: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
+        let mut reference_errors =
+            definitions::validate_added_monitors::<ObjectiveSpec>(ctx, row.id, &row.spec.monitors).await?;
+        for index in channels::lock_by_names(ctx.tx, ctx.caller.organisation, &row.spec.notify).await? {
+            reference_errors.push(FieldProblem::new(
                 format!("notify[{index}]"),
                 "names a channel that does not exist",
             ));
         }
-        Ok(merge_problems(row.spec.validate(), unknown))
+        Ok(merge_problems(row.spec.validate(), reference_errors))
     }
 
-    async fn follow(
-        at: &mut Context<'_>,
+    async fn after_write(
+        ctx: &mut Context<'_>,
         _: Option<&Self::Row>,
         row: &Self::Row,
     ) -> Result<(), StoreError> {
         let subject = (SubjectKind::Objective, row.id);
-        references::rename_subject(at.tx, at.caller.organisation, subject, &row.spec.name).await
+        references::rename_subject(ctx.tx, ctx.caller.organisation, subject, &row.spec.name).await
     }
 
-    fn committed(api: &Api) {
+    fn after_commit(api: &Api) {
         api.shared.wake.objectives.notify_one();
     }
 
-    async fn show(at: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
-        let mut owners = at.owners("Objective", &rows).await?;
-        let mut states = objectives::load_states(at.tx, at.caller.organisation, &rows, at.now).await?;
-        let show = |StoredObjective { id, spec, revision, created_at, updated_at }| Self {
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
+        let mut owners = ctx.load_sources("Objective", &rows).await?;
+        let mut states = objectives::load_states(ctx.tx, ctx.caller.organisation, &rows, ctx.now).await?;
+        let to_response = |StoredObjective { id, spec, revision, created_at, updated_at }| Self {
             id: id.as_uuid(),
             name: spec.name,
             title: spec.title,
             monitors: spec.monitors,
             labels: spec.labels,
             target: spec.target.percent(),
-            latency: spec.latency.map(|it| it.to_string()),
+            latency: spec.latency.map(|latency| latency.to_string()),
             window: spec.window.into(),
             time_zone: spec.time_zone,
             count_maintenance: spec.count_maintenance,
@@ -107,7 +107,7 @@ impl View for Objective {
             updated_at: ApiTimestamp::from(updated_at),
             source: owners.remove(&id),
         };
-        Ok(rows.into_iter().map(show).collect())
+        Ok(rows.into_iter().map(to_response).collect())
     }
 
     fn etag(&self) -> HeaderValue {

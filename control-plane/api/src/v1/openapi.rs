@@ -4,17 +4,17 @@ use crate::{Problem, openapi_text};
 use http::header::{CONTENT_TYPE, HeaderName};
 use std::sync::OnceLock;
 
-static TEXT: OnceLock<String> = OnceLock::new();
+static CACHED_DOCUMENT: OnceLock<String> = OnceLock::new();
 
 /// Returns the OpenAPI document for the running server version.
 #[utoipa::path(get, path = "/openapi.json", tag = "about", operation_id = "openapi", security(()),
     responses((status = 200, body = Object)))]
 pub(super) async fn document() -> Result<([(HeaderName, &'static str); 1], String), Problem> {
-    let text = match TEXT.get() {
+    let text = match CACHED_DOCUMENT.get() {
         Some(text) => text.clone(),
         None => {
-            let made = openapi_text().map_err(Problem::internal)?;
-            TEXT.get_or_init(|| made).clone()
+            let generated = openapi_text().map_err(Problem::internal)?;
+            CACHED_DOCUMENT.get_or_init(|| generated).clone()
         }
     };
     Ok(([(CONTENT_TYPE, "application/json")], text))

@@ -25,7 +25,7 @@ async fn change(
     Admin(caller): Admin,
     body: JsonBody,
 ) -> Result<Json<Organisation>, Problem> {
-    let OrganisationChange { name } = body.read()?;
+    let OrganisationChange { name } = body.parse()?;
     let name = validate_organisation_name(&name).map_err(|problem| Problem::invalid(vec![problem]))?;
     let (id, settings) = (caller.organisation, api.shared.settings());
     let mut tx = api.shared.store.begin().await?;
@@ -40,17 +40,17 @@ async fn change(
 
     // The SSO settings can select an organisation by name, so reject a rename that would change
     // which organisation they select.
-    let served = oidc::sso_organisation(&mut tx, &settings.oidc).await?;
+    let sso_organisation = oidc::sso_organisation(&mut tx, &settings.oidc).await?;
     organisations::rename(&mut tx, id, name).await?;
-    if oidc::sso_organisation(&mut tx, &settings.oidc).await? != served {
-        let rule =
+    if oidc::sso_organisation(&mut tx, &settings.oidc).await? != sso_organisation {
+        let message =
             "would change whom `[oidc] organisation` names; ask the operator to set it to the id";
-        return Err(Problem::field("name", rule));
+        return Err(Problem::invalid_field("name", message));
     }
 
     let after = Organisation { id: id.as_uuid(), name: name.to_owned() };
     let changes = Diff::between(&before, &after);
-    resource::record(&mut tx, &caller, "changed", "organisation", &before, changes).await?;
+    resource::audit_change(&mut tx, &caller, "changed", "organisation", &before, changes).await?;
     tx.commit().await?;
     Ok(Json(after))
 }

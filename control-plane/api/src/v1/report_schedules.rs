@@ -5,7 +5,7 @@ use super::definitions::{self, SpecChange};
 use crate::caller::Editor;
 use crate::input::Id;
 use crate::limits;
-use crate::resource::{Context, View};
+use crate::resource::{Context, CrudResource};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
 use axum::response::Response;
@@ -57,63 +57,63 @@ async fn send(
     report_mails::enqueue(&mut tx, caller.organisation, &schedule, &period, now).await?;
     audit::record_action(&mut tx, &caller, "sent", ("report-schedule", id, &schedule.spec.name)).await?;
     tx.commit().await?;
-    ReportSchedule::committed(&api);
+    ReportSchedule::after_commit(&api);
     crate::resource::get::<ReportSchedule>(&api, caller, id).await
 }
 
-impl View for ReportSchedule {
+impl CrudResource for ReportSchedule {
     type Row = StoredSchedule;
     type New = ScheduleSpec;
-    type Change = SpecChange<ScheduleSpec>;
+    type Update = SpecChange<ScheduleSpec>;
 
     const TABLE: &'static Table<Self::Row> = ScheduleSpec::TABLE;
     const NAME: &'static str = "report schedule";
-    const LIMIT: (i64, &'static str) = (limits::REPORT_SCHEDULES, "report schedules");
+    const LIMIT: (i64, &'static str) = (limits::MAX_REPORT_SCHEDULES, "report schedules");
 
-    async fn create(at: &mut Context<'_>, spec: Self::New) -> Result<Self::Row, Problem> {
-        Ok(definitions::new_row(spec, at.now))
+    async fn build_row(ctx: &mut Context<'_>, spec: Self::New) -> Result<Self::Row, Problem> {
+        Ok(definitions::new_row(spec, ctx.now))
     }
 
-    fn change(
+    fn apply_update(
         row: &mut Self::Row,
-        change: Self::Change,
+        change: Self::Update,
         _: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
         change.apply(row)
     }
 
-    async fn check(at: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
-        let unknown =
-            definitions::check_monitors::<ScheduleSpec>(at, row.id, &row.spec.monitors).await?;
-        Ok(merge_problems(row.spec.validate(), unknown))
+    async fn validate(ctx: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
+        let reference_errors =
+            definitions::validate_added_monitors::<ScheduleSpec>(ctx, row.id, &row.spec.monitors).await?;
+        Ok(merge_problems(row.spec.validate(), reference_errors))
     }
 
     /// Reschedules the next report, but only if its period has changed, so that unrelated edits
     /// don't skip an overdue report.
-    async fn follow(
-        at: &mut Context<'_>,
+    async fn after_write(
+        ctx: &mut Context<'_>,
         before: Option<&Self::Row>,
         row: &Self::Row,
     ) -> Result<(), StoreError> {
-        if before.is_some_and(|before| before.spec.next_report(at.now) == row.spec.next_report(at.now)) {
+        if before.is_some_and(|before| before.spec.next_report(ctx.now) == row.spec.next_report(ctx.now)) {
             return Ok(());
         }
-        report_mails::schedule_next(at.tx, at.caller.organisation, row, at.now).await
+        report_mails::schedule_next(ctx.tx, ctx.caller.organisation, row, ctx.now).await
     }
 
-    fn committed(api: &Api) {
+    fn after_commit(api: &Api) {
         api.shared.wake.report_emails.notify_one();
     }
 
-    async fn show(at: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
-        let (mut owners, mut shown) = (at.owners("ReportSchedule", &rows).await?, Vec::new());
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
+        let (mut owners, mut responses) = (ctx.load_sources("ReportSchedule", &rows).await?, Vec::new());
         for row in rows {
-            let mails = report_mails::latest_per_recipient(at.tx, at.caller.organisation, &row).await?;
-            shown.push(Self {
+            let emails = report_mails::latest_per_recipient(ctx.tx, ctx.caller.organisation, &row).await?;
+            responses.push(Self {
                 id: row.id.as_uuid(),
                 state: ReportScheduleState {
-                    next_at: ApiTimestamp::from(row.spec.next_report(at.now).1),
-                    mails,
+                    next_at: ApiTimestamp::from(row.spec.next_report(ctx.now).1),
+                    mails: emails,
                 },
                 name: row.spec.name,
                 title: row.spec.title,
@@ -130,7 +130,7 @@ impl View for ReportSchedule {
                 source: owners.remove(&row.id),
             });
         }
-        Ok(shown)
+        Ok(responses)
     }
 
     fn etag(&self) -> HeaderValue {

@@ -1,6 +1,6 @@
 //! Endpoints for silences, which suppress notifications about a known problem.
 
-use super::suppressions::{self, Change, Extras, New, SuppressionView, SuppressionsQuery};
+use super::suppressions::{self, SuppressionChange, KindSpecificFields, NewSuppression, SuppressionView, SuppressionsQuery};
 use crate::caller::{Editor, Viewer};
 use crate::create::CreateRequest;
 use crate::input::{Id, JsonBody, Params};
@@ -26,11 +26,11 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 impl SuppressionView for types::Silence {
     const KIND: SuppressionKind = SuppressionKind::Silence;
 
-    fn new(comment: String, shared: types::Suppression, extras: Extras) -> Self {
-        Self { comment, incident_id: extras.incident_id.map(IncidentId::as_uuid), shared }
+    fn new(comment: String, common: types::Suppression, extras: KindSpecificFields) -> Self {
+        Self { comment, incident_id: extras.incident_id.map(IncidentId::as_uuid), shared: common }
     }
 
-    fn shared(&self) -> &types::Suppression {
+    fn common_fields(&self) -> &types::Suppression {
         &self.shared
     }
 
@@ -77,7 +77,7 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = body.copied(&returned::SILENCE)?.map(|new: types::NewSilence| New {
+    let new = body.parse_create(&returned::SILENCE)?.map(|new: types::NewSilence| NewSuppression {
         text: new.comment,
         matchers: new.matchers,
         incident_id: new.incident_id.map(IncidentId::from_uuid),
@@ -113,8 +113,8 @@ async fn patch(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (seen, change) = body.returned(&returned::SILENCE, id)?;
-    let change = change.map(|change: SilenceChange| Change {
+    let (body_revision, change) = body.parse_update(&returned::SILENCE, id)?;
+    let change = change.map(|change: SilenceChange| SuppressionChange {
         text: change.comment,
         matchers: change.matchers,
         incident_id: change.incident_id.map(IncidentId::from_uuid),
@@ -123,7 +123,7 @@ async fn patch(
         ends_at: change.ends_at,
         repeats: None,
     });
-    resource::change::<types::Silence>(&api, caller, id, &preconditions, (seen, change)).await
+    resource::update::<types::Silence>(&api, caller, id, &preconditions, (body_revision, change)).await
 }
 
 /// Ends a silence immediately. The silence remains listed as a record of why notifications were
@@ -138,5 +138,5 @@ async fn delete(
     Id(id): Id<SuppressionId>,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
-    suppressions::end::<types::Silence>(&api, caller, id, &preconditions).await
+    suppressions::expire::<types::Silence>(&api, caller, id, &preconditions).await
 }

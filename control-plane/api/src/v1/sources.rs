@@ -3,7 +3,7 @@
 
 use crate::caller::{Admin, Viewer};
 use crate::input::{JsonBody, Params};
-use crate::limits::SOURCE_CHARS;
+use crate::limits::MAX_SOURCE_CHARS;
 use crate::page::{Page, PageQuery, Paged};
 use crate::{Api, Problem};
 use axum::Json;
@@ -26,11 +26,11 @@ async fn list(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<Source>, Problem> {
-    let (after, rows) = (query.after()?.unwrap_or_default(), query.rows()?);
+    let (after, rows) = (query.decode_cursor()?.unwrap_or_default(), query.fetch_limit()?);
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let all = sources::count_by_source(&mut tx, caller.organisation, now).await?.into_iter();
-    let page = all.filter(|(name, _)| *name > after).take(usize::try_from(rows).unwrap_or(0));
+    let resource_counts = sources::count_by_source(&mut tx, caller.organisation, now).await?.into_iter();
+    let page = resource_counts.filter(|(name, _)| *name > after).take(usize::try_from(rows).unwrap_or(0));
     let page = page.map(|(name, resources)| Source { name, resources }).collect();
     Paged::new(page, &query, |source| source.name.clone())
 }
@@ -44,35 +44,35 @@ async fn rename(
     Admin(caller): Admin,
     body: JsonBody,
 ) -> Result<Json<Source>, Problem> {
-    let SourceRename { from, to } = body.read()?;
-    let (from, to) = (name("from", &from)?, name("to", &to)?);
+    let SourceRename { from, to } = body.parse()?;
+    let (from, to) = (parse_name("from", &from)?, parse_name("to", &to)?);
 
-    let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
+    let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let now = tx.now().await?;
-    let known = sources::count_by_source(&mut tx, caller.organisation, now).await?;
+    let resource_counts = sources::count_by_source(&mut tx, caller.organisation, now).await?;
     let resources =
-        *known.get(&from).ok_or_else(|| Problem::field("from", "must name a source"))?;
+        *resource_counts.get(&from).ok_or_else(|| Problem::invalid_field("from", "must name a source"))?;
     // Don't merge two sources, because pruning either one would then delete the other's resources.
-    if known.contains_key(&to) {
-        return Err(Problem::taken("to", "is the name of a source"));
+    if resource_counts.contains_key(&to) {
+        return Err(Problem::field_conflict("to", "is the name of a source"));
     }
 
     sources::rename(&mut tx, caller.organisation, &from, &to).await?;
     let changes = Diff::between(&Field::Name(&from), &Field::Name(&to));
-    let act = AuditEvent { action: "changed", kind: "source", id: to.clone(), name: &to, changes };
-    audit::record(&mut tx, &caller, act).await?;
+    let entry = AuditEvent { action: "changed", kind: "source", id: to.clone(), name: &to, changes };
+    audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
     Ok(Json(Source { name: to, resources }))
 }
 
 /// Trims and validates a source name, reporting any error against `field`.
-pub(super) fn name(field: &str, given: &str) -> Result<String, Problem> {
-    let name = given.trim();
-    match (1..=SOURCE_CHARS).contains(&name.chars().count()) && !name.contains(char::is_control) {
+pub(super) fn parse_name(field: &str, input: &str) -> Result<String, Problem> {
+    let name = input.trim();
+    match (1..=MAX_SOURCE_CHARS).contains(&name.chars().count()) && !name.contains(char::is_control) {
         true => Ok(name.to_owned()),
-        false => Err(Problem::field(
+        false => Err(Problem::invalid_field(
             field,
-            format!("must be 1 to {SOURCE_CHARS} characters of one line"),
+            format!("must be 1 to {MAX_SOURCE_CHARS} characters of one line"),
         )),
     }
 }

@@ -5,7 +5,7 @@ use crate::create::CreateRequest;
 use crate::input::{Id, JsonBody, Params};
 use crate::page::{Page, PageQuery, Paged};
 use crate::precondition::{IfMatch, etag};
-use crate::resource::{self, Context, View};
+use crate::resource::{self, Context, CrudResource};
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits, returned};
 use axum::extract::State;
 use axum::response::Response;
@@ -65,87 +65,87 @@ struct PostsQuery {
 
 /// Returns the default start time and affected components for a new post, based on its incident if
 /// it has one.
-async fn defaults(
-    at: &mut Context<'_>,
+async fn post_defaults(
+    ctx: &mut Context<'_>,
     page: &StatusPage,
-    incident: Option<IncidentId>,
+    incident_id: Option<IncidentId>,
 ) -> Result<(Timestamp, Vec<String>), Problem> {
-    let Some(id) = incident else { return Ok((at.now, Vec::new())) };
-    let Some(incident) = incidents::get(at.tx, at.caller.organisation, id).await? else {
-        return Err(Problem::field("incident_id", "names an incident that does not exist"));
+    let Some(id) = incident_id else { return Ok((ctx.now, Vec::new())) };
+    let Some(incident) = incidents::get(ctx.tx, ctx.caller.organisation, id).await? else {
+        return Err(Problem::invalid_field("incident_id", "names an incident that does not exist"));
     };
 
-    let mut named =
-        monitors::ids_by_name(at.tx, at.caller.organisation, Vec::from_iter(page.monitor_names())).await?;
-    named.retain(|_, id| id.to_string() == incident.subject_id);
-    let parts =
-        page.components().filter(|part| part.monitors.iter().any(|name| named.contains_key(name)));
-    let start = incident.started_at.clamp(at.now - limits::POST_BACKDATED_MS, at.now);
-    Ok((start, parts.map(|part| part.name.clone()).collect()))
+    let mut affected_monitors =
+        monitors::ids_by_name(ctx.tx, ctx.caller.organisation, Vec::from_iter(page.monitor_names())).await?;
+    affected_monitors.retain(|_, id| id.to_string() == incident.subject_id);
+    let components =
+        page.components().filter(|part| part.monitors.iter().any(|name| affected_monitors.contains_key(name)));
+    let start = incident.started_at.clamp(ctx.now - limits::MAX_POST_BACKDATE, ctx.now);
+    Ok((start, components.map(|part| part.name.clone()).collect()))
 }
 
-fn updates(bodies: Vec<types::NewStatusUpdate>, now: Timestamp) -> Vec<Update> {
+fn build_updates(bodies: Vec<types::NewStatusUpdate>, now: Timestamp) -> Vec<Update> {
     let timestamp = |new: &types::NewStatusUpdate| new.at.map_or(now, Timestamp::from);
-    let update = |body: types::NewStatusUpdate| Update {
+    let to_update = |body: types::NewStatusUpdate| Update {
         at: timestamp(&body),
         state: body.state,
         text: body.text,
         cancelled: body.cancelled,
     };
-    let mut updates: Vec<Update> = bodies.into_iter().map(update).collect();
+    let mut updates: Vec<Update> = bodies.into_iter().map(to_update).collect();
     updates.sort_by_key(|update| update.at);
     updates
 }
 
 /// Queues a notification to the page's subscribers, unless the update is too old to announce.
-async fn tell_subscribers(
-    at: &mut Context<'_>,
+async fn notify_subscribers(
+    ctx: &mut Context<'_>,
     row: &StoredPost,
-    said_at: Timestamp,
+    posted_at: Timestamp,
 ) -> Result<(), StoreError> {
-    let news = TimeDelta::from_std(limits::STATUS_NEWS);
-    if said_at < at.now.saturating_sub(news) {
+    let max_age = TimeDelta::from_std(limits::MAX_NOTIFIABLE_UPDATE_AGE);
+    if posted_at < ctx.now.saturating_sub(max_age) {
         return Ok(());
     }
-    let what = (row.page_id, row.post.id);
-    status_subscribers::enqueue_update(at.tx, at.caller.organisation, what, said_at, at.now).await
+    let post_key = (row.page_id, row.post.id);
+    status_subscribers::enqueue_update(ctx.tx, ctx.caller.organisation, post_key, posted_at, ctx.now).await
 }
 
-impl View for types::StatusPost {
+impl CrudResource for types::StatusPost {
     type Row = StoredPost;
     type New = types::NewStatusPost;
-    type Change = StatusPostChange;
+    type Update = StatusPostChange;
 
     const TABLE: &'static Table<StoredPost> = &STATUS_POSTS;
     const NAME: &'static str = "status post";
     const LIMIT: (i64, &'static str) = (limits::MAX_STATUS_POSTS, "status posts");
 
-    async fn create(
-        at: &mut Context<'_>,
+    async fn build_row(
+        ctx: &mut Context<'_>,
         new: types::NewStatusPost,
     ) -> Result<StoredPost, Problem> {
-        let page = status_pages::find_by_name(at.tx, &new.page).await?;
-        let page = page.filter(|(organisation, _)| *organisation == at.caller.organisation);
+        let page = status_pages::find_by_name(ctx.tx, &new.page).await?;
+        let page = page.filter(|(organisation, _)| *organisation == ctx.caller.organisation);
         let Some((_, page)) = page else {
-            return Err(Problem::field("page", "names a status page that does not exist"));
+            return Err(Problem::invalid_field("page", "names a status page that does not exist"));
         };
 
-        let now = at.now;
-        let (starts_at, parts) =
-            defaults(at, &page.page, new.incident_id.map(IncidentId::from_uuid)).await?;
+        let now = ctx.now;
+        let (starts_at, components) =
+            post_defaults(ctx, &page.page, new.incident_id.map(IncidentId::from_uuid)).await?;
         let post = Post {
             id: hyperverge_control_base::clock::new_id(),
             kind: new.kind,
             title: new.title,
-            components: new.parts.unwrap_or(parts),
+            components: new.parts.unwrap_or(components),
             starts_at: new.starts_at.map_or(starts_at, Timestamp::from),
             ends_at: new.ends_at.map(Timestamp::from),
-            updates: updates(new.updates, now),
+            updates: build_updates(new.updates, now),
             from_window: false,
         }
         .normalised();
 
-        let said_at = post.updated_at();
+        let posted_at = post.updated_at();
         let row = StoredPost {
             page_id: page.id,
             incident_id: new.incident_id.map(IncidentId::from_uuid),
@@ -154,11 +154,11 @@ impl View for types::StatusPost {
             created_at: now,
             updated_at: now,
         };
-        tell_subscribers(at, &row, said_at).await?;
+        notify_subscribers(ctx, &row, posted_at).await?;
         Ok(row)
     }
 
-    fn change(
+    fn apply_update(
         row: &mut StoredPost,
         change: StatusPostChange,
         now: Timestamp,
@@ -169,64 +169,64 @@ impl View for types::StatusPost {
             components: change.parts.unwrap_or(post.components),
             starts_at: change.starts_at.map_or(post.starts_at, Timestamp::from),
             ends_at: change.ends_at.map(Timestamp::from).or(post.ends_at),
-            updates: change.updates.map_or(post.updates, |sent| updates(sent, now)),
+            updates: change.updates.map_or(post.updates, |new_updates| build_updates(new_updates, now)),
             ..post
         }
         .normalised();
         Ok(Vec::new())
     }
 
-    async fn check(
-        at: &mut Context<'_>,
+    async fn validate(
+        ctx: &mut Context<'_>,
         row: &StoredPost,
     ) -> Result<Vec<FieldProblem>, StoreError> {
         let mut problems = row.post.validate();
-        let page = STATUS_PAGES.get(at.tx, at.caller.organisation, row.page_id).await?;
-        let is_there = |name: &String| {
+        let page = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.page_id).await?;
+        let component_exists = |name: &String| {
             page.as_ref().is_some_and(|page| page.page.components().any(|part| part.name == *name))
         };
 
         // Allow components that the post already lists, so that it can still be resolved after a
         // component is renamed or removed.
-        let stored = STATUS_POSTS.get(at.tx, at.caller.organisation, row.post.id).await?;
-        let kept = stored.map(|stored| stored.post.components).unwrap_or_default();
-        for (place, name) in row.post.components.iter().enumerate() {
-            if !is_there(name) && !kept.contains(name) {
-                let rule = "names a component that the page does not have";
-                problems.push(FieldProblem::new(format!("parts[{place}]"), rule));
+        let stored = STATUS_POSTS.get(ctx.tx, ctx.caller.organisation, row.post.id).await?;
+        let stored_components = stored.map(|stored| stored.post.components).unwrap_or_default();
+        for (index, name) in row.post.components.iter().enumerate() {
+            if !component_exists(name) && !stored_components.contains(name) {
+                let message = "names a component that the page does not have";
+                problems.push(FieldProblem::new(format!("parts[{index}]"), message));
             }
         }
         Ok(problems)
     }
 
-    async fn show(at: &mut Context<'_>, rows: Vec<StoredPost>) -> Result<Vec<Self>, StoreError> {
-        let organisation = at.caller.organisation;
-        let pages = STATUS_PAGES.list(at.tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new());
-        let names: BTreeMap<StatusPageId, String> =
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<StoredPost>) -> Result<Vec<Self>, StoreError> {
+        let organisation = ctx.caller.organisation;
+        let pages = STATUS_PAGES.list(ctx.tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new());
+        let page_names: BTreeMap<StatusPageId, String> =
             pages.await?.into_iter().map(|page| (page.id, page.page.name)).collect();
 
-        let update = |Update { at, state, text, cancelled }| types::StatusUpdate {
+        let convert_update = |Update { at, state, text, cancelled }| types::StatusUpdate {
             cancelled,
             at: ApiTimestamp::from(at),
-            state: types::Word::Known(state),
+            state: types::OpenEnum::Known(state),
             text,
         };
-        let show = |stored: StoredPost| Self {
+        let to_response = |stored: StoredPost| Self {
             id: stored.post.id.as_uuid(),
             incident_id: stored.incident_id.map(IncidentId::as_uuid),
             from_window: stored.post.from_window,
-            page: names.get(&stored.page_id).cloned().unwrap_or_default(),
+            page: page_names.get(&stored.page_id).cloned().unwrap_or_default(),
             kind: stored.post.kind.into(),
             title: stored.post.title,
             parts: stored.post.components,
             starts_at: ApiTimestamp::from(stored.post.starts_at),
             ends_at: stored.post.ends_at.map(ApiTimestamp::from),
-            updates: stored.post.updates.into_iter().map(update).collect(),
+            updates: stored.post.updates.into_iter().map(convert_update).collect(),
             revision: stored.revision,
             created_at: ApiTimestamp::from(stored.created_at),
             updated_at: ApiTimestamp::from(stored.updated_at),
         };
-        Ok(rows.into_iter().map(show).collect())
+        Ok(rows.into_iter().map(to_response).collect())
     }
 
     fn etag(&self) -> HeaderValue {
@@ -256,7 +256,7 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = body.copied(&returned::STATUS_POST)?;
+    let new = body.parse_create(&returned::STATUS_POST)?;
     let response =
         resource::create::<types::StatusPost>(&api, caller, request, &body.0, new).await?;
     api.shared.status_pages.invalidate();
@@ -288,9 +288,9 @@ async fn patch(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let change = body.returned(&returned::STATUS_POST, id)?;
+    let change = body.parse_update(&returned::STATUS_POST, id)?;
     let response =
-        resource::change::<types::StatusPost>(&api, caller, id, &preconditions, change).await?;
+        resource::update::<types::StatusPost>(&api, caller, id, &preconditions, change).await?;
     api.shared.status_pages.invalidate();
     Ok(response)
 }
@@ -306,7 +306,7 @@ async fn update(
     Id(id): Id<StatusPostId>,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new: types::NewStatusUpdate = body.read()?;
+    let new: types::NewStatusUpdate = body.parse()?;
     let mut tx = api.shared.store.begin().await?;
     let row = STATUS_POSTS.lock(&mut tx, caller.organisation, id).await?;
     let row = row.ok_or_else(|| Problem::not_found(types::StatusPost::NAME))?;
@@ -319,26 +319,26 @@ async fn update(
         return Err(Problem::invalid(problems));
     }
 
-    let earlier = row.post.updates.iter().map(|update| types::NewStatusUpdate {
+    let existing_updates = row.post.updates.iter().map(|update| types::NewStatusUpdate {
         at: Some(ApiTimestamp::from(update.at)),
         state: update.state,
         cancelled: update.cancelled,
         text: update.text.clone(),
     });
-    let said_at = new.at.map_or(now, Timestamp::from);
-    let new = types::NewStatusUpdate { at: Some(ApiTimestamp::from(said_at)), ..new };
+    let posted_at = new.at.map_or(now, Timestamp::from);
+    let new = types::NewStatusUpdate { at: Some(ApiTimestamp::from(posted_at)), ..new };
     let value = StatusPostChange {
         title: None,
         parts: None,
         starts_at: None,
         ends_at: None,
-        updates: Some(earlier.chain([new]).collect()),
+        updates: Some(existing_updates.chain([new]).collect()),
     };
 
-    let mut at = Context { tx: &mut tx, caller, now };
+    let mut ctx = Context { tx: &mut tx, caller, now };
     let (row, _) =
-        resource::revise::<types::StatusPost>(&mut at, row, Draft { value, problems }).await?;
-    tell_subscribers(&mut at, &row, said_at).await?;
+        resource::update_locked::<types::StatusPost>(&mut ctx, row, Draft { value, problems }).await?;
+    notify_subscribers(&mut ctx, &row, posted_at).await?;
     tx.commit().await?;
 
     api.shared.status_pages.invalidate();
@@ -359,7 +359,7 @@ async fn delete(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<types::StatusPost>(&mut tx, caller, id, &preconditions).await?;
-    resource::record_end::<types::StatusPost>(&mut tx, caller, row).await?;
+    resource::audit_deletion::<types::StatusPost>(&mut tx, caller, row).await?;
     status_pages::delete_post(&mut tx, caller.organisation, id).await?;
     tx.commit().await?;
     api.shared.status_pages.invalidate();

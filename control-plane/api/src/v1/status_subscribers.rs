@@ -24,18 +24,18 @@ async fn list(
     Editor(caller): Editor,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::StatusSubscriber>, Problem> {
-    let (after, rows) = (query.after_id()?, query.rows()?);
+    let (after, rows) = (query.cursor_id()?, query.fetch_limit()?);
     let mut tx = api.shared.store.read().await?;
-    let found =
+    let subscribers =
         status_subscribers::list_page(&mut tx, &api.shared.keys, caller.organisation, after, rows)
             .await?;
-    let page = Paged::new(found, &query, |(one, _)| one.id.to_string())?;
-    Ok(page.map(|(one, page)| types::StatusSubscriber {
-        id: one.id.as_uuid(),
+    let page = Paged::new(subscribers, &query, |(subscriber, _)| subscriber.id.to_string())?;
+    Ok(page.map(|(subscriber, page)| types::StatusSubscriber {
+        id: subscriber.id.as_uuid(),
         page,
-        kind: one.kind.into(),
-        address: one.address,
-        created_at: ApiTimestamp::from(one.created_at),
+        kind: subscriber.kind.into(),
+        address: subscriber.address,
+        created_at: ApiTimestamp::from(subscriber.created_at),
     }))
 }
 
@@ -47,10 +47,10 @@ async fn delete(
     Editor(caller): Editor,
     Id(id): Id<SubscriberId>,
 ) -> Result<StatusCode, Problem> {
-    const NAME: &str = "status subscriber";
+    const RESOURCE_NAME: &str = "status subscriber";
     let mut tx = api.shared.store.begin().await?;
     if !status_subscribers::remove(&mut tx, caller.organisation, id).await? {
-        return Err(Problem::not_found(NAME));
+        return Err(Problem::not_found(RESOURCE_NAME));
     }
     // Leave the name empty to keep the subscriber's address out of the audit log.
     audit::record_action(&mut tx, &caller, "deleted", ("status-subscriber", id, "")).await?;

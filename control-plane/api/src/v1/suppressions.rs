@@ -2,8 +2,8 @@
 //! comment or a window's name.
 
 use crate::page::{PageQuery, Paged};
-use crate::precondition::{IfMatch, digest, etag_in_state, with_source};
-use crate::resource::{self, Context, View};
+use crate::precondition::{IfMatch, short_hash, etag_with_state, etag_with_source};
+use crate::resource::{self, Context, CrudResource};
 use crate::{Api, Problem, Timestamp as ApiTimestamp, limits};
 use http::{HeaderValue, StatusCode};
 use hyperverge_api_types as types;
@@ -24,14 +24,14 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-fn read_matchers(body: types::Matchers) -> Matchers {
+fn matchers_from_request(body: types::Matchers) -> Matchers {
     Matchers { labels: body.labels, monitors: body.monitors }
 }
 
-fn show_repeats(repeats: Recurrence) -> types::Repeats {
-    let Recurrence { weekdays: on, monthly, time_zone, until } = repeats;
+fn repeats_response(repeats: Recurrence) -> types::Repeats {
+    let Recurrence { weekdays, monthly, time_zone, until } = repeats;
     types::Repeats {
-        on,
+        on: weekdays,
         monthly,
         time_zone,
         until: (until < NEVER).then_some(ApiTimestamp::from(until)),
@@ -39,12 +39,12 @@ fn show_repeats(repeats: Recurrence) -> types::Repeats {
 }
 
 /// Returns the first active period of a suppression created at `now`.
-pub(super) fn first_time(new: &New, repeats: Option<&Recurrence>, now: Timestamp) -> Range<Timestamp> {
-    let asked = new.starts_at.map_or(now, Timestamp::from)..Timestamp::from(new.ends_at);
-    let first = repeats.filter(|_| !asked.is_empty()).and_then(|it| it.first_occurrence(&asked, now));
+pub(super) fn first_period(new: &NewSuppression, repeats: Option<&Recurrence>, now: Timestamp) -> Range<Timestamp> {
+    let requested = new.starts_at.map_or(now, Timestamp::from)..Timestamp::from(new.ends_at);
+    let first = repeats.filter(|_| !requested.is_empty()).and_then(|repeats| repeats.first_occurrence(&requested, now));
     // Clamp the start to `now`, so that the suppression doesn't cover notifications that were
     // already sent.
-    first.unwrap_or(asked.start.max(now)..asked.end)
+    first.unwrap_or(requested.start.max(now)..requested.end)
 }
 
 /// Pagination and filter parameters.
@@ -63,7 +63,7 @@ pub(super) struct SuppressionsQuery {
 }
 
 /// A request to create a silence or maintenance window.
-pub(crate) struct New {
+pub(crate) struct NewSuppression {
     pub text: String,
     pub matchers: types::Matchers,
     pub incident_id: Option<IncidentId>,
@@ -73,7 +73,7 @@ pub(crate) struct New {
 }
 
 /// A request to update a silence or maintenance window.
-pub(crate) struct Change {
+pub(crate) struct SuppressionChange {
     pub text: Option<String>,
     pub matchers: Option<types::Matchers>,
     pub incident_id: Option<IncidentId>,
@@ -86,7 +86,7 @@ pub(crate) struct Change {
 }
 
 /// Response fields that apply only to silences or only to maintenance windows.
-pub(super) struct Extras {
+pub(super) struct KindSpecificFields {
     pub(super) incident_id: Option<IncidentId>,
     pub(super) repeats: Option<types::Repeats>,
     pub(super) next_starts_at: Option<ApiTimestamp>,
@@ -96,15 +96,15 @@ pub(super) struct Extras {
 pub(super) trait SuppressionView: Auditable + Serialize + Send + Sync {
     const KIND: SuppressionKind;
 
-    fn new(text: String, shared: types::Suppression, extras: Extras) -> Self;
-    fn shared(&self) -> &types::Suppression;
+    fn new(text: String, common: types::Suppression, extras: KindSpecificFields) -> Self;
+    fn common_fields(&self) -> &types::Suppression;
     fn next_starts_at(&self) -> Option<ApiTimestamp>;
 }
 
-impl<V: SuppressionView> View for V {
+impl<V: SuppressionView> CrudResource for V {
     type Row = StoredSuppression;
-    type New = New;
-    type Change = Change;
+    type New = NewSuppression;
+    type Update = SuppressionChange;
 
     const TABLE: &'static Table<StoredSuppression> = match V::KIND {
         SuppressionKind::Silence => &SILENCES,
@@ -121,31 +121,31 @@ impl<V: SuppressionView> View for V {
         }
     };
 
-    async fn create(at: &mut Context<'_>, new: New) -> Result<StoredSuppression, Problem> {
-        let (caller, now) = (at.caller, at.now);
+    async fn build_row(ctx: &mut Context<'_>, new: NewSuppression) -> Result<StoredSuppression, Problem> {
+        let (caller, now) = (ctx.caller, ctx.now);
         let repeats = new.repeats.clone().map(Recurrence::from);
-        let first = first_time(&new, repeats.as_ref(), now);
+        let period = first_period(&new, repeats.as_ref(), now);
 
-        let mut matchers = read_matchers(new.matchers);
+        let mut matchers = matchers_from_request(new.matchers);
         if let Some(id) = new.incident_id {
-            let unknown = || Problem::field("incident_id", "must be the id of an incident");
+            let unknown_incident = || Problem::invalid_field("incident_id", "must be the id of an incident");
             let incident =
-                incidents::get(at.tx, caller.organisation, id).await?.ok_or_else(unknown)?;
+                incidents::get(ctx.tx, caller.organisation, id).await?.ok_or_else(unknown_incident)?;
             // Match the incident's monitor too, because a warning that escalates to an outage opens
             // a new incident.
             if let Some(id) = incident.monitor_id()
                 && matchers.is_empty()
             {
-                let monitor = monitors::get(at.tx, caller.organisation, id).await?;
+                let monitor = monitors::get(ctx.tx, caller.organisation, id).await?;
                 matchers.monitors.extend(monitor.map(|monitor| monitor.spec.name));
             }
         }
 
         for monitor in matchers.monitors.iter_mut().take(MAX_SUPPRESSION_MONITORS) {
             if let Ok(id) = monitor.parse()
-                && let Some(known) = monitors::get(at.tx, caller.organisation, id).await?
+                && let Some(stored) = monitors::get(ctx.tx, caller.organisation, id).await?
             {
-                *monitor = known.spec.name;
+                *monitor = stored.spec.name;
             }
         }
 
@@ -155,8 +155,8 @@ impl<V: SuppressionView> View for V {
             text: new.text,
             matchers,
             incident_id: new.incident_id,
-            starts_at: first.start,
-            ends_at: first.end,
+            starts_at: period.start,
+            ends_at: period.end,
         };
         let created_by = caller.user;
         Ok(StoredSuppression {
@@ -169,9 +169,9 @@ impl<V: SuppressionView> View for V {
         })
     }
 
-    fn change(
+    fn apply_update(
         row: &mut StoredSuppression,
-        change: Change,
+        change: SuppressionChange,
         now: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
         // Expired suppressions are immutable, because the `explain` endpoints rely on them as a
@@ -185,89 +185,89 @@ impl<V: SuppressionView> View for V {
             row.set_monitors(requested.monitors.clone(), now);
         }
 
-        let present = &mut row.suppression;
-        let matchers = change.matchers.is_some_and(|sent| read_matchers(sent) != present.matchers);
-        let starts_at =
-            change.starts_at.is_some_and(|sent| Timestamp::from(sent) != present.starts_at);
+        let current = &mut row.suppression;
+        let matchers_changed = change.matchers.is_some_and(|requested| matchers_from_request(requested) != current.matchers);
+        let start_changed =
+            change.starts_at.is_some_and(|requested| Timestamp::from(requested) != current.starts_at);
         if let Some(text) = change.text {
-            present.text = text;
+            current.text = text;
         }
 
-        let (mut ends_at, mut repeats) = (false, false);
+        let (mut end_changed, mut repeats_changed) = (false, false);
         match (&mut row.repeats, change.repeats.map(Recurrence::from)) {
-            (Some(present), Some(sent)) => {
-                present.until = sent.until;
-                repeats = sent != *present;
+            (Some(current_repeats), Some(requested)) => {
+                current_repeats.until = requested.until;
+                repeats_changed = requested != *current_repeats;
             }
-            (None, Some(_)) => repeats = true,
+            (None, Some(_)) => repeats_changed = true,
             (_, None) => {}
         }
         match change.ends_at {
-            Some(sent) if row.repeats.is_some() => {
-                ends_at = Timestamp::from(sent) != present.ends_at
+            Some(requested) if row.repeats.is_some() => {
+                end_changed = Timestamp::from(requested) != current.ends_at
             }
-            Some(sent) => present.ends_at = Timestamp::from(sent),
+            Some(requested) => current.ends_at = Timestamp::from(requested),
             None => {}
         }
 
-        let fields = [
-            ("matchers", matchers),
-            ("incident_id", change.incident_id.is_some_and(|id| Some(id) != present.incident_id)),
-            ("starts_at", starts_at),
-            ("ends_at", ends_at),
-            ("repeats", repeats),
+        let immutable_fields = [
+            ("matchers", matchers_changed),
+            ("incident_id", change.incident_id.is_some_and(|id| Some(id) != current.incident_id)),
+            ("starts_at", start_changed),
+            ("ends_at", end_changed),
+            ("repeats", repeats_changed),
         ];
-        let changed = fields.into_iter().filter(|(_, is_changed)| *is_changed);
-        let rule = "cannot change; create a new one";
-        Ok(changed.map(|(field, _)| FieldProblem::new(field, rule)).collect())
+        let changed = immutable_fields.into_iter().filter(|(_, is_changed)| *is_changed);
+        let message = "cannot change; create a new one";
+        Ok(changed.map(|(field, _)| FieldProblem::new(field, message)).collect())
     }
 
-    async fn check(
-        at: &mut Context<'_>,
+    async fn validate(
+        ctx: &mut Context<'_>,
         row: &StoredSuppression,
     ) -> Result<Vec<FieldProblem>, StoreError> {
-        let one = &row.suppression;
-        let Some(repeats) = &row.repeats else { return Ok(one.validate(at.now)) };
+        let suppression = &row.suppression;
+        let Some(repeats) = &row.repeats else { return Ok(suppression.validate(ctx.now)) };
         // A recurring window's first occurrence is allowed to be in the past.
-        let mut problems = one.validate(at.now.min(one.starts_at));
-        problems.extend(repeats.validate(&(one.starts_at..one.ends_at)));
-        if row.expires_at() <= at.now {
+        let mut problems = suppression.validate(ctx.now.min(suppression.starts_at));
+        problems.extend(repeats.validate(&(suppression.starts_at..suppression.ends_at)));
+        if row.expires_at() <= ctx.now {
             problems.push(FieldProblem::new("repeats.until", "must be in the future"));
         }
         Ok(problems)
     }
 
-    fn counted(now: Timestamp) -> Vec<Value> {
+    fn count_filter(now: Timestamp) -> Vec<Value> {
         params![now]
     }
 
-    async fn show(
-        at: &mut Context<'_>,
+    async fn from_rows(
+        ctx: &mut Context<'_>,
         rows: Vec<StoredSuppression>,
     ) -> Result<Vec<Self>, StoreError> {
-        let named = rows.iter().flat_map(|row| &row.suppression.matchers.monitors);
-        let named = named.collect::<BTreeSet<_>>().into_iter().cloned().collect();
-        let known = monitors::ids_by_name(at.tx, at.caller.organisation, named).await?;
-        let owners = at.owners("MaintenanceWindow", &rows).await?;
-        let is_unknown = |name: &&String| *name != ANY && !known.contains_key(*name);
+        let monitor_names = rows.iter().flat_map(|row| &row.suppression.matchers.monitors);
+        let monitor_names = monitor_names.collect::<BTreeSet<_>>().into_iter().cloned().collect();
+        let existing_monitors = monitors::ids_by_name(ctx.tx, ctx.caller.organisation, monitor_names).await?;
+        let owners = ctx.load_sources("MaintenanceWindow", &rows).await?;
+        let is_unknown = |name: &&String| *name != ANY && !existing_monitors.contains_key(*name);
 
-        let show = |row: StoredSuppression| {
-            let soon = at.now..at.now + MAX_RECURRENCE_GAP;
-            let next = row.occurrences(&soon).into_iter().find(|time| time.end > at.now);
-            let next_starts_at = next.as_ref().map(|time| ApiTimestamp::from(time.start));
+        let to_response = |row: StoredSuppression| {
+            let lookahead = ctx.now..ctx.now + MAX_RECURRENCE_GAP;
+            let next_period = row.occurrences(&lookahead).into_iter().find(|period| period.end > ctx.now);
+            let next_starts_at = next_period.as_ref().map(|period| ApiTimestamp::from(period.start));
             let Suppression { id, text, matchers, incident_id, starts_at, ends_at, .. } =
                 row.suppression;
-            let shared = types::Suppression {
+            let common = types::Suppression {
                 id: id.as_uuid(),
                 source: owners.get(&id).cloned(),
                 unknown_monitors: matchers.monitors.iter().filter(is_unknown).cloned().collect(),
                 matchers: matchers.into(),
-                state: types::Word::Known(match next {
-                    None if row.repeats.as_ref().is_some_and(|one| one.until > at.now) => {
+                state: types::OpenEnum::Known(match next_period {
+                    None if row.repeats.as_ref().is_some_and(|repeats| repeats.until > ctx.now) => {
                         SuppressionState::Pending
                     }
                     None => SuppressionState::Expired,
-                    Some(time) if time.start > at.now => SuppressionState::Pending,
+                    Some(period) if period.start > ctx.now => SuppressionState::Pending,
                     Some(_) => SuppressionState::Active,
                 }),
                 starts_at: ApiTimestamp::from(starts_at),
@@ -276,25 +276,25 @@ impl<V: SuppressionView> View for V {
                 created_at: ApiTimestamp::from(row.created_at),
                 revision: row.revision,
             };
-            let schedule = Extras {
+            let extras = KindSpecificFields {
                 incident_id,
                 next_starts_at: next_starts_at.filter(|_| row.repeats.is_some()),
-                repeats: row.repeats.map(show_repeats),
+                repeats: row.repeats.map(repeats_response),
             };
-            V::new(text, shared, schedule)
+            V::new(text, common, extras)
         };
-        Ok(rows.into_iter().map(show).collect())
+        Ok(rows.into_iter().map(to_response).collect())
     }
 
     fn etag(&self) -> HeaderValue {
-        let types::Suppression { revision, state, unknown_monitors, source, .. } = self.shared();
+        let types::Suppression { revision, state, unknown_monitors, source, .. } = self.common_fields();
         let state =
             self.next_starts_at().map_or(state.to_string(), |next| format!("{state}-{}", next.0));
         let tag = match unknown_monitors.is_empty() {
-            true => etag_in_state(*revision, &state),
-            false => etag_in_state(*revision, &format!("{state}-{}", digest(unknown_monitors))),
+            true => etag_with_state(*revision, &state),
+            false => etag_with_state(*revision, &format!("{state}-{}", short_hash(unknown_monitors))),
         };
-        with_source(tag, source.as_ref())
+        etag_with_source(tag, source.as_ref())
     }
 }
 
@@ -308,7 +308,7 @@ pub(super) async fn list<V: SuppressionView>(
 }
 
 /// Expires a suppression immediately. Does nothing if it has already expired.
-pub(super) async fn end<V: SuppressionView>(
+pub(super) async fn expire<V: SuppressionView>(
     api: &Api,
     caller: Caller,
     id: SuppressionId,
@@ -316,7 +316,7 @@ pub(super) async fn end<V: SuppressionView>(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<V>(&mut tx, caller, id, preconditions).await?;
-    if end_row::<V>(&mut tx, caller, row).await? {
+    if expire_locked::<V>(&mut tx, caller, row).await? {
         tx.commit().await?;
         api.shared.wake.correlator.notify_one();
     }
@@ -324,7 +324,7 @@ pub(super) async fn end<V: SuppressionView>(
 }
 
 /// Expires a suppression that the caller has locked. Returns `false` if it had already expired.
-pub(super) async fn end_row<V: SuppressionView>(
+pub(super) async fn expire_locked<V: SuppressionView>(
     tx: &mut Tx,
     caller: Caller,
     mut row: StoredSuppression,
@@ -336,6 +336,6 @@ pub(super) async fn end_row<V: SuppressionView>(
     row.expire(now);
     row.revision += 1;
     V::TABLE.update(tx, caller.organisation, &row).await?;
-    resource::record_end::<V>(tx, caller, row).await?;
+    resource::audit_deletion::<V>(tx, caller, row).await?;
     Ok(true)
 }

@@ -10,7 +10,7 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
 /// Creates one resource of each editable kind and returns their API paths.
-async fn things(app: &App, token: &str) -> Vec<String> {
+async fn create_resources(app: &App, token: &str) -> Vec<String> {
     let matchers = json!({ "monitors": ["*"] });
     let ends_at = ApiTimestamp::from(clock::wall() + TimeDelta::from_hours(1));
     let mut paths = Vec::new();
@@ -21,18 +21,18 @@ async fn things(app: &App, token: &str) -> Vec<String> {
         ("silences", json!({ "comment": "a", "matchers": matchers, "ends_at": ends_at })),
         ("maintenance-windows", json!({ "name": "a", "matchers": matchers, "ends_at": ends_at })),
     ] {
-        let made = app.post(&format!("/api/v1/{kind}"), token, body).await.expect(201).json();
-        paths.push(format!("/api/v1/{kind}/{}", made["id"].as_str().unwrap()));
+        let created = app.post(&format!("/api/v1/{kind}"), token, body).await.expect(201).json();
+        paths.push(format!("/api/v1/{kind}/{}", created["id"].as_str().unwrap()));
     }
     paths
 }
 
 #[tokio::test]
-async fn what_get_answers_can_be_sent_back() {
+async fn get_response_is_accepted_as_request_body() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
-    for path in things(&app, &token).await {
-        let read = app.get(&path, &token).await.expect(200).json();
+    for path in create_resources(&app, &token).await {
+        let original = app.get(&path, &token).await.expect(200).json();
         let mut methods = vec![Method::PATCH];
         if path.contains("monitors") || path.contains("routes") {
             methods.push(Method::PUT);
@@ -40,35 +40,35 @@ async fn what_get_answers_can_be_sent_back() {
         for method in methods {
             let send =
                 async |body: &Value| app.call(method.clone(), &path, &token, body.clone()).await;
-            let read = app.get(&path, &token).await.expect(200).json();
-            let again = send(&read).await.expect(200).json();
-            assert_eq!(again["name"], read["name"], "{method} {path}");
+            let current = app.get(&path, &token).await.expect(200).json();
+            let updated = send(&current).await.expect(200).json();
+            assert_eq!(updated["name"], current["name"], "{method} {path}");
 
-            let mut other = again.clone();
-            other["id"] = json!("0190163d-8694-739b-aea5-966c26f8ad91");
-            send(&other).await.expect(422).names("id");
+            let mut wrong_id = updated.clone();
+            wrong_id["id"] = json!("0190163d-8694-739b-aea5-966c26f8ad91");
+            send(&wrong_id).await.expect(422).names("id");
 
-            let mut stale = again.clone();
-            stale["revision"] = json!(again["revision"].as_i64().unwrap() + 1);
+            let mut stale = updated.clone();
+            stale["revision"] = json!(updated["revision"].as_i64().unwrap() + 1);
             send(&stale).await.expect(412);
         }
 
         // A response can also be used to create a copy, as long as the name is changed.
-        let mut copy = read;
+        let mut copy = original;
         if copy["name"].is_string() {
             copy["name"] = json!("copy");
         }
-        let (kind, _) = path.rsplit_once('/').unwrap();
-        let copy = app.post(kind, &token, copy).await.expect(201).json();
+        let (collection, _) = path.rsplit_once('/').unwrap();
+        let copy = app.post(collection, &token, copy).await.expect(201).json();
         assert!(!path.ends_with(copy["id"].as_str().unwrap()), "{copy}");
     }
 }
 
 #[tokio::test]
-async fn what_cannot_change_says_so() {
+async fn changing_immutable_field_is_rejected() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
-    for path in things(&app, &token).await {
+    for path in create_resources(&app, &token).await {
         let (field, change) = match path.split('/').nth(3).unwrap() {
             "channels" => ("kind", json!({ "kind": "webhook" })),
             "silences" | "maintenance-windows" => {
@@ -81,7 +81,7 @@ async fn what_cannot_change_says_so() {
 }
 
 #[tokio::test]
-async fn forms_that_people_write_mean_what_they_say() {
+async fn alternative_value_formats_are_normalized() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     let cases = [
@@ -99,41 +99,41 @@ async fn forms_that_people_write_mean_what_they_say() {
         ("/http/method", json!("head"), json!("HEAD")),
         ("/kind", json!("HTTP"), json!("http")),
     ];
-    for (index, (place, written, meant)) in cases.into_iter().enumerate() {
+    for (index, (pointer, input, expected)) in cases.into_iter().enumerate() {
         let mut body = json!({ "name": format!("m{index}"), "target": "https://example.com/" });
         let mut value = &mut body;
-        for field in place.split('/').skip(1) {
+        for field in pointer.split('/').skip(1) {
             value = &mut value[field];
         }
-        *value = written.clone();
-        let made = app.post("/monitors", &token, body).await.expect(201).json();
-        assert_eq!(made.pointer(place), Some(&meant), "{place} {written}");
+        *value = input.clone();
+        let created = app.post("/monitors", &token, body).await.expect(201).json();
+        assert_eq!(created.pointer(pointer), Some(&expected), "{pointer} {input}");
     }
 
-    let old = json!({ "name": "old", "url": "https://example.com/", "interval": 60 });
-    let made = app.post("/monitors", &token, old).await.expect(201).json();
+    let legacy_body = json!({ "name": "old", "url": "https://example.com/", "interval": 60 });
+    let created = app.post("/monitors", &token, legacy_body).await.expect(201).json();
     assert_eq!(
-        (&made["target"], &made["interval"]),
+        (&created["target"], &created["interval"]),
         (&json!("https://example.com/"), &json!("1m"))
     );
 }
 
 #[tokio::test]
-async fn a_header_is_patched_in_any_case() {
+async fn patch_matches_header_names_case_insensitively() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     let headers = json!({ "Authorization": "Bearer a", "Accept": "text/html" });
     let body =
         json!({ "name": "a", "target": "https://a.example/", "http": { "headers": headers } });
-    let made = app.post("/monitors", &token, body).await.expect(201).json();
-    let path = format!("/monitors/{}", made["id"].as_str().unwrap());
+    let created = app.post("/monitors", &token, body).await.expect(201).json();
+    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     let patch = json!({ "http": { "headers": { "authorization": "Bearer b", "ACCEPT": null } } });
     let changed = app.call(Method::PATCH, &path, &token, patch).await.expect(200).json();
     assert_eq!(changed["http"]["headers"], json!({ "Authorization": "__redacted__" }));
 }
 
 #[tokio::test]
-async fn every_fault_of_a_request_is_named_in_one_answer() {
+async fn all_validation_errors_are_reported_together() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     let body = json!({
@@ -142,13 +142,13 @@ async fn every_fault_of_a_request_is_named_in_one_answer() {
         "expect": { "latency": 300 },
     });
 
-    let answer = app.post("/monitors", &token, body).await.expect(422);
-    let problem = answer.json();
+    let response = app.post("/monitors", &token, body).await.expect(422);
+    let problem = response.json();
     let mut fields: Vec<_> = problem["errors"]
         .as_array()
         .unwrap()
         .iter()
-        .map(|e| e["field"].as_str().unwrap())
+        .map(|error| error["field"].as_str().unwrap())
         .collect();
     fields.sort_unstable();
     assert_eq!(
@@ -166,12 +166,12 @@ async fn every_fault_of_a_request_is_named_in_one_answer() {
         ]
     );
 
-    let query = app.get("/monitors?limit=many&page=2", &token).await.expect(422);
-    query.names("limit").names("page");
+    let query_response = app.get("/monitors?limit=many&page=2", &token).await.expect(422);
+    query_response.names("limit").names("page");
 }
 
 #[tokio::test]
-async fn other_forms_mean_the_same() {
+async fn names_are_slugified_and_types_are_coerced() {
     on_both(async |store| {
         let app = App::over(store);
         let (_, token) = app.organisation().await;
@@ -180,36 +180,36 @@ async fn other_forms_mean_the_same() {
             "name": "My Website", "target": "https://example.com/", "regions": "EU West",
             "labels": null, "http": { "redirects": "3", "verify": "true" }, "policy": { "quorum": 1 },
         });
-        let made = app.post("/monitors", &token, body).await.expect(201).json();
-        assert_eq!(made["name"], "my-website");
-        assert_eq!(made["regions"], json!(["eu-west"]));
-        assert_eq!(made["http"]["redirects"], 3);
-        assert_eq!(made["policy"]["quorum"], json!({ "count": 1 }));
-        let found = app.get("/monitors?region=EU%20West&kind=HTTP", &token).await.expect(200).json();
-        assert_eq!(found["items"][0]["id"], made["id"]);
+        let created = app.post("/monitors", &token, body).await.expect(201).json();
+        assert_eq!(created["name"], "my-website");
+        assert_eq!(created["regions"], json!(["eu-west"]));
+        assert_eq!(created["http"]["redirects"], 3);
+        assert_eq!(created["policy"]["quorum"], json!({ "count": 1 }));
+        let page = app.get("/monitors?region=EU%20West&kind=HTTP", &token).await.expect(200).json();
+        assert_eq!(page["items"][0]["id"], created["id"]);
 
         let ends_at = clock::wall().as_secs() + 3_600;
-        let silence = json!({ "comment": "a", "matchers": { "monitors": made["id"] }, "ends_at": ends_at });
+        let silence = json!({ "comment": "a", "matchers": { "monitors": created["id"] }, "ends_at": ends_at });
         let silence = app.post("/api/v1/silences", &token, silence).await.expect(201).json();
         assert_eq!(silence["matchers"]["monitors"], json!(["my-website"]));
 
         // Strings containing U+0000 can't be stored in the database, so they never match an
         // existing name.
         app.get("/monitors?region=%00", &token).await.expect(422);
-        let nul = json!({ "name": "a", "target": "https://a.example/", "regions": ["\0"] });
-        app.post("/monitors", &token, nul).await.expect(422).names("regions[0]");
+        let body_with_nul = json!({ "name": "a", "target": "https://a.example/", "regions": ["\0"] });
+        app.post("/monitors", &token, body_with_nul).await.expect(422).names("regions[0]");
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_header_is_renamed_with_a_new_value() {
+async fn patch_renames_header_with_new_value() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     let http = json!({ "headers": { "X-Key": "a" } });
     let body = json!({ "name": "a", "target": "https://a.example/", "http": http });
-    let made = app.post("/monitors", &token, body).await.expect(201).json();
-    let path = format!("/monitors/{}", made["id"].as_str().unwrap());
+    let created = app.post("/monitors", &token, body).await.expect(201).json();
+    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     let patch = json!({ "http": { "headers": { "X-Key": null, "x-key": "b" } } });
     let changed = app.call(Method::PATCH, &path, &token, patch).await.expect(200).json();
     assert_eq!(changed["http"]["headers"].as_object().unwrap().len(), 1, "{changed}");

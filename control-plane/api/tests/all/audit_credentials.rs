@@ -19,7 +19,7 @@ async fn create(owner: &Editor, collection: &str, body: Value) -> Value {
 }
 
 /// Returns the sorted field names of the latest audit entry.
-async fn latest_fields(owner: &Editor) -> Vec<String> {
+async fn latest_audit_fields(owner: &Editor) -> Vec<String> {
     let log = owner.get("/api/v1/audit-log").await;
     log["items"][0]["changes"].as_object().unwrap().keys().cloned().collect()
 }
@@ -63,7 +63,7 @@ async fn enrolment_token_is_audited_without_its_install_command() {
         let token = created["token"].as_str().unwrap();
         assert!(created["install_line"].as_str().unwrap().contains(token));
         assert_not_stored(&owner, token).await;
-        assert_eq!(latest_fields(&owner).await, ["ephemeral", "expires_at", "region"]);
+        assert_eq!(latest_audit_fields(&owner).await, ["ephemeral", "expires_at", "region"]);
     })
     .await;
 }
@@ -74,17 +74,17 @@ async fn generated_credentials_are_not_audited() {
         let owner = Editor::new(store).await;
 
         let token = create(&owner, "api-tokens", json!({ "name": "ci", "role": "editor" })).await;
-        assert_eq!(latest_fields(&owner).await, ["name", "role"]);
+        assert_eq!(latest_audit_fields(&owner).await, ["name", "role"]);
 
         let body = json!({ "email": "ada@example.com", "role": "viewer" });
-        let person = create(&owner, "people", body).await;
-        assert_eq!(latest_fields(&owner).await, ["role"]);
+        let invitation = create(&owner, "people", body).await;
+        assert_eq!(latest_audit_fields(&owner).await, ["role"]);
 
         let body = json!({ "name": "hook", "kind": "webhook",
             "config": { "url": "https://example.com/hook" } });
         let channel = create(&owner, "channels", body).await;
 
-        for credential in [&token["token"], &person["invitation"], &channel["secret"]] {
+        for credential in [&token["token"], &invitation["invitation"], &channel["secret"]] {
             assert_not_stored(&owner, credential.as_str().unwrap()).await;
         }
     })
@@ -127,7 +127,7 @@ async fn replaced_monitor_credential_is_audited_without_its_value() {
             (json!({ "interval": "3m" }), &["interval"]),
         ] {
             owner.app.call(Method::PATCH, &path, &owner.token, patch).await.expect(200);
-            assert_eq!(latest_fields(&owner).await, expected);
+            assert_eq!(latest_audit_fields(&owner).await, expected);
         }
         assert_not_stored(&owner, "pl4nted").await;
     })

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 const PATH: &str = "/api/v1/backtests";
 
-async fn app(store: Store) -> (App, String, String, String) {
+async fn setup(store: Store) -> (App, String, String, String) {
     let app = App::over(store);
     let (organisation, token) = app.organisation().await;
     let (incident, monitor) = opened(&app, organisation, "checkout").await;
@@ -16,15 +16,15 @@ async fn app(store: Store) -> (App, String, String, String) {
 }
 
 #[tokio::test]
-async fn what_cannot_be_asked_is_named() {
+async fn invalid_backtest_request_reports_field_errors() {
     on_both(async |store| {
-        let (app, token, _, monitor) = app(store).await;
-        let body = |more: Value| {
+        let (app, token, _, monitor) = setup(store).await;
+        let body = |overrides: Value| {
             let mut body = json!({ "monitor": monitor });
-            body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+            body.as_object_mut().unwrap().extend(overrides.as_object().unwrap().clone());
             body
         };
-        for (more, field) in [
+        for (overrides, field) in [
             (json!({ "monitor": "no-such" }), "monitor"),
             (json!({ "monitor": uuid::Uuid::nil() }), "monitor"),
             (json!({ "from": "yesterday" }), "from"),
@@ -38,7 +38,7 @@ async fn what_cannot_be_asked_is_named() {
             (json!({ "regions": ["nowhere"] }), "regions[0]"),
             (json!({ "polcy": {} }), "polcy"),
         ] {
-            app.post(PATH, &token, body(more)).await.expect(422).names(field);
+            app.post(PATH, &token, body(overrides)).await.expect(422).names(field);
         }
         app.post(PATH, &token, json!([])).await.expect(400);
     })
@@ -46,38 +46,38 @@ async fn what_cannot_be_asked_is_named() {
 }
 
 #[tokio::test]
-async fn an_answer_lays_what_was_sent_beside_what_would_have_been() {
+async fn backtest_compares_actual_and_proposed_alerts() {
     on_both(async |store| {
-        let (app, token, _, monitor) = app(store).await;
+        let (app, token, _, monitor) = setup(store).await;
         for name in [monitor.as_str(), "checkout"] {
             let body = json!({ "monitor": name, "policy": { "recover_after": 3 } });
-            let answer = app.post(PATH, &token, body).await.expect(200).json();
-            assert_eq!(answer["monitor"], json!({ "id": monitor, "name": "checkout" }));
-            assert_eq!(answer["proposed"]["policy"]["recover_after"], 3);
-            assert_eq!(answer["proposed"]["policy"]["fail_after"], 2);
-            assert_eq!(answer["present"]["policy"]["recover_after"], 2);
-            assert_eq!(answer["proposed"]["regions"], json!(["eu-west"]));
-            assert_eq!(answer["proposed"]["outages"], json!([]));
-            let sent = &answer["sent"]["outages"][0];
-            assert_eq!((&sent["verdict"], &sent["scope"]), (&json!("down"), &json!("global")));
-            assert_eq!(sent["resolved_at"], Value::Null);
-            assert_eq!(answer["read"]["results"], 0);
-            let said = answer["unknown"].to_string();
-            assert!(said.contains("No results are stored"), "{said}");
-            assert!(answer["summary"].as_str().unwrap().contains("0 missed"), "{answer}");
+            let response = app.post(PATH, &token, body).await.expect(200).json();
+            assert_eq!(response["monitor"], json!({ "id": monitor, "name": "checkout" }));
+            assert_eq!(response["proposed"]["policy"]["recover_after"], 3);
+            assert_eq!(response["proposed"]["policy"]["fail_after"], 2);
+            assert_eq!(response["present"]["policy"]["recover_after"], 2);
+            assert_eq!(response["proposed"]["regions"], json!(["eu-west"]));
+            assert_eq!(response["proposed"]["outages"], json!([]));
+            let sent_outage = &response["sent"]["outages"][0];
+            assert_eq!((&sent_outage["verdict"], &sent_outage["scope"]), (&json!("down"), &json!("global")));
+            assert_eq!(sent_outage["resolved_at"], Value::Null);
+            assert_eq!(response["read"]["results"], 0);
+            let caveats = response["unknown"].to_string();
+            assert!(caveats.contains("No results are stored"), "{caveats}");
+            assert!(response["summary"].as_str().unwrap().contains("0 missed"), "{response}");
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn nobody_asks_about_another_organisation() {
+async fn backtest_rejects_monitor_from_other_organisation() {
     let app = App::new().await;
     let (organisation, _) = app.organisation().await;
-    let (_, stranger) = app.organisation().await;
+    let (_, other_token) = app.organisation().await;
     let (_, monitor) = opened(&app, organisation, "checkout").await;
     for name in [monitor.as_str(), "checkout"] {
-        let answer = app.post(PATH, &stranger, json!({ "monitor": name })).await;
-        answer.expect(422).names("monitor");
+        let response = app.post(PATH, &other_token, json!({ "monitor": name })).await;
+        response.expect(422).names("monitor");
     }
 }

@@ -4,23 +4,23 @@ use hyperverge_test_fixtures::app::App;
 use serde_json::{Value, json};
 
 /// Returns a valid monitor definition with `overrides` applied.
-fn with(changes: Value) -> Value {
+fn monitor_with(overrides: Value) -> Value {
     let mut spec = json!({ "name": "checkout", "target": "https://example.com/" });
-    for (name, value) in changes.as_object().unwrap() {
+    for (name, value) in overrides.as_object().unwrap() {
         spec[name] = value.clone();
     }
     spec
 }
 
 #[tokio::test]
-async fn a_monitor_that_breaks_a_rule_is_refused_by_field() {
+async fn invalid_monitor_reports_field_errors() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     for name in ["eu-west", "us-east"] {
         app.post("/api/v1/regions", &token, json!({ "name": name })).await.expect(201);
     }
 
-    let many: Vec<String> = (0..65).map(|n| format!("r{n}")).collect();
+    let too_many_regions: Vec<String> = (0..65).map(|n| format!("r{n}")).collect();
     let cases = [
         ("timeuot", json!({ "timeuot": "5s" })),
         ("http.metod", json!({ "http": { "metod": "GET" } })),
@@ -43,7 +43,7 @@ async fn a_monitor_that_breaks_a_rule_is_refused_by_field() {
         ("regions[1]", json!({ "regions": ["eu-west", "mars"] })),
         ("regions[1]", json!({ "regions": ["eu-west", "eu-west"] })),
         ("regions", json!({ "regions": [] })),
-        ("regions", json!({ "regions": many })),
+        ("regions", json!({ "regions": too_many_regions })),
         ("regions", json!({ "regions": ["*", "eu-west"] })),
         ("notify[0]", json!({ "notify": ["nobody"] })),
         ("http.redirects", json!({ "http": { "redirects": 11 } })),
@@ -54,9 +54,9 @@ async fn a_monitor_that_breaks_a_rule_is_refused_by_field() {
     ];
 
     for (field, changes) in cases {
-        let answer = app.post("/monitors", &token, with(changes.clone())).await;
-        assert_eq!(answer.status, 422, "{changes}: {answer:?}");
-        answer.names(field);
+        let response = app.post("/monitors", &token, monitor_with(changes.clone())).await;
+        assert_eq!(response.status, 422, "{changes}: {response:?}");
+        response.names(field);
     }
     app.post("/monitors", &token, json!({ "name": "a" })).await.expect(422).names("target");
 
@@ -65,11 +65,11 @@ async fn a_monitor_that_breaks_a_rule_is_refused_by_field() {
 }
 
 #[tokio::test]
-async fn what_a_patch_may_not_touch_stays() {
+async fn rejected_patch_leaves_monitor_unchanged() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
-    let made = app.post("/monitors", &token, with(json!({}))).await.expect(201).json();
-    let path = format!("/monitors/{}", made["id"].as_str().unwrap());
+    let created = app.post("/monitors", &token, monitor_with(json!({}))).await.expect(201).json();
+    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     for (field, patch) in [
         ("id", json!({ "id": "x" })),
         ("organisation_id", json!({ "organisation_id": "x" })),
@@ -77,16 +77,16 @@ async fn what_a_patch_may_not_touch_stays() {
         ("target", json!({ "target": "ftp://example.com" })),
         ("regions[0]", json!({ "regions": ["mars"] })),
     ] {
-        let answer = app.call(http::Method::PATCH, &path, &token, patch).await;
-        answer.expect(422).names(field);
+        let response = app.call(http::Method::PATCH, &path, &token, patch).await;
+        response.expect(422).names(field);
     }
     app.call(http::Method::PATCH, &path, &token, json!([])).await.expect(400);
     app.call(http::Method::PATCH, &path, &token, json!({ "revision": 9 })).await.expect(412);
-    assert_eq!(app.get(&path, &token).await.expect(200).json(), made);
+    assert_eq!(app.get(&path, &token).await.expect(200).json(), created);
 }
 
 #[tokio::test]
-async fn other_creates_name_their_fields_too() {
+async fn invalid_region_or_token_reports_field_errors() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     for (path, field, body) in [
@@ -108,7 +108,7 @@ async fn other_creates_name_their_fields_too() {
 }
 
 #[tokio::test]
-async fn query_parameters_are_named() {
+async fn invalid_query_parameters_report_field_errors() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     for (query, field) in [
@@ -119,8 +119,8 @@ async fn query_parameters_are_named() {
         ("cursor=%25", "cursor"),
         ("page=2", "page"),
     ] {
-        let answer = app.get(&format!("/monitors?{query}"), &token).await;
-        assert_eq!(answer.status, 422, "{query}: {answer:?}");
-        answer.names(field);
+        let response = app.get(&format!("/monitors?{query}"), &token).await;
+        assert_eq!(response.status, 422, "{query}: {response:?}");
+        response.names(field);
     }
 }

@@ -6,50 +6,50 @@ use hyperverge_control_store::params;
 use hyperverge_test_fixtures::app::{Answer, App};
 use serde_json::json;
 
-async fn read(app: &App, path: &str, token: &str, tag: &str) -> Answer {
+async fn get_if_none_match(app: &App, path: &str, token: &str, etag: &str) -> Answer {
     let request = Request::get(path)
         .header("authorization", format!("Bearer {token}"))
-        .header("if-none-match", tag);
+        .header("if-none-match", etag);
     app.send(request.body(Body::empty()).unwrap()).await
 }
 
 #[tokio::test]
-async fn what_has_not_changed_is_not_sent_again() {
+async fn matching_etag_returns_not_modified() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     let body = json!({ "name": "a", "target": "https://example.com/" });
-    let made = app.post("/monitors", &token, body).await.expect(201);
-    assert_eq!(made.headers["cache-control"], "no-store");
-    let path = made.headers["location"].to_str().unwrap();
+    let created = app.post("/monitors", &token, body).await.expect(201);
+    assert_eq!(created.headers["cache-control"], "no-store");
+    let path = created.headers["location"].to_str().unwrap();
 
     for path in [path, "/monitors", "/api/v1/overview", "/api/v1/regions"] {
         let first = app.get(path, &token).await.expect(200);
         let tag = first.headers["etag"].to_str().unwrap();
         for tag in [tag.to_owned(), format!("\"x\", W/{tag}"), "*".to_owned()] {
-            let same = read(&app, path, &token, &tag).await.expect(304);
-            assert_eq!(same.text, "");
+            let not_modified = get_if_none_match(&app, path, &token, &tag).await.expect(304);
+            assert_eq!(not_modified.text, "");
             for name in ["etag", "cache-control", "vary"] {
-                assert_eq!(same.headers[name], first.headers[name], "{path} {name}");
+                assert_eq!(not_modified.headers[name], first.headers[name], "{path} {name}");
             }
         }
         assert_eq!(first.headers["cache-control"], "private, no-cache");
-        read(&app, path, &token, "\"x\"").await.expect(200);
+        get_if_none_match(&app, path, &token, "\"x\"").await.expect(200);
     }
 
-    let list = app.get("/monitors", &token).await.headers["etag"].clone();
+    let list_etag = app.get("/monitors", &token).await.headers["etag"].clone();
     app.call(Method::PATCH, path, &token, json!({ "interval": "30s" })).await.expect(200);
-    read(&app, "/monitors", &token, list.to_str().unwrap()).await.expect(200);
-    read(&app, path, &token, "\"1\"").await.expect(200);
-    read(&app, path, "", "\"2\"").await.expect(401);
+    get_if_none_match(&app, "/monitors", &token, list_etag.to_str().unwrap()).await.expect(200);
+    get_if_none_match(&app, path, &token, "\"1\"").await.expect(200);
+    get_if_none_match(&app, path, "", "\"2\"").await.expect(401);
 }
 
 #[tokio::test]
-async fn a_new_verdict_is_sent_though_the_revision_is_the_same() {
+async fn etag_changes_with_verdict_at_same_revision() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let body = json!({ "name": "a", "target": "https://example.com/" });
-    let made = app.post("/monitors", &token, body).await.expect(201);
-    let path = made.headers["location"].to_str().unwrap();
+    let created = app.post("/monitors", &token, body).await.expect(201);
+    let path = created.headers["location"].to_str().unwrap();
 
     let mut tx = app.shared.store.begin().await.unwrap();
     let sql = "UPDATE monitor_states SET verdict = 'down', scope = 'global'
@@ -57,10 +57,10 @@ async fn a_new_verdict_is_sent_though_the_revision_is_the_same() {
     tx.execute(sql, params![organisation]).await.unwrap();
     tx.commit().await.unwrap();
 
-    let down = read(&app, path, &token, "\"1\"").await.expect(200);
-    assert_eq!(down.json()["state"]["verdict"], "down");
-    let tag = down.headers["etag"].to_str().unwrap();
-    read(&app, path, &token, tag).await.expect(304);
+    let response = get_if_none_match(&app, path, &token, "\"1\"").await.expect(200);
+    assert_eq!(response.json()["state"]["verdict"], "down");
+    let tag = response.headers["etag"].to_str().unwrap();
+    get_if_none_match(&app, path, &token, tag).await.expect(304);
 
     let request = Request::patch(path)
         .header("authorization", format!("Bearer {token}"))
@@ -71,13 +71,13 @@ async fn a_new_verdict_is_sent_though_the_revision_is_the_same() {
 }
 
 #[tokio::test]
-async fn a_revision_needs_no_quotes_and_what_is_none_says_what_to_send() {
+async fn if_match_accepts_unquoted_revision_and_explains_errors() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     let body = json!({ "name": "a", "target": "https://example.com/" });
-    let made = app.post("/monitors", &token, body).await.expect(201);
-    let path = made.headers["location"].to_str().unwrap();
-    let change = async |tag: &str, interval: &str| {
+    let created = app.post("/monitors", &token, body).await.expect(201);
+    let path = created.headers["location"].to_str().unwrap();
+    let patch_if_match = async |tag: &str, interval: &str| {
         let request = Request::patch(path)
             .header("authorization", format!("Bearer {token}"))
             .header("content-type", "application/json")
@@ -86,10 +86,10 @@ async fn a_revision_needs_no_quotes_and_what_is_none_says_what_to_send() {
         app.send(request.body(Body::from(body)).unwrap()).await
     };
 
-    change("1", "30s").await.expect(200);
-    change("W/\"2\"", "40s").await.expect(200);
-    assert_eq!(change("1", "50s").await.expect(412).json()["detail"], "the present revision is 3");
-    let problem = change("abc", "50s").await.expect(412).json();
+    patch_if_match("1", "30s").await.expect(200);
+    patch_if_match("W/\"2\"", "40s").await.expect(200);
+    assert_eq!(patch_if_match("1", "50s").await.expect(412).json()["detail"], "the present revision is 3");
+    let problem = patch_if_match("abc", "50s").await.expect(412).json();
     let detail = problem["detail"].as_str().unwrap();
     assert!(detail.contains("If-Match must be the ETag") && detail.contains("\"3\""), "{detail}");
 }

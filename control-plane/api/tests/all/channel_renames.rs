@@ -6,36 +6,36 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-const HOOK: &str = "https://example.com/hook";
+const WEBHOOK_URL: &str = "https://example.com/hook";
 
 #[tokio::test]
-async fn rename_changes_monitors_routes_escalations_and_objectives() {
+async fn channel_rename_updates_monitors_routes_and_slos() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
-        let hook = |name| json!({ "name": name, "kind": "webhook", "config": { "url": HOOK } });
-        let channel = editor.create("channels", hook("old")).await;
-        editor.create("channels", hook("other")).await;
+        let webhook_body = |name| json!({ "name": name, "kind": "webhook", "config": { "url": WEBHOOK_URL } });
+        let channel = editor.create("channels", webhook_body("old")).await;
+        editor.create("channels", webhook_body("other")).await;
         let monitor = editor.monitor("shop", json!({ "notify": ["old", "other"] })).await;
         let unrelated = editor.monitor("old", json!({ "labels": { "team": "old" } })).await;
         let route = json!({ "name": "all", "channels": ["old"] });
         let route = editor.create("routes", route).await;
-        let late = json!({ "name": "late", "channels": ["other"],
+        let escalating_route = json!({ "name": "late", "channels": ["other"],
             "escalate": [{ "after": "10m", "channels": ["old"] }] });
-        let late = editor.create("routes", late).await;
+        let escalating_route = editor.create("routes", escalating_route).await;
         let slo = json!({ "name": "slo", "monitors": ["old"], "target": 99.9, "notify": ["old"] });
         let slo = editor.create("objectives", slo).await;
 
-        let taken = json!({ "name": "other" });
-        let refused = editor.app.call(Method::PATCH, &channel, &editor.token, taken).await;
-        refused.expect(409).names("name");
+        let duplicate_name = json!({ "name": "other" });
+        let response = editor.app.call(Method::PATCH, &channel, &editor.token, duplicate_name).await;
+        response.expect(409).names("name");
         editor.rename(&channel, "new").await;
         assert_eq!(editor.get(&monitor).await["notify"], json!(["new", "other"]));
         assert_eq!(editor.get(&route).await["channels"], json!(["new"]));
-        assert_eq!(editor.get(&late).await["escalate"][0]["channels"], json!(["new"]));
-        let shown = editor.get(&slo).await;
-        assert_eq!((&shown["notify"], &shown["monitors"]), (&json!(["new"]), &json!(["old"])));
+        assert_eq!(editor.get(&escalating_route).await["escalate"][0]["channels"], json!(["new"]));
+        let updated_slo = editor.get(&slo).await;
+        assert_eq!((&updated_slo["notify"], &updated_slo["monitors"]), (&json!(["new"]), &json!(["old"])));
         assert_eq!(editor.get(&unrelated).await["revision"], 1);
-        for path in [&monitor, &route, &late, &slo] {
+        for path in [&monitor, &route, &escalating_route, &slo] {
             assert_eq!(editor.get(path).await["revision"], 2, "{path}");
             let log = editor.get(&format!("/api/v1/audit-log?subject={}", id::<Uuid>(path))).await;
             assert_eq!(log["items"][0]["action"], "changed", "{path}: {log}");
@@ -45,26 +45,26 @@ async fn rename_changes_monitors_routes_escalations_and_objectives() {
 }
 
 #[tokio::test]
-async fn files_rename_a_channel_in_use_and_apply_again() {
+async fn apply_renames_referenced_channel_idempotently() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
-        let files = |name: &str| -> Value {
+        let resources = |name: &str| -> Value {
             json!([
-                { "kind": "Channel", "name": name, "renamed_from": "old", "type": "webhook", "config": { "url": HOOK } },
+                { "kind": "Channel", "name": name, "renamed_from": "old", "type": "webhook", "config": { "url": WEBHOOK_URL } },
                 { "kind": "Route", "name": "all", "channels": [name] },
-                { "kind": "Monitor", "name": "shop", "target": HOOK, "notify": [name] },
+                { "kind": "Monitor", "name": "shop", "target": WEBHOOK_URL, "notify": [name] },
             ])
         };
-        editor.apply(files("old")).await;
-        let by_hand = editor.monitor("by-hand", json!({ "notify": ["old"] })).await;
-        let channel = async || editor.get("/api/v1/channels").await["items"][0]["id"].clone();
-        let before = channel().await;
+        editor.apply(resources("old")).await;
+        let manual_monitor = editor.monitor("by-hand", json!({ "notify": ["old"] })).await;
+        let get_channel_id = async || editor.get("/api/v1/channels").await["items"][0]["id"].clone();
+        let original_id = get_channel_id().await;
 
-        editor.apply(files("new")).await;
-        assert_eq!(channel().await, before);
-        assert_eq!(editor.get(&by_hand).await["notify"], json!(["new"]));
+        editor.apply(resources("new")).await;
+        assert_eq!(get_channel_id().await, original_id);
+        assert_eq!(editor.get(&manual_monitor).await["notify"], json!(["new"]));
         assert_eq!(editor.get("/api/v1/routes").await["items"][0]["source"], "git");
-        assert_eq!(editor.apply(files("new")).await, json!([]));
+        assert_eq!(editor.apply(resources("new")).await, json!([]));
     })
     .await;
 }

@@ -11,19 +11,19 @@ pub(crate) fn webhook(name: &str) -> Value {
 }
 
 #[tokio::test]
-async fn a_webhook_shows_its_secret_once() {
+async fn webhook_secret_is_returned_only_once() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
-    let made = app.post("/api/v1/channels", &owner, webhook("on-call")).await.expect(201);
-    assert_eq!(made.headers["etag"], "\"1\"");
-    let made = made.json();
-    let secret = made["secret"].as_str().unwrap();
+    let response = app.post("/api/v1/channels", &owner, webhook("on-call")).await.expect(201);
+    assert_eq!(response.headers["etag"], "\"1\"");
+    let created = response.json();
+    let secret = created["secret"].as_str().unwrap();
     assert!(secret.starts_with("whsec_") && secret.len() == 6 + 44, "{secret}");
-    assert_eq!((&made["default"], &made["enabled"]), (&json!(true), &json!(true)));
+    assert_eq!((&created["default"], &created["enabled"]), (&json!(true), &json!(true)));
 
-    let path = format!("/api/v1/channels/{}", made["id"].as_str().unwrap());
-    for answer in [app.get(&path, &owner).await, app.get("/api/v1/channels", &owner).await] {
-        let text = answer.expect(200).text;
+    let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
+    for response in [app.get(&path, &owner).await, app.get("/api/v1/channels", &owner).await] {
+        let text = response.expect(200).text;
         assert!(text.contains("https://example.com/hook") && !text.contains("whsec_"), "{text}");
     }
 
@@ -33,32 +33,32 @@ async fn a_webhook_shows_its_secret_once() {
 }
 
 #[tokio::test]
-async fn e_mail_has_recipients_and_no_secret() {
+async fn email_channel_has_recipients_but_no_signing_secret() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
     let body = json!({ "name": "mail", "kind": "email", "default": false,
         "config": { "to": ["ann@example.com", "ben@example.com"] } });
-    let made = app.post("/api/v1/channels", &owner, body).await.expect(201).json();
-    assert_eq!((&made["secret"], &made["default"]), (&Value::Null, &json!(false)));
-    assert_eq!(made["config"]["to"][1], "ben@example.com");
-    let path = format!("/api/v1/channels/{}/rotate-secret", made["id"].as_str().unwrap());
+    let created = app.post("/api/v1/channels", &owner, body).await.expect(201).json();
+    assert_eq!((&created["secret"], &created["default"]), (&Value::Null, &json!(false)));
+    assert_eq!(created["config"]["to"][1], "ben@example.com");
+    let path = format!("/api/v1/channels/{}/rotate-secret", created["id"].as_str().unwrap());
     app.post(&path, &owner, Value::Null).await.expect(409);
 }
 
 #[tokio::test]
-async fn a_slack_webhook_has_no_secret_of_ours() {
+async fn slack_webhook_has_no_signing_secret() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
     let body = json!({ "name": "slack", "kind": "Slack-Webhook",
         "config": { "url": "https://hooks.slack.com/services/T0123/B0456/abc" } });
-    let made = app.post("/api/v1/channels", &owner, body).await.expect(201).json();
-    assert_eq!((&made["kind"], &made["secret"]), (&json!("slack_webhook"), &Value::Null));
-    let path = format!("/api/v1/channels/{}/rotate-secret", made["id"].as_str().unwrap());
+    let created = app.post("/api/v1/channels", &owner, body).await.expect(201).json();
+    assert_eq!((&created["kind"], &created["secret"]), (&json!("slack_webhook"), &Value::Null));
+    let path = format!("/api/v1/channels/{}/rotate-secret", created["id"].as_str().unwrap());
     app.post(&path, &owner, Value::Null).await.expect(409);
 }
 
 #[tokio::test]
-async fn bad_channels_are_refused_by_field_and_leave_nothing() {
+async fn invalid_channels_are_rejected_and_not_stored() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
     for (body, field) in [
@@ -100,8 +100,8 @@ async fn bad_channels_are_refused_by_field_and_leave_nothing() {
         app.post("/api/v1/channels", &owner, body).await.expect(422).names(field);
     }
 
-    let both = json!({ "name": "a/b", "kind": "email", "config": { "to": ["x"] } });
-    app.post("/api/v1/channels", &owner, both)
+    let two_errors = json!({ "name": "a/b", "kind": "email", "config": { "to": ["x"] } });
+    app.post("/api/v1/channels", &owner, two_errors)
         .await
         .expect(422)
         .names("name")
@@ -113,11 +113,11 @@ async fn bad_channels_are_refused_by_field_and_leave_nothing() {
 }
 
 #[tokio::test]
-async fn a_channel_changes_by_what_is_named() {
+async fn patch_updates_only_specified_channel_fields() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
-    let made = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
-    let path = format!("/api/v1/channels/{}", made["id"].as_str().unwrap());
+    let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
+    let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
     let patch = async |body| app.call(Method::PATCH, &path, &owner, body).await;
 
     let changed = patch(json!({ "enabled": false, "default": false })).await.expect(200);
@@ -130,29 +130,29 @@ async fn a_channel_changes_by_what_is_named() {
 
     patch(json!({ "config": { "url": "gopher://x" } })).await.expect(422).names("config.url");
     patch(json!({ "kind": "email" })).await.expect(422).names("kind");
-    let stale = http::Request::patch(&path)
+    let stale_request = http::Request::patch(&path)
         .header("authorization", format!("Bearer {owner}"))
         .header("content-type", "application/json")
         .header("if-match", "\"1\"")
         .body(json!({ "default": true }).to_string().into());
-    app.send(stale.unwrap()).await.expect(412);
+    app.send(stale_request.unwrap()).await.expect(412);
 }
 
 #[tokio::test]
-async fn a_channel_that_monitors_name_stays() {
+async fn referenced_channel_cannot_be_deleted() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
-    let made = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
-    let path = format!("/api/v1/channels/{}", made["id"].as_str().unwrap());
+    let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
+    let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
     let monitor =
         json!({ "name": "shop", "target": "https://example.com/", "notify": ["on-call"] });
     let monitor = app.post("/api/v1/monitors", &owner, monitor).await.expect(201).json();
-    let label = json!({ "name": "other", "target": "https://example.com/",
+    let unrelated_monitor = json!({ "name": "other", "target": "https://example.com/",
         "labels": { "team": "on-call" } });
-    app.post("/api/v1/monitors", &owner, label).await.expect(201);
+    app.post("/api/v1/monitors", &owner, unrelated_monitor).await.expect(201);
 
-    let refused = app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(409).json();
-    let detail = refused["detail"].as_str().unwrap();
+    let error = app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(409).json();
+    let detail = error["detail"].as_str().unwrap();
     assert!(detail.ends_with(": shop"), "{detail}");
     app.call(Method::PATCH, &path, &owner, json!({ "name": "x" })).await.expect(200);
     app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(409);
@@ -164,16 +164,16 @@ async fn a_channel_that_monitors_name_stays() {
 }
 
 #[tokio::test]
-async fn a_test_answers_what_happened() {
+async fn channel_test_reports_delivery_error() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
     let body = json!({ "name": "inside", "kind": "webhook",
         "config": { "url": "https://127.0.0.1:1/hook" } });
-    let made = app.post("/api/v1/channels", &owner, body).await.expect(201).json();
-    let path = format!("/api/v1/channels/{}/test", made["id"].as_str().unwrap());
-    let tested = app.post(&path, &owner, Value::Null).await.expect(200).json();
-    assert_eq!(tested["accepted"], false);
-    let error = tested["results"][0]["error"].as_str().unwrap();
+    let created = app.post("/api/v1/channels", &owner, body).await.expect(201).json();
+    let path = format!("/api/v1/channels/{}/test", created["id"].as_str().unwrap());
+    let result = app.post(&path, &owner, Value::Null).await.expect(200).json();
+    assert_eq!(result["accepted"], false);
+    let error = result["results"][0]["error"].as_str().unwrap();
     assert!(error.contains("no [egress] allow entry lists it"), "{error}");
 }
 
@@ -181,91 +181,91 @@ async fn a_test_answers_what_happened() {
 async fn dead_letters_are_replayed_or_discarded_once() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;
-    let made = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
-    let channel = made["id"].as_str().unwrap();
-    let mut letters = Vec::new();
+    let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
+    let channel = created["id"].as_str().unwrap();
+    let mut dead_letter_ids = Vec::new();
     for _ in 0..3 {
-        letters.push(dead_letter(&app, organisation, channel).await.to_string());
+        dead_letter_ids.push(dead_letter(&app, organisation, channel).await.to_string());
     }
 
-    let listed = app.get("/api/v1/dead-letters?limit=2", &owner).await.expect(200).json();
-    assert_eq!(listed["items"].as_array().unwrap().len(), 2);
-    let first = &listed["items"][0];
-    assert_eq!(first["id"], letters[0].as_str());
+    let first_page = app.get("/api/v1/dead-letters?limit=2", &owner).await.expect(200).json();
+    assert_eq!(first_page["items"].as_array().unwrap().len(), 2);
+    let first = &first_page["items"][0];
+    assert_eq!(first["id"], dead_letter_ids[0].as_str());
     assert_eq!((&first["channel"], &first["subject"]), (&json!("on-call"), &json!("shop")));
     assert_eq!(first["last_error"], "answered 500");
     assert_eq!(first["may_have_arrived"], true);
-    let cursor = listed["next_cursor"].as_str().unwrap();
-    let rest = app.get(&format!("/api/v1/dead-letters?cursor={cursor}"), &owner).await.json();
-    assert_eq!(rest["items"][0]["id"], letters[2].as_str());
+    let cursor = first_page["next_cursor"].as_str().unwrap();
+    let second_page = app.get(&format!("/api/v1/dead-letters?cursor={cursor}"), &owner).await.json();
+    assert_eq!(second_page["items"][0]["id"], dead_letter_ids[2].as_str());
 
-    let act = async |id: &str, what: &str| {
-        app.post(&format!("/api/v1/dead-letters/{id}/{what}"), &owner, Value::Null).await
+    let post_action = async |id: &str, action: &str| {
+        app.post(&format!("/api/v1/dead-letters/{id}/{action}"), &owner, Value::Null).await
     };
-    let replayed = act(&letters[0], "replay").await.expect(200).json();
+    let replayed = post_action(&dead_letter_ids[0], "replay").await.expect(200).json();
     assert_eq!((&replayed["state"], &replayed["attempts"]), (&json!("pending"), &json!(0)));
-    act(&letters[0], "replay").await.expect(404);
-    act(&letters[1], "discard").await.expect(204);
-    act(&letters[1], "replay").await.expect(404);
-    let path = format!("/api/v1/dead-letters/{}", letters[2]);
+    post_action(&dead_letter_ids[0], "replay").await.expect(404);
+    post_action(&dead_letter_ids[1], "discard").await.expect(204);
+    post_action(&dead_letter_ids[1], "replay").await.expect(404);
+    let path = format!("/api/v1/dead-letters/{}", dead_letter_ids[2]);
     app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);
     assert_eq!(app.get("/api/v1/dead-letters", &owner).await.json()["items"], json!([]));
 }
 
 #[tokio::test]
-async fn a_letter_of_a_disabled_channel_waits_until_it_is_enabled() {
+async fn dead_letter_replay_requires_enabled_channel() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;
-    let made = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
-    let channel = made["id"].as_str().unwrap();
-    let letter = dead_letter(&app, organisation, channel).await;
+    let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
+    let channel = created["id"].as_str().unwrap();
+    let dead_letter_id = dead_letter(&app, organisation, channel).await;
     let path = format!("/api/v1/channels/{channel}");
 
     app.call(Method::PATCH, &path, &owner, json!({ "enabled": false })).await.expect(200);
-    let replay = format!("/api/v1/dead-letters/{letter}/replay");
-    app.post(&replay, &owner, Value::Null).await.expect(409);
+    let replay_path = format!("/api/v1/dead-letters/{dead_letter_id}/replay");
+    app.post(&replay_path, &owner, Value::Null).await.expect(409);
     app.call(Method::PATCH, &path, &owner, json!({ "enabled": true })).await.expect(200);
-    app.post(&replay, &owner, Value::Null).await.expect(200);
+    app.post(&replay_path, &owner, Value::Null).await.expect(200);
 
     app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);
     let mut tx = app.shared.store.read().await.unwrap();
-    let ended = deliveries::get(&mut tx, organisation, letter).await.unwrap().unwrap();
-    assert_eq!(ended.state.to_string(), "discarded");
+    let delivery = deliveries::get(&mut tx, organisation, dead_letter_id).await.unwrap().unwrap();
+    assert_eq!(delivery.state.to_string(), "discarded");
 }
 
 #[tokio::test]
-async fn a_channel_has_words_of_its_own_that_can_be_seen_before() {
+async fn channel_templates_can_be_previewed_saved_and_reset() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
     let templates =
         json!({ "title": "{{labels.team}}: {{subject.name}} {{verdict}}", "text": "{{lasted}}" });
     let mut draft = json!({ "kind": "custom", "templates": templates,
         "config": { "url": "https://example.com/", "body": { "a": "{{headline}}" } } });
-    let shown =
+    let preview =
         app.post("/api/v1/channels/preview", &owner, draft.clone()).await.expect(200).json();
-    assert_eq!(shown["items"][0]["title"], "payments: checkout-api down");
-    assert_eq!(shown["items"][0]["body"], json!({ "a": "payments: checkout-api down" }));
-    assert_eq!(shown["items"][2]["text"], "1m 30s");
+    assert_eq!(preview["items"][0]["title"], "payments: checkout-api down");
+    assert_eq!(preview["items"][0]["body"], json!({ "a": "payments: checkout-api down" }));
+    assert_eq!(preview["items"][2]["text"], "1m 30s");
 
     draft["name"] = json!("own");
-    let made = app.post("/api/v1/channels", &owner, draft).await.expect(201).json();
-    let path = format!("/api/v1/channels/{}", made["id"].as_str().unwrap());
+    let created = app.post("/api/v1/channels", &owner, draft).await.expect(201).json();
+    let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
     assert_eq!(app.get(&path, &owner).await.json()["templates"], templates);
     let patch = async |body| app.call(Method::PATCH, &path, &owner, body).await;
-    let unknown = json!({ "templates": { "title": "{{monitor}}" } });
-    patch(unknown).await.expect(422).names("templates.title");
-    let usual = patch(json!({ "templates": {} })).await.expect(200).json();
-    assert_eq!(usual["templates"], json!({}));
+    let invalid_template = json!({ "templates": { "title": "{{monitor}}" } });
+    patch(invalid_template).await.expect(422).names("templates.title");
+    let reset = patch(json!({ "templates": {} })).await.expect(200).json();
+    assert_eq!(reset["templates"], json!({}));
 }
 
 #[tokio::test]
-async fn dead_letters_go_again_all_at_once_but_for_disabled_channels() {
+async fn bulk_replay_skips_disabled_channels() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;
     let mut paths = Vec::new();
     for name in ["one", "two"] {
-        let made = app.post("/api/v1/channels", &owner, webhook(name)).await.expect(201).json();
-        let id = made["id"].as_str().unwrap();
+        let created = app.post("/api/v1/channels", &owner, webhook(name)).await.expect(201).json();
+        let id = created["id"].as_str().unwrap();
         paths.push(format!("/api/v1/channels/{id}"));
         dead_letter(&app, organisation, id).await;
         dead_letter(&app, organisation, id).await;
@@ -273,11 +273,11 @@ async fn dead_letters_go_again_all_at_once_but_for_disabled_channels() {
 
     let replay = async |body| app.post("/api/v1/dead-letters/replay", &owner, body).await;
     replay(json!({ "channel": "three" })).await.expect(422).names("channel");
-    let past = replay(json!({ "to": "2020-01-01T00:00:00Z" })).await.expect(200).json();
-    assert_eq!(past["replayed"], 0);
+    let out_of_range = replay(json!({ "to": "2020-01-01T00:00:00Z" })).await.expect(200).json();
+    assert_eq!(out_of_range["replayed"], 0);
     assert_eq!(replay(json!({ "channel": "one" })).await.expect(200).json()["replayed"], 2);
 
     app.call(Method::PATCH, &paths[1], &owner, json!({ "enabled": false })).await.expect(200);
-    let rest = replay(json!({})).await.expect(200).json();
-    assert_eq!(rest, json!({ "replayed": 0, "disabled_channels": ["two"] }));
+    let result = replay(json!({})).await.expect(200).json();
+    assert_eq!(result, json!({ "replayed": 0, "disabled_channels": ["two"] }));
 }

@@ -5,9 +5,9 @@ use hyperverge_test_fixtures::app::App;
 use serde_json::json;
 
 #[tokio::test]
-async fn clone_keeps_secrets_only_for_the_same_host_and_organisation() {
+async fn clone_keeps_secrets_only_for_same_host_and_organisation() {
     let app = App::new().await;
-    let ((_, token), (_, stranger)) = (app.organisation().await, app.organisation().await);
+    let ((_, token), (_, other_token)) = (app.organisation().await, app.organisation().await);
     let shop = json!({ "name": "shop", "target": "https://example.com/", "http": { "auth": { "bearer": "tiger-7" } } });
     let mut copy = app.post("/monitors", &token, shop).await.expect(201).json();
     let path = format!("/monitors?clone_of={}", copy["id"].as_str().unwrap());
@@ -15,22 +15,22 @@ async fn clone_keeps_secrets_only_for_the_same_host_and_organisation() {
     copy["target"] = json!("https://example.org/cart");
     app.post(&path, &token, copy.clone()).await.expect(422).names("http.auth.bearer");
     copy["target"] = json!("https://example.com/cart");
-    app.post(&path, &stranger, copy.clone()).await.expect(422).names("clone_of");
+    app.post(&path, &other_token, copy.clone()).await.expect(422).names("clone_of");
     app.post("/monitors", &token, copy.clone()).await.expect(422).names("http.auth.bearer");
     assert!(!app.post(&path, &token, copy).await.expect(201).text.contains("tiger-7"));
 }
 
 #[tokio::test]
-async fn title_is_one_searchable_line_that_agents_do_not_get() {
+async fn title_is_validated_searchable_and_not_sent_to_agents() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
-    let titled =
+    let monitor_with_title =
         |title: &str| json!({ "name": "a", "title": title, "target": "https://a.example" });
     for title in ["two\nlines", &"x".repeat(121)] {
-        app.post("/monitors", &token, titled(title)).await.expect(422).names("title");
+        app.post("/monitors", &token, monitor_with_title(title)).await.expect(422).names("title");
     }
-    let made = app.post("/monitors", &token, titled(" Shop (EU) ")).await.expect(201);
-    assert!(!to_agent_json(made.text.clone()).contains("title"));
+    let created = app.post("/monitors", &token, monitor_with_title(" Shop (EU) ")).await.expect(201);
+    assert!(!to_agent_json(created.text.clone()).contains("title"));
     for path in ["/monitors?text=SHOP", "/api/v1/board"] {
         assert_eq!(
             app.get(path, &token).await.expect(200).json()["items"][0]["title"],

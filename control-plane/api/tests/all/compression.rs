@@ -17,35 +17,35 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
     encoder.finish().unwrap()
 }
 
-async fn post(app: &App, token: &str, coding: &str, body: Vec<u8>) -> Answer {
+async fn post_encoded(app: &App, token: &str, encoding: &str, body: Vec<u8>) -> Answer {
     let request = Request::post("/monitors")
         .header("authorization", format!("Bearer {token}"))
         .header("content-type", "application/json")
         .header("idempotency-key", "one")
-        .header("content-encoding", coding);
+        .header("content-encoding", encoding);
     app.send(request.body(Body::from(body)).unwrap()).await
 }
 
 #[tokio::test]
-async fn a_body_may_be_gzip_and_the_limit_holds_for_what_it_becomes() {
+async fn gzip_request_limit_applies_to_decompressed_size() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     let body = json!({ "name": "a", "target": "https://example.com/" }).to_string().into_bytes();
-    post(&app, &token, "gzip", gzip(&body)).await.expect(201);
-    let plain = post(&app, &token, "identity", body.clone()).await.expect(201);
+    post_encoded(&app, &token, "gzip", gzip(&body)).await.expect(201);
+    let plain = post_encoded(&app, &token, "identity", body.clone()).await.expect(201);
     assert_eq!(plain.headers["idempotent-replayed"], "true", "the same request");
-    post(&app, &token, "gzip", body.clone()).await.expect(400);
-    post(&app, &token, "gzip", gzip(&body)[..20].to_vec()).await.expect(400);
+    post_encoded(&app, &token, "gzip", body.clone()).await.expect(400);
+    post_encoded(&app, &token, "gzip", gzip(&body)[..20].to_vec()).await.expect(400);
 
-    let grows = gzip(&vec![b' '; 100 * 1024 * 1024]);
-    assert!(grows.len() < 1024 * 1024);
-    post(&app, &token, "gzip", grows).await.expect(413);
-    let refused = post(&app, &token, "br", body).await.expect(415).json();
-    assert!(refused["detail"].as_str().unwrap().contains("gzip"), "{refused}");
+    let gzip_bomb = gzip(&vec![b' '; 100 * 1024 * 1024]);
+    assert!(gzip_bomb.len() < 1024 * 1024);
+    post_encoded(&app, &token, "gzip", gzip_bomb).await.expect(413);
+    let error = post_encoded(&app, &token, "br", body).await.expect(415).json();
+    assert!(error["detail"].as_str().unwrap().contains("gzip"), "{error}");
 }
 
 /// Sends a request that accepts gzip, and returns the response headers and raw body.
-async fn compressed(app: &App, method: Method, path: &str, token: &str) -> (HeaderMap, Vec<u8>) {
+async fn request_with_gzip(app: &App, method: Method, path: &str, token: &str) -> (HeaderMap, Vec<u8>) {
     let request = Request::builder()
         .method(method)
         .uri(path)
@@ -57,10 +57,10 @@ async fn compressed(app: &App, method: Method, path: &str, token: &str) -> (Head
 }
 
 #[tokio::test]
-async fn long_answers_are_compressed_for_clients_that_accept_it() {
+async fn large_responses_are_compressed_when_client_accepts_gzip() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
-    let empty = compressed(&app, Method::GET, "/monitors", &token).await;
+    let empty = request_with_gzip(&app, Method::GET, "/monitors", &token).await;
     assert!(!empty.0.contains_key("content-encoding"), "a short answer stays plain");
 
     for name in ["a", "b", "c"] {
@@ -70,7 +70,7 @@ async fn long_answers_are_compressed_for_clients_that_accept_it() {
     let plain = app.get("/monitors", &token).await.expect(200);
     assert!(!plain.headers.contains_key("content-encoding"));
 
-    let (headers, bytes) = compressed(&app, Method::GET, "/monitors", &token).await;
+    let (headers, bytes) = request_with_gzip(&app, Method::GET, "/monitors", &token).await;
     assert_eq!(headers["content-encoding"], "gzip");
     assert!(!headers.contains_key("content-length") && bytes.len() < plain.text.len() / 2);
     let mut text = String::new();
@@ -79,12 +79,12 @@ async fn long_answers_are_compressed_for_clients_that_accept_it() {
     for headers in [&headers, &plain.headers, &empty.0] {
         assert_eq!(headers["vary"], "accept-encoding");
     }
-    let weak = format!("W/{}", plain.headers["etag"].to_str().unwrap());
-    assert_eq!(headers["etag"], weak.as_str());
+    let weak_etag = format!("W/{}", plain.headers["etag"].to_str().unwrap());
+    assert_eq!(headers["etag"], weak_etag.as_str());
 
-    let (head, nothing) = compressed(&app, Method::HEAD, "/monitors", &token).await;
-    assert!(nothing.is_empty());
+    let (head_headers, head_body) = request_with_gzip(&app, Method::HEAD, "/monitors", &token).await;
+    assert!(head_body.is_empty());
     for name in ["content-encoding", "content-type", "etag", "vary", "cache-control"] {
-        assert_eq!(head[name], headers[name], "{name}");
+        assert_eq!(head_headers[name], headers[name], "{name}");
     }
 }

@@ -10,7 +10,7 @@ use hyperverge_test_fixtures::seed::dead_letter;
 use serde_json::{Value, json};
 
 /// Polls the dashboard until it reports a change after `since`.
-async fn next(app: &App, token: &str, since: &Value) -> Value {
+async fn wait_for_board_update(app: &App, token: &str, since: &Value) -> Value {
     loop {
         let board =
             app.get(&format!("/api/v1/board?since={since}"), token).await.expect(200).json();
@@ -22,7 +22,7 @@ async fn next(app: &App, token: &str, since: &Value) -> Value {
 }
 
 #[tokio::test]
-async fn the_board_has_every_monitor_and_later_only_what_changed() {
+async fn dashboard_returns_full_snapshot_then_incremental_updates() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     let mut ids = Vec::new();
@@ -32,16 +32,16 @@ async fn the_board_has_every_monitor_and_later_only_what_changed() {
     }
     let board = app.get("/api/v1/board", &token).await.expect(200).json();
     let names: Vec<&Value> =
-        board["items"].as_array().unwrap().iter().map(|i| &i["name"]).collect();
+        board["items"].as_array().unwrap().iter().map(|item| &item["name"]).collect();
     assert_eq!(
         (names, &board["counts"]["unknown"]),
         (vec![&json!("checkout"), &json!("search")], &json!(2))
     );
 
     let path = format!("/monitors/{}", ids[0].as_str().unwrap());
-    let off = json!({ "name": "checkout", "target": "https://example.com/", "enabled": false });
-    app.call(http::Method::PUT, &path, &token, off).await.expect(200);
-    let board = next(&app, &token, &board["next"]).await;
+    let disabled = json!({ "name": "checkout", "target": "https://example.com/", "enabled": false });
+    app.call(http::Method::PUT, &path, &token, disabled).await.expect(200);
+    let board = wait_for_board_update(&app, &token, &board["next"]).await;
     assert_eq!((&board["items"][0]["id"], &board["items"][1]), (&ids[0], &Value::Null));
     assert_eq!(
         board["counts"],
@@ -49,59 +49,59 @@ async fn the_board_has_every_monitor_and_later_only_what_changed() {
     );
 
     app.call(http::Method::DELETE, &path, &token, Value::Null).await.expect(204);
-    let board = next(&app, &token, &board["next"]).await;
+    let board = wait_for_board_update(&app, &token, &board["next"]).await;
     assert_eq!((&board["gone"], &board["items"]), (&json!([ids[0]]), &json!([])));
-    let (_, other) = app.organisation().await;
-    assert_eq!(app.get("/api/v1/board", &other).await.expect(200).json()["items"], json!([]));
+    let (_, other_token) = app.organisation().await;
+    assert_eq!(app.get("/api/v1/board", &other_token).await.expect(200).json()["items"], json!([]));
 }
 
 #[tokio::test]
-async fn console_starts_again_after_a_long_absence() {
+async fn dashboard_rejects_expired_cursor_but_accepts_replica_cursor() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     app.get("/api/v1/board?since=1", &token).await.expect(410);
     // Behind a load balancer, the cursor may come from a replica with a slightly newer snapshot.
-    let other = App::beside(&app);
-    let newer = other.get("/api/v1/board", &token).await.expect(200).json()["next"].clone();
-    app.get(&format!("/api/v1/board?since={newer}"), &token).await.expect(200);
+    let replica = App::beside(&app);
+    let newer_cursor = replica.get("/api/v1/board", &token).await.expect(200).json()["next"].clone();
+    app.get(&format!("/api/v1/board?since={newer_cursor}"), &token).await.expect(200);
 }
 
 #[tokio::test]
-async fn deliveries_are_listed_by_channel_and_state() {
+async fn deliveries_are_filtered_by_channel_and_state() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let mut channels = Vec::new();
     for name in ["on-call", "chat"] {
-        let made = app.post("/api/v1/channels", &token, webhook(name)).await.expect(201).json();
-        channels.push(made["id"].as_str().unwrap().to_owned());
+        let created = app.post("/api/v1/channels", &token, webhook(name)).await.expect(201).json();
+        channels.push(created["id"].as_str().unwrap().to_owned());
     }
-    let dead = dead_letter(&app, organisation, &channels[0]).await;
+    let dead_letter_id = dead_letter(&app, organisation, &channels[0]).await;
 
-    let found = app.get("/api/v1/deliveries", &token).await.expect(200).json();
-    assert_eq!(found["items"][0]["id"], json!(dead));
-    assert_eq!(found["items"][0]["state"], "dead");
+    let page = app.get("/api/v1/deliveries", &token).await.expect(200).json();
+    assert_eq!(page["items"][0]["id"], json!(dead_letter_id));
+    assert_eq!(page["items"][0]["state"], "dead");
     for (query, count) in [
         (format!("channel={}&state=dead", channels[0]), 1),
         (format!("channel={}", channels[1]), 0),
         ("state=delivered".to_owned(), 0),
         ("since=2100-01-01T00:00:00Z".to_owned(), 0),
     ] {
-        let found =
+        let page =
             app.get(&format!("/api/v1/deliveries?{query}"), &token).await.expect(200).json();
-        assert_eq!(found["items"].as_array().unwrap().len(), count, "{query}");
+        assert_eq!(page["items"].as_array().unwrap().len(), count, "{query}");
     }
     app.get("/api/v1/deliveries?state=gone", &token).await.expect(422).names("state");
 }
 
 /// Posts an empty JSON object, using the cookie set by `response`.
-async fn with_cookie(app: &App, path: &str, from: &Answer) -> Answer {
-    let cookie = from.headers[SET_COOKIE].to_str().unwrap().split(';').next().unwrap();
+async fn post_with_cookie(app: &App, path: &str, response: &Answer) -> Answer {
+    let cookie = response.headers[SET_COOKIE].to_str().unwrap().split(';').next().unwrap();
     let request = Request::post(path).header(CONTENT_TYPE, "application/json");
     app.send(request.header(COOKIE, cookie).body(Body::from("{}")).unwrap()).await
 }
 
 #[tokio::test]
-async fn a_browser_keeps_its_session_in_a_cookie_that_scripts_cannot_read() {
+async fn browser_session_uses_http_only_cookie() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let email = app.get("/api/v1/me", &token).await.expect(200).json()["email"].clone();
@@ -112,16 +112,16 @@ async fn a_browser_keeps_its_session_in_a_cookie_that_scripts_cannot_read() {
     assert_eq!(signed_in.json()["refresh_token"], "");
 
     // Tabs that are opened at the same time send the same cookie, so both refreshes must succeed.
-    let first = with_cookie(&app, "/auth/refresh", &signed_in).await.expect(200);
-    let second = with_cookie(&app, "/auth/refresh", &signed_in).await.expect(200);
+    let first = post_with_cookie(&app, "/auth/refresh", &signed_in).await.expect(200);
+    let second = post_with_cookie(&app, "/auth/refresh", &signed_in).await.expect(200);
     let token = second.json()["access_token"].as_str().unwrap().to_owned();
     let me = app.get("/api/v1/me", &token).await.expect(200).json();
     assert_eq!((&me["email"], &me["role"]), (&email, &json!("owner")));
     assert_eq!(me["organisation"], json!({ "id": organisation, "name": "test" }));
 
-    let left = app.post("/auth/logout", &token, json!({})).await.expect(204);
-    assert!(left.headers[SET_COOKIE].to_str().unwrap().contains("Max-Age=0"));
-    with_cookie(&app, "/auth/refresh", &first).await.expect(401);
+    let logout_response = app.post("/auth/logout", &token, json!({})).await.expect(204);
+    assert!(logout_response.headers[SET_COOKIE].to_str().unwrap().contains("Max-Age=0"));
+    post_with_cookie(&app, "/auth/refresh", &first).await.expect(401);
     app.post("/auth/refresh", "", json!({})).await.expect(401);
     let viewer = app.member(organisation, Role::Viewer).await;
     assert_eq!(app.get("/api/v1/me", &viewer).await.expect(200).json()["role"], "viewer");

@@ -5,16 +5,16 @@ use http::{Method, Request};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_test_fixtures::app::{Answer, App};
 
-const PAGE: &str = "https://app.example.com";
+const APP_ORIGIN: &str = "https://app.example.com";
 
-fn allow(app: &App, origins: &[&str]) {
+fn set_allowed_origins(app: &App, origins: &[&str]) {
     let mut settings = Settings::clone(&app.shared.settings());
     settings.server.cors_origins = origins.iter().map(|&origin| origin.to_owned()).collect();
     app.shared.set_settings(settings);
 }
 
 /// Sends a cross-site browser request from `origin`.
-async fn ask(app: &App, method: Method, origin: &str) -> Answer {
+async fn request_from_origin(app: &App, method: Method, origin: &str) -> Answer {
     let request = Request::builder()
         .method(method)
         .uri("/auth/login")
@@ -27,38 +27,38 @@ async fn ask(app: &App, method: Method, origin: &str) -> Answer {
 }
 
 #[tokio::test]
-async fn pages_of_the_listed_origins_may_call_the_api_and_no_others() {
+async fn cors_allows_only_configured_origins() {
     let app = App::new().await;
-    ask(&app, Method::OPTIONS, PAGE).await.expect(405);
-    ask(&app, Method::POST, PAGE).await.expect(403);
+    request_from_origin(&app, Method::OPTIONS, APP_ORIGIN).await.expect(405);
+    request_from_origin(&app, Method::POST, APP_ORIGIN).await.expect(403);
 
-    allow(&app, &["HTTPS://App.Example.com:443/", "http://localhost:5173"]);
-    let preflight = ask(&app, Method::OPTIONS, PAGE).await.expect(200);
-    assert_eq!(preflight.headers["access-control-allow-origin"], PAGE);
+    set_allowed_origins(&app, &["HTTPS://App.Example.com:443/", "http://localhost:5173"]);
+    let preflight = request_from_origin(&app, Method::OPTIONS, APP_ORIGIN).await.expect(200);
+    assert_eq!(preflight.headers["access-control-allow-origin"], APP_ORIGIN);
     assert!(!preflight.headers.contains_key("access-control-allow-credentials"));
     let allowed = preflight.headers["access-control-allow-headers"].to_str().unwrap();
     for name in ["authorization", "content-type", "if-match", "idempotency-key", "x-request-id"] {
-        assert!(allowed.split(',').any(|one| one == name), "{name} in {allowed}");
+        assert!(allowed.split(',').any(|header| header == name), "{name} in {allowed}");
     }
 
-    let answer = ask(&app, Method::POST, PAGE).await.expect(422);
-    assert_eq!(answer.headers["access-control-allow-origin"], PAGE);
-    assert_eq!(answer.headers["cross-origin-resource-policy"], "cross-origin");
-    assert!(answer.headers["vary"].to_str().unwrap().contains("origin"));
-    let exposed = answer.headers["access-control-expose-headers"].to_str().unwrap();
-    let readable =
+    let response = request_from_origin(&app, Method::POST, APP_ORIGIN).await.expect(422);
+    assert_eq!(response.headers["access-control-allow-origin"], APP_ORIGIN);
+    assert_eq!(response.headers["cross-origin-resource-policy"], "cross-origin");
+    assert!(response.headers["vary"].to_str().unwrap().contains("origin"));
+    let exposed = response.headers["access-control-expose-headers"].to_str().unwrap();
+    let expected_headers =
         ["etag", "location", "link", "retry-after", "x-request-id", "idempotent-replayed"];
-    for name in readable {
-        assert!(exposed.split(',').any(|one| one == name), "{name} in {exposed}");
+    for name in expected_headers {
+        assert!(exposed.split(',').any(|header| header == name), "{name} in {exposed}");
     }
 
-    let other = "https://other.example.com";
-    let refused = ask(&app, Method::OPTIONS, other).await;
-    assert!(!refused.headers.contains_key("access-control-allow-origin"));
-    let refused = ask(&app, Method::POST, other).await.expect(403);
-    assert_eq!(refused.headers["cross-origin-resource-policy"], "same-origin");
+    let other_origin = "https://other.example.com";
+    let rejected = request_from_origin(&app, Method::OPTIONS, other_origin).await;
+    assert!(!rejected.headers.contains_key("access-control-allow-origin"));
+    let rejected = request_from_origin(&app, Method::POST, other_origin).await.expect(403);
+    assert_eq!(rejected.headers["cross-origin-resource-policy"], "same-origin");
 
-    allow(&app, &["*"]);
-    let answer = ask(&app, Method::POST, other).await.expect(422);
-    assert_eq!(answer.headers["access-control-allow-origin"], "*");
+    set_allowed_origins(&app, &["*"]);
+    let response = request_from_origin(&app, Method::POST, other_origin).await.expect(422);
+    assert_eq!(response.headers["access-control-allow-origin"], "*");
 }

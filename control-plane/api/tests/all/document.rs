@@ -5,33 +5,33 @@ use hyperverge_test_fixtures::app::App;
 
 /// If this fails, regenerate the file with `hyperverge-control-plane openapi > docs/openapi.json`.
 #[test]
-fn the_committed_document_is_the_generated_one() {
+fn committed_openapi_document_is_up_to_date() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
     let committed = std::fs::read_to_string(path).unwrap();
     let generated = api::openapi_text().unwrap();
-    let differs = committed.lines().zip(generated.lines()).find(|(old, new)| old != new);
+    let first_difference = committed.lines().zip(generated.lines()).find(|(old, new)| old != new);
     assert!(
         committed == generated,
-        "docs/openapi.json is not what the code says (first: {differs:?}); \
+        "docs/openapi.json is not what the code says (first: {first_difference:?}); \
          make it anew: hyperverge-control-plane openapi > docs/openapi.json"
     );
 }
 
 #[tokio::test]
-async fn the_document_is_served_and_says_3_1() {
+async fn serves_openapi_3_1_document() {
     let app = App::new().await;
     let document = app.get("/api/v1/openapi.json", "").await.expect(200).json();
     assert_eq!(document["openapi"], "3.1.0");
     let monitors = &document["paths"]["/api/v1/monitors"];
     assert!(monitors["post"]["requestBody"].is_object());
-    let problem = "application/problem+json";
-    let refused = monitors["get"]["responses"]["401"]["$ref"].as_str().expect("a shared answer");
-    let refused = document.pointer(refused.trim_start_matches('#')).expect("a component");
-    assert!(refused["content"][problem].is_object());
+    let problem_content_type = "application/problem+json";
+    let error_ref = monitors["get"]["responses"]["401"]["$ref"].as_str().expect("a shared answer");
+    let error_response = document.pointer(error_ref.trim_start_matches('#')).expect("a component");
+    assert!(error_response["content"][problem_content_type].is_object());
 }
 
 #[test]
-fn the_document_holds_together() {
+fn references_resolve_and_operation_ids_are_unique() {
     let document: serde_json::Value = serde_json::from_str(&api::openapi_text().unwrap()).unwrap();
     let text = document.to_string();
     for reference in text.split("\"$ref\":\"#").skip(1) {
@@ -46,8 +46,8 @@ fn the_document_holds_together() {
         .flat_map(|item| item.as_object().unwrap().values())
         .map(|operation| operation["operationId"].as_str().unwrap())
         .collect();
-    let all = ids.len();
+    let total = ids.len();
     ids.sort_unstable();
     ids.dedup();
-    assert_eq!(ids.len(), all);
+    assert_eq!(ids.len(), total);
 }

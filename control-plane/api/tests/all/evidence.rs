@@ -12,15 +12,15 @@ use prost::Message;
 use serde_json::{Value, json};
 
 /// Time of the first check, two minutes before the start of the incident created by [`opened`].
-const FIRST_US: TimestampMicros = TimestampMicros::from_micros(1_769_860_680_000_000);
+const FIRST_CHECK: TimestampMicros = TimestampMicros::from_micros(1_769_860_680_000_000);
 
 /// Builds a check result from a symbol: `.` for success, `s` for slow or `x` for failure.
-fn result(monitor_id: MonitorId, slot: i64, letter: char) -> NewResult {
-    let due_us = FIRST_US + slot * Micros::from_secs(60);
+fn check_result(monitor_id: MonitorId, slot: i64, symbol: char) -> NewResult {
+    let due = FIRST_CHECK + slot * Micros::from_secs(60);
     let header = wire::AnswerHeader { name: "retry-after".into(), value: "<b>120".into() };
     let tls =
         wire::TlsDetails { subject: "shop".into(), issuer: "R3".into(), ..Default::default() };
-    let (outcome, reason, status, headers) = match letter {
+    let (outcome, reason, status, headers) = match symbol {
         'x' => (3, Some("status"), 503, vec![header]),
         's' => (2, Some("latency"), 200, Vec::new()),
         _ => (1, None, 200, Vec::new()),
@@ -31,9 +31,9 @@ fn result(monitor_id: MonitorId, slot: i64, letter: char) -> NewResult {
         monitor_id,
         revision: 1,
         slot,
-        due: due_us,
-        started: due_us,
-        ended: due_us + Micros::from_micros(50_000),
+        due,
+        started: due,
+        ended: due + Micros::from_micros(50_000),
         outcome,
         reason: reason.map(str::to_owned),
         status: Some(status),
@@ -45,10 +45,10 @@ fn result(monitor_id: MonitorId, slot: i64, letter: char) -> NewResult {
 
 /// Opens an incident and stores one check per minute for each `(region, pattern)` pair. Returns the
 /// access token, incident ID and monitor ID.
-async fn checked(app: &App, checks: &[(&str, &str)]) -> (String, String, String) {
+async fn setup_incident_with_checks(app: &App, checks: &[(&str, &str)]) -> (String, String, String) {
     let (organisation, token) = app.organisation().await;
     let (incident, monitor) = opened(app, organisation, "shop").await;
-    for (region, letters) in checks {
+    for (region, pattern) in checks {
         let agent_id = enrolled(app, organisation, region).await;
         let mut tx = app.shared.store.begin().await.unwrap();
         let origin = Origin {
@@ -56,25 +56,25 @@ async fn checked(app: &App, checks: &[(&str, &str)]) -> (String, String, String)
             region_id: regions::find_by_name(&mut tx, organisation, region).await.unwrap().unwrap().id,
             agent_id,
             undated: false,
-            received_at: FIRST_US.to_millis(),
+            received_at: FIRST_CHECK.to_millis(),
             complete_through: None,
         };
-        let row = |(slot, letter)| result(monitor.parse().unwrap(), slot, letter);
-        let rows: Vec<NewResult> = (0..).zip(letters.chars()).map(row).collect();
+        let to_result = |(slot, symbol)| check_result(monitor.parse().unwrap(), slot, symbol);
+        let rows: Vec<NewResult> = (0..).zip(pattern.chars()).map(to_result).collect();
         results::insert(&mut tx, &origin, &rows).await.unwrap();
         tx.commit().await.unwrap();
     }
     (token, incident, monitor)
 }
 
-fn place(check: &Value) -> String {
+fn region_and_slot(check: &Value) -> String {
     format!("{} {}", check["region"].as_str().unwrap(), check["slot"])
 }
 
 #[tokio::test]
 async fn results_are_filtered_by_outcome_and_time() {
     let app = App::new().await;
-    let (token, _, monitor) = checked(&app, &[("eu-west", "x.sx."), ("us-east", ".x...")]).await;
+    let (token, _, monitor) = setup_incident_with_checks(&app, &[("eu-west", "x.sx."), ("us-east", ".x...")]).await;
     let get = async |query: &str| {
         app.get(&format!("/api/v1/monitors/{monitor}/results?{query}"), &token).await
     };
@@ -86,8 +86,8 @@ async fn results_are_filtered_by_outcome_and_time() {
         ("outcome=policy", &[]),
     ] {
         let page = get(query).await.expect(200).json();
-        let found: Vec<String> = page["items"].as_array().unwrap().iter().map(place).collect();
-        assert_eq!(found, expected, "{query}");
+        let actual: Vec<String> = page["items"].as_array().unwrap().iter().map(region_and_slot).collect();
+        assert_eq!(actual, expected, "{query}");
         assert!(page["next_cursor"].is_null(), "{query}");
     }
 
@@ -101,14 +101,14 @@ async fn results_are_filtered_by_outcome_and_time() {
 }
 
 #[tokio::test]
-async fn evidence_is_the_first_failure_beside_a_region_that_stays_healthy() {
+async fn evidence_compares_first_failure_with_healthy_region() {
     let app = App::new().await;
     let checks = [("ap-south", "...xx"), ("eu-west", ".sxxx"), ("us-east", ".....")];
-    let (token, incident, _) = checked(&app, &checks).await;
+    let (token, incident, _) = setup_incident_with_checks(&app, &checks).await;
     let path = format!("/api/v1/incidents/{incident}");
-    let seen = app.get(&format!("{path}/evidence"), &token).await.expect(200).json();
-    assert_eq!([place(&seen["failed"]), place(&seen["healthy"])], ["eu-west 2", "us-east 2"]);
-    let headers = &seen["failed"]["details"]["http"]["headers"];
+    let evidence = app.get(&format!("{path}/evidence"), &token).await.expect(200).json();
+    assert_eq!([region_and_slot(&evidence["failed"]), region_and_slot(&evidence["healthy"])], ["eu-west 2", "us-east 2"]);
+    let headers = &evidence["failed"]["details"]["http"]["headers"];
     assert_eq!(*headers, json!([{ "name": "retry-after", "value": "<b>120" }]));
 
     let text = app.get(&format!("{path}/post-mortem"), &token).await.expect(200).text.clone();
@@ -124,12 +124,12 @@ async fn evidence_is_the_first_failure_beside_a_region_that_stays_healthy() {
 }
 
 #[tokio::test]
-async fn evidence_without_a_healthy_region_is_from_before_the_failure() {
+async fn evidence_uses_earlier_check_when_all_regions_fail() {
     let app = App::new().await;
-    let (token, incident, _) = checked(&app, &[("eu-west", ".sxx."), ("us-east", ".sxx.")]).await;
+    let (token, incident, _) = setup_incident_with_checks(&app, &[("eu-west", ".sxx."), ("us-east", ".sxx.")]).await;
     let path = format!("/api/v1/incidents/{incident}");
-    let seen = app.get(&format!("{path}/evidence"), &token).await.expect(200).json();
-    assert_eq!((&seen["failed"]["slot"], &seen["healthy"]["slot"]), (&json!(2), &json!(0)));
+    let evidence = app.get(&format!("{path}/evidence"), &token).await.expect(200).json();
+    assert_eq!((&evidence["failed"]["slot"], &evidence["healthy"]["slot"]), (&json!(2), &json!(0)));
     let text = app.get(&format!("{path}/post-mortem"), &token).await.expect(200).text.clone();
     assert!(text.contains("| What | Failed | Before the failure |"), "{text}");
 }
@@ -137,7 +137,7 @@ async fn evidence_without_a_healthy_region_is_from_before_the_failure() {
 #[tokio::test]
 async fn incident_without_stored_failures_has_no_evidence() {
     let app = App::new().await;
-    let (token, incident, _) = checked(&app, &[("eu-west", "x....")]).await;
-    let seen = app.get(&format!("/api/v1/incidents/{incident}/evidence"), &token).await;
-    assert_eq!(seen.expect(200).json(), json!({ "failed": null, "healthy": null }));
+    let (token, incident, _) = setup_incident_with_checks(&app, &[("eu-west", "x....")]).await;
+    let response = app.get(&format!("/api/v1/incidents/{incident}/evidence"), &token).await;
+    assert_eq!(response.expect(200).json(), json!({ "failed": null, "healthy": null }));
 }

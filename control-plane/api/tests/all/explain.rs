@@ -12,94 +12,94 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
 /// A monitor named `shop` that runs in three regions, and an API client for querying it.
-struct Shop {
-    scene: Scene,
+struct ExplainFixture {
+    scenario: Scene,
     monitor: MonitorId,
     app: App,
     token: String,
 }
 
-impl Shop {
+impl ExplainFixture {
     async fn new(store: Store) -> Self {
-        let scene = Scene::new(store, 3).await;
-        let monitor = scene.monitor("shop", "shop.example", json!({})).await;
-        let app = App::over(scene.fixture.shared.store.clone());
-        let token = app.member(scene.organisation(), Role::Editor).await;
-        Self { scene, monitor, app, token }
+        let scenario = Scene::new(store, 3).await;
+        let monitor = scenario.monitor("shop", "shop.example", json!({})).await;
+        let app = App::over(scenario.fixture.shared.store.clone());
+        let token = app.member(scenario.organisation(), Role::Editor).await;
+        Self { scenario, monitor, app, token }
     }
 
     async fn degrade(&self) {
-        let mut tx = self.scene.begin().await;
-        self.scene.degrade(&mut tx, &[self.monitor]).await;
+        let mut tx = self.scenario.begin().await;
+        self.scenario.degrade(&mut tx, &[self.monitor]).await;
         tx.commit().await.unwrap();
     }
 
     /// Sends all pending notifications that are not suppressed.
-    async fn notify(&mut self) {
-        self.scene.everything_is_due().await;
-        self.scene.round().await;
+    async fn flush_notifications(&mut self) {
+        self.scenario.everything_is_due().await;
+        self.scenario.round().await;
     }
 
     /// Returns the summary from `GET /monitors/{id}/explain`.
     async fn explain_monitor(&self) -> String {
-        self.summary(&format!("monitors/{}", self.monitor)).await
+        self.get_summary(&format!("monitors/{}", self.monitor)).await
     }
 
     /// Returns the summary from `GET /incidents/{id}/explain`.
     async fn explain_incident(&self) -> String {
-        let incident = self.scene.incident("shop").await;
-        self.summary(&format!("incidents/{}", incident.id)).await
+        let incident = self.scenario.incident("shop").await;
+        self.get_summary(&format!("incidents/{}", incident.id)).await
     }
 
-    async fn summary(&self, subject: &str) -> String {
+    async fn get_summary(&self, subject: &str) -> String {
         let path = format!("/api/v1/{subject}/explain");
-        let explained = self.app.get(&path, &self.token).await.expect(200).json();
-        explained["summary"].as_str().unwrap().to_owned()
+        let explanation = self.app.get(&path, &self.token).await.expect(200).json();
+        explanation["summary"].as_str().unwrap().to_owned()
     }
 }
 
 #[tokio::test]
-async fn the_silence_that_suppresses_a_low_priority_notification_is_named() {
+async fn explanation_includes_silence_that_suppressed_notification() {
     on_both(async |store| {
-        let mut shop = Shop::new(store).await;
-        let now = shop.app.shared.store.now().await.unwrap();
+        let mut fixture = ExplainFixture::new(store).await;
+        let now = fixture.app.shared.store.now().await.unwrap();
         let silence = json!({ "comment": "deploy", "ends_at": ApiTimestamp::from(now + TimeDelta::from_hours(1)),
             "matchers": { "monitors": ["shop"] } });
-        shop.app.post("/api/v1/silences", &shop.token, silence).await.expect(201);
-        shop.degrade().await;
-        shop.notify().await;
+        fixture.app.post("/api/v1/silences", &fixture.token, silence).await.expect(201);
+        fixture.degrade().await;
+        fixture.flush_notifications().await;
 
-        let said = shop.explain_monitor().await;
-        let degraded = "No notification yet: shop was degraded in 3 of 3 regions";
-        assert!(said.starts_with(degraded), "{said}");
-        assert!(said.contains("waited: suppressed by the silence deploy"), "{said}");
-        let said = shop.explain_incident().await;
-        assert!(said.contains("nobody was notified (suppressed by the silence deploy)"), "{said}");
+        let summary = fixture.explain_monitor().await;
+        let expected_prefix = "No notification yet: shop was degraded in 3 of 3 regions";
+        assert!(summary.starts_with(expected_prefix), "{summary}");
+        assert!(summary.contains("waited: suppressed by the silence deploy"), "{summary}");
+        let summary = fixture.explain_incident().await;
+        assert!(summary.contains("nobody was notified (suppressed by the silence deploy)"), "{summary}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_notification_that_was_dropped_does_not_hide_the_one_that_was_sent() {
+async fn explanation_prefers_sent_notification_over_dropped_one() {
     on_both(async |store| {
-        let mut shop = Shop::new(store).await;
-        shop.degrade().await;
-        shop.notify().await;
+        let mut fixture = ExplainFixture::new(store).await;
+        fixture.degrade().await;
+        fixture.flush_notifications().await;
 
         // The monitor goes down, but too briefly to trigger an outage notification.
-        shop.scene.see(&[shop.monitor], &[0, 1]).await;
-        shop.degrade().await;
-        shop.notify().await;
+        fixture.scenario.see(&[fixture.monitor], &[0, 1]).await;
+        fixture.degrade().await;
+        fixture.flush_notifications().await;
 
-        let said = shop.explain_incident().await;
-        assert!(said.contains("hook is being notified"), "{said}");
-        let said = shop.explain_monitor().await;
-        assert!(said.ends_with("hook had not accepted it yet."), "{said}");
+        let summary = fixture.explain_incident().await;
+        assert!(summary.contains("hook is being notified"), "{summary}");
+        let summary = fixture.explain_monitor().await;
+        assert!(summary.ends_with("hook had not accepted it yet."), "{summary}");
 
-        shop.scene.deliver().await;
-        let said = shop.explain_monitor().await;
-        assert!(said.starts_with("People had been notified at "), "{said}");
-        assert!(said.contains("shop was degraded in 3 of 3 regions"), "{said}");
+        fixture.scenario.deliver().await;
+        let summary = fixture.explain_monitor().await;
+        assert!(summary.starts_with("People had been notified at "), "{summary}");
+        assert!(summary.contains("shop was degraded in 3 of 3 regions"), "{summary}");
     })
     .await;
 }

@@ -7,8 +7,8 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
 /// Fetches every page of a monitor list and returns the names, separated by spaces.
-async fn names(app: &App, token: &str, list: &str, filter: &str) -> String {
-    let (mut path, mut names) = (format!("{list}?limit=1&{filter}"), Vec::new());
+async fn list_monitor_names(app: &App, token: &str, endpoint: &str, filter: &str) -> String {
+    let (mut path, mut names) = (format!("{endpoint}?limit=1&{filter}"), Vec::new());
     loop {
         let page = app.get(&path, token).await.expect(200);
         for item in page.json()["items"].as_array().unwrap() {
@@ -21,19 +21,19 @@ async fn names(app: &App, token: &str, list: &str, filter: &str) -> String {
 }
 
 #[tokio::test]
-async fn monitors_are_found_by_what_they_are_and_how_they_stand() {
+async fn monitors_are_filtered_by_attributes_and_state() {
     on_both(async |store| {
         let app = App::over(store);
         let (organisation, token) = app.organisation().await;
         enrolled(&app, organisation, "eu-west").await;
         app.post("/api/v1/regions", &token, json!({ "name": "us-east" })).await.expect(201);
         let labels = |team: &str| json!({ "team": team, "tier": "1" });
-        let basic = json!({ "auth": { "basic": { "username": "u", "password": "hunter2" } } });
+        let basic_auth = json!({ "auth": { "basic": { "username": "u", "password": "hunter2" } } });
         for spec in [
             json!({ "name": "api", "target": "https://Pay.example.com/a_b", "labels": labels("Payments") }),
             json!({ "name": "db", "target": "db.example.com:5432", "kind": "tcp", "regions": ["us-east"] }),
             json!({ "name": "off", "target": "https://example.com/axb", "enabled": false }),
-            json!({ "name": "shop", "target": "https://example.com/50%25", "http": basic, "labels": labels("shop") }),
+            json!({ "name": "shop", "target": "https://example.com/50%25", "http": basic_auth, "labels": labels("shop") }),
         ] {
             app.post("/monitors", &token, spec).await.expect(201);
         }
@@ -44,8 +44,8 @@ async fn monitors_are_found_by_what_they_are_and_how_they_stand() {
         tx.execute(sql, params![organisation]).await.unwrap();
         tx.commit().await.unwrap();
 
-        for list in ["/monitors", "/api/v1/overview"] {
-            for (filter, found) in [
+        for endpoint in ["/monitors", "/api/v1/overview"] {
+            for (filter, expected) in [
                 ("", "api db off shop"),
                 ("text=PAY", "api"),
                 ("text=a_b", "api"),
@@ -63,7 +63,7 @@ async fn monitors_are_found_by_what_they_are_and_how_they_stand() {
                 ("region=us-east", "db"),
                 ("region=eu-west&text=p&kind=http", "api off shop"),
             ] {
-                assert_eq!(names(&app, &token, list, filter).await, found, "{list}?{filter}");
+                assert_eq!(list_monitor_names(&app, &token, endpoint, filter).await, expected, "{endpoint}?{filter}");
             }
         }
     })
@@ -71,34 +71,34 @@ async fn monitors_are_found_by_what_they_are_and_how_they_stand() {
 }
 
 #[tokio::test]
-async fn a_filter_that_names_nothing_that_exists_says_so() {
+async fn unknown_filter_value_is_rejected() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     enrolled(&app, organisation, "eu-west").await;
     let body = json!({ "name": "a", "target": "https://example.com/" });
-    let made = app.post("/monitors", &token, body).await.expect(201).json();
-    let id = made["id"].as_str().unwrap();
-    let results = format!("/monitors/{id}/results");
-    let nobody = "00000000-0000-7000-8000-000000000000";
+    let created = app.post("/monitors", &token, body).await.expect(201).json();
+    let id = created["id"].as_str().unwrap();
+    let results_path = format!("/monitors/{id}/results");
+    let unknown_id = "00000000-0000-7000-8000-000000000000";
 
-    for (path, field, word) in [
+    for (path, field, expected_text) in [
         ("/monitors?region=eu-wset", "region", "existing region"),
         ("/api/v1/overview?region=eu-wset", "region", "existing region"),
-        (&format!("{results}?region=eu-wset"), "region", "existing region"),
+        (&format!("{results_path}?region=eu-wset"), "region", "existing region"),
         ("/monitors?kind=ftp", "kind", "http, tcp, icmp"),
         ("/monitors?state=broken", "state", "up, degraded, down, unknown or paused"),
         ("/api/v1/groups?state=broken", "state", "open or resolved"),
         ("/api/v1/incidents?state=broken", "state", "acknowledged"),
         ("/api/v1/incidents?monitor=b", "monitor", "existing monitor"),
-        (&format!("/api/v1/incidents?monitor={nobody}"), "monitor", "existing monitor"),
+        (&format!("/api/v1/incidents?monitor={unknown_id}"), "monitor", "existing monitor"),
     ] {
-        let answer = app.get(path, &token).await.expect(422).names(field);
-        assert!(answer.text.contains(word) && !answer.text.contains("wset"), "{path} {answer:?}");
+        let response = app.get(path, &token).await.expect(422).names(field);
+        assert!(response.text.contains(expected_text) && !response.text.contains("wset"), "{path} {response:?}");
     }
 
     for path in [
         "/monitors?region=eu-west&state=down",
-        &format!("{results}?region=eu-west"),
+        &format!("{results_path}?region=eu-west"),
         "/api/v1/incidents?monitor=a",
         &format!("/api/v1/incidents?monitor={id}"),
     ] {

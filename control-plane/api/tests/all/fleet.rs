@@ -9,16 +9,16 @@ use hyperverge_test_fixtures::seed::enrolled;
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn a_token_carries_what_an_agent_needs_and_is_kept_as_a_hash() {
+async fn enrolment_token_contains_connection_details_and_is_stored_hashed() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
-    let wanted = json!({ "region": "eu-west", "expires_in": "10m" });
-    let made = app.post("/api/v1/enrollment-tokens", &token, wanted).await.expect(201).json();
-    let text = made["token"].as_str().unwrap();
+    let body = json!({ "region": "eu-west", "expires_in": "10m" });
+    let created = app.post("/api/v1/enrollment-tokens", &token, body).await.expect(201).json();
+    let text = created["token"].as_str().unwrap();
     let parsed = EnrollmentToken::parse(text).unwrap();
     assert_eq!((parsed.region.as_str(), parsed.addresses.len()), ("eu-west", 1));
-    let link = hex::encode(app.shared.keys.link_key().verifying_key().as_bytes());
-    assert_eq!(parsed.link_keys, [link]);
+    let link_key = hex::encode(app.shared.keys.link_key().verifying_key().as_bytes());
+    assert_eq!(parsed.link_keys, [link_key]);
 
     let mut tx = app.shared.store.begin().await.unwrap();
     let hash = secret_hash(&parsed.secret().unwrap()).to_vec();
@@ -31,13 +31,13 @@ async fn a_token_carries_what_an_agent_needs_and_is_kept_as_a_hash() {
     let regions = app.get("/api/v1/regions", &token).await.expect(200).json();
     assert_eq!(regions["items"][0]["name"], "eu-west");
 
-    let path = format!("/api/v1/enrollment-tokens/{}", made["id"].as_str().unwrap());
+    let path = format!("/api/v1/enrollment-tokens/{}", created["id"].as_str().unwrap());
     app.call(Method::DELETE, &path, &token, Value::Null).await.expect(204);
     app.call(Method::DELETE, &path, &token, Value::Null).await.expect(404);
 }
 
 #[tokio::test]
-async fn a_repeated_create_shows_the_same_token_which_is_not_stored_in_the_clear() {
+async fn idempotent_retry_returns_same_token_without_storing_plaintext() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let send = async || {
@@ -56,44 +56,44 @@ async fn a_repeated_create_shows_the_same_token_which_is_not_stored_in_the_clear
 }
 
 #[tokio::test]
-async fn a_region_in_use_is_not_retired_and_a_retired_one_comes_back() {
+async fn only_unused_region_can_be_retired_and_restored() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let region = app.post("/api/v1/regions", &token, json!({ "name": "eu-west" })).await;
     let region = region.expect(201).json();
     let path = format!("/api/v1/regions/{}", region["id"].as_str().unwrap());
     let monitor = json!({ "name": "m", "target": "https://example.com", "regions": ["eu-west"] });
-    let made = app.post("/monitors", &token, monitor).await.expect(201).json();
-    let refused = app.call(Method::DELETE, &path, &token, Value::Null).await.expect(409);
-    assert!(refused.json()["detail"].as_str().unwrap().contains("monitors name it: m"));
-    let monitor = format!("/monitors/{}", made["id"].as_str().unwrap());
+    let created = app.post("/monitors", &token, monitor).await.expect(201).json();
+    let response = app.call(Method::DELETE, &path, &token, Value::Null).await.expect(409);
+    assert!(response.json()["detail"].as_str().unwrap().contains("monitors name it: m"));
+    let monitor = format!("/monitors/{}", created["id"].as_str().unwrap());
     app.call(Method::DELETE, &monitor, &token, Value::Null).await.expect(204);
 
     let agent = enrolled(&app, organisation, "eu-west").await;
     app.call(Method::DELETE, &path, &token, Value::Null).await.expect(409);
-    let revoke = format!("/api/v1/agents/{agent}/revoke");
-    let revoked = app.post(&revoke, &token, Value::Null).await.expect(200).json();
+    let revoke_path = format!("/api/v1/agents/{agent}/revoke");
+    let revoked = app.post(&revoke_path, &token, Value::Null).await.expect(200).json();
     assert_eq!(revoked["state"], "revoked");
     app.call(Method::DELETE, &path, &token, Value::Null).await.expect(204);
     app.call(Method::DELETE, &path, &token, Value::Null).await.expect(404);
-    let wanted = json!({ "region": "eu-west" });
-    app.post("/api/v1/enrollment-tokens", &token, wanted).await.expect(422).names("region");
+    let body = json!({ "region": "eu-west" });
+    app.post("/api/v1/enrollment-tokens", &token, body).await.expect(422).names("region");
     let monitor = json!({ "name": "m", "target": "https://example.com", "regions": ["eu-west"] });
     app.post("/monitors", &token, monitor).await.expect(422).names("regions[0]");
 
-    let back = app.post("/api/v1/regions", &token, json!({ "name": "eu-west" })).await;
-    assert_eq!(back.expect(201).json()["id"], region["id"]);
+    let restored = app.post("/api/v1/regions", &token, json!({ "name": "eu-west" })).await;
+    assert_eq!(restored.expect(201).json()["id"], region["id"]);
     app.post("/api/v1/regions", &token, json!({ "name": "eu-west" })).await.expect(409);
 }
 
 #[tokio::test]
-async fn agents_are_listed_with_their_last_heartbeat() {
+async fn agent_list_includes_last_heartbeat() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let id = enrolled(&app, organisation, "eu-west").await;
     let mut tx = app.shared.store.begin().await.unwrap();
-    let heard = "UPDATE agents SET last_heartbeat_at = 1769860800123 WHERE id = $1";
-    tx.execute(heard, params![&id]).await.unwrap();
+    let sql = "UPDATE agents SET last_heartbeat_at = 1769860800123 WHERE id = $1";
+    tx.execute(sql, params![&id]).await.unwrap();
     tx.commit().await.unwrap();
 
     let list = app.get("/api/v1/agents", &token).await.expect(200).json();
@@ -102,6 +102,6 @@ async fn agents_are_listed_with_their_last_heartbeat() {
     assert_eq!(agent["state"], "enrolled");
     assert_eq!(agent["last_heartbeat_at"], "2026-01-31T12:00:00.123Z");
     assert!(agent["lost_at"].is_null());
-    let one = app.get(&format!("/api/v1/agents/{id}"), &token).await.expect(200).json();
-    assert_eq!(&one, agent);
+    let fetched = app.get(&format!("/api/v1/agents/{id}"), &token).await.expect(200).json();
+    assert_eq!(&fetched, agent);
 }

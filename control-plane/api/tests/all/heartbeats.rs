@@ -10,103 +10,103 @@ use hyperverge_test_fixtures::app::App;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-const JOB: &str = "pg_dump on db-1";
+const JOB_TARGET: &str = "pg_dump on db-1";
 
 /// Creates a heartbeat monitor and returns its API path and ping path.
-pub(super) async fn with_job(app: &App, owner: &str) -> (String, String) {
-    let job = json!({ "name": "backup", "kind": "heartbeat", "target": JOB, "interval": "1h" });
-    let made = app.post("/api/v1/monitors", owner, job).await.expect(201).json();
-    assert_eq!(made["warnings"], Value::Null, "it needs no agent");
-    let monitor = format!("/api/v1/monitors/{}", made["id"].as_str().unwrap());
+pub(super) async fn create_heartbeat_monitor(app: &App, owner: &str) -> (String, String) {
+    let job = json!({ "name": "backup", "kind": "heartbeat", "target": JOB_TARGET, "interval": "1h" });
+    let created = app.post("/api/v1/monitors", owner, job).await.expect(201).json();
+    assert_eq!(created["warnings"], Value::Null, "it needs no agent");
+    let monitor = format!("/api/v1/monitors/{}", created["id"].as_str().unwrap());
     let heartbeat = app.get(&format!("{monitor}/heartbeat"), owner).await.expect(200).json();
     let url = heartbeat["url"].as_str().unwrap();
     (monitor, url[url.find("/ping/").unwrap()..].to_owned())
 }
 
-pub(super) async fn report(app: &App, path: &str, log: impl Into<Body>) -> u16 {
+pub(super) async fn send_ping(app: &App, path: &str, log: impl Into<Body>) -> u16 {
     let request = Request::builder().method(Method::POST).uri(path);
     app.send(request.body(log.into()).unwrap()).await.status.as_u16()
 }
 
 #[tokio::test]
-async fn a_job_says_how_it_went() {
+async fn pings_update_monitor_state_and_incidents() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;
-    let (monitor, ping) = with_job(&app, &owner).await;
+    let (monitor, ping) = create_heartbeat_monitor(&app, &owner).await;
     let incidents = async || app.get("/api/v1/incidents", &owner).await.json()["items"].clone();
-    let stands = async || {
-        let seen = app.get(&format!("{monitor}/regions"), &owner).await.expect(200).json();
-        let item = &seen["items"][0];
-        (seen["verdict"].clone(), item["reason"].clone(), item["message"].clone())
+    let current_state = async || {
+        let regions = app.get(&format!("{monitor}/regions"), &owner).await.expect(200).json();
+        let item = &regions["items"][0];
+        (regions["verdict"].clone(), item["reason"].clone(), item["message"].clone())
     };
     app.get(&ping, "").await.expect(200);
-    assert_eq!(stands().await, (json!("up"), Value::Null, Value::Null));
+    assert_eq!(current_state().await, (json!("up"), Value::Null, Value::Null));
 
-    assert_eq!(report(&app, &format!("{ping}/start"), "").await, 200);
+    assert_eq!(send_ping(&app, &format!("{ping}/start"), "").await, 200);
     let log = format!("{}<b>disk full</b>\0", "é".repeat(40_000));
-    assert_eq!(report(&app, &format!("{ping}/3"), log).await, 200);
+    assert_eq!(send_ping(&app, &format!("{ping}/3"), log).await, 200);
     let message = json!("ended with exit code 3, expected 0");
-    assert_eq!(stands().await, (json!("down"), json!("heartbeat_failed"), message));
+    assert_eq!(current_state().await, (json!("down"), json!("heartbeat_failed"), message));
     let summary = "backup is down: ended with exit code 3";
     assert_eq!(incidents().await[0]["summary"], summary);
 
     let heartbeat = app.get(&format!("{monitor}/heartbeat"), &owner).await.expect(200).json();
     let reports = heartbeat["reports"].as_array().unwrap();
-    let kinds: Vec<&str> = reports.iter().map(|one| one["kind"].as_str().unwrap()).collect();
+    let kinds: Vec<&str> = reports.iter().map(|entry| entry["kind"].as_str().unwrap()).collect();
     assert_eq!(kinds, ["failure", "start", "success"]);
-    let kept = reports[0]["log"].as_str().unwrap();
-    assert!(kept.len() <= 4_096 && kept.ends_with("é<b>disk full</b> "), "{kept}");
+    let stored_log = reports[0]["log"].as_str().unwrap();
+    assert!(stored_log.len() <= 4_096 && stored_log.ends_with("é<b>disk full</b> "), "{stored_log}");
 
-    assert_eq!(report(&app, &format!("{ping}/0"), "").await, 200);
-    assert_eq!(stands().await.0, "up");
+    assert_eq!(send_ping(&app, &format!("{ping}/0"), "").await, 200);
+    assert_eq!(current_state().await.0, "up");
     assert_ne!(incidents().await[0]["resolved_at"], Value::Null);
 
-    let why = app.get(&format!("{monitor}/explain"), &owner).await.expect(200).json();
+    let explanation = app.get(&format!("{monitor}/explain"), &owner).await.expect(200).json();
     let summary =
         "No notification: no incident of backup was open. Its page lists what the job reported.";
-    assert_eq!((&why["source"], &why["summary"]), (&json!("forgotten"), &json!(summary)));
+    assert_eq!((&explanation["source"], &explanation["summary"]), (&json!("forgotten"), &json!(summary)));
 
     let viewer = app.member(organisation, Role::Viewer).await;
-    let seen = app.get(&format!("{monitor}/heartbeat"), &viewer).await.expect(200).json();
-    assert_eq!(seen["url"], Value::Null, "who knows it can report for the job");
+    let viewer_response = app.get(&format!("{monitor}/heartbeat"), &viewer).await.expect(200).json();
+    assert_eq!(viewer_response["url"], Value::Null, "who knows it can report for the job");
 }
 
 #[tokio::test]
-async fn what_is_no_report_is_refused() {
+async fn invalid_pings_and_heartbeat_settings_are_rejected() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
-    let (monitor, ping) = with_job(&app, &owner).await;
-    assert_eq!(report(&app, "/ping/0123456789abcdef", "").await, 404);
-    assert_eq!(report(&app, &format!("{ping}/perhaps"), "").await, 400);
+    let (monitor, ping) = create_heartbeat_monitor(&app, &owner).await;
+    assert_eq!(send_ping(&app, "/ping/0123456789abcdef", "").await, 404);
+    assert_eq!(send_ping(&app, &format!("{ping}/perhaps"), "").await, 400);
     app.post(&format!("{monitor}/check"), &owner, Value::Null).await.expect(409);
-    for (part, field) in [
+    for (settings, field) in [
         (json!({ "cron": "every day" }), "heartbeat.cron"),
         (json!({ "cron": "@daily", "time_zone": "Mars" }), "heartbeat.time_zone"),
         (json!({ "warn_after": "1h" }), "heartbeat.warn_after"),
     ] {
-        let job = json!({ "name": "b", "kind": "heartbeat", "target": JOB, "heartbeat": part });
+        let job = json!({ "name": "b", "kind": "heartbeat", "target": JOB_TARGET, "heartbeat": settings });
         app.post("/api/v1/monitors", &owner, job).await.expect(422).names(field);
     }
     app.call(Method::DELETE, &monitor, &owner, Value::Null).await.expect(204);
-    assert_eq!(report(&app, &ping, "").await, 404);
+    assert_eq!(send_ping(&app, &ping, "").await, 404);
 }
 
 #[tokio::test]
-async fn new_key_ends_the_old_address_and_keeps_the_job() {
+async fn key_rotation_revokes_old_url_and_keeps_history() {
     on_both(async |store| {
         let app = App::over(store);
         let (_, owner) = app.organisation().await;
-        let (monitor, old) = with_job(&app, &owner).await;
-        assert_eq!(report(&app, &old, format!("+ curl {old}")).await, 200);
-        let rotate = format!("{monitor}/heartbeat/rotate-key");
-        let made = app.post(&rotate, &owner, Value::Null).await.expect(200).json();
+        let (monitor, old_ping_path) = create_heartbeat_monitor(&app, &owner).await;
+        assert_eq!(send_ping(&app, &old_ping_path, format!("+ curl {old_ping_path}")).await, 200);
+        let rotate_path = format!("{monitor}/heartbeat/rotate-key");
+        let rotated = app.post(&rotate_path, &owner, Value::Null).await.expect(200).json();
         let job = app.get(&format!("{monitor}/heartbeat"), &owner).await.json();
-        assert_eq!(job["url"], made["url"]);
+        assert_eq!(job["url"], rotated["url"]);
         assert_eq!(job["reports"][0]["log"], "+ curl /ping/__redacted__", "viewers read it");
 
-        let (_, key) = made["url"].as_str().unwrap().split_once("/ping/").unwrap();
-        assert_eq!(report(&app, &old, "").await, 404);
-        assert_eq!(report(&app, &format!("/ping/{key}"), "").await, 200);
+        let (_, key) = rotated["url"].as_str().unwrap().split_once("/ping/").unwrap();
+        assert_eq!(send_ping(&app, &old_ping_path, "").await, 404);
+        assert_eq!(send_ping(&app, &format!("/ping/{key}"), "").await, 200);
         let log = app.get("/api/v1/audit-log", &owner).await.expect(200).text;
         assert!(log.contains("made a new key for") && !log.contains(key), "{log}");
     })
@@ -114,7 +114,7 @@ async fn new_key_ends_the_old_address_and_keeps_the_job() {
 }
 
 /// Returns the total number of rows in all tables that a ping can write to.
-async fn rows(app: &App) -> i64 {
+async fn count_rows(app: &App) -> i64 {
     const SQL: &str =
         "SELECT (SELECT COUNT(*) FROM heartbeat_reports) + (SELECT COUNT(*) FROM checks)
         + (SELECT COUNT(*) FROM verdicts) + (SELECT COUNT(*) FROM incidents)
@@ -124,18 +124,18 @@ async fn rows(app: &App) -> i64 {
 }
 
 #[tokio::test]
-async fn flood_adds_no_rows_and_its_last_report_counts() {
+async fn ping_flood_is_throttled_and_last_ping_wins() {
     on_both(async |store| {
         let app = App::over(store);
         let (_, owner) = app.organisation().await;
-        let (monitor, ping) = with_job(&app, &owner).await;
-        let never_flaps = json!({ "policy": { "flap": { "changes": 0 } } });
-        app.call(Method::PATCH, &monitor, &owner, never_flaps).await.expect(200);
-        let flood = async |reports| {
-            for ending in ["/1", "/start", "", "/fail", "/0"].iter().cycle().take(reports) {
-                assert_eq!(report(&app, &format!("{ping}{ending}"), "a log").await, 200);
+        let (monitor, ping) = create_heartbeat_monitor(&app, &owner).await;
+        let no_flap_detection = json!({ "policy": { "flap": { "changes": 0 } } });
+        app.call(Method::PATCH, &monitor, &owner, no_flap_detection).await.expect(200);
+        let flood = async |ping_count| {
+            for suffix in ["/1", "/start", "", "/fail", "/0"].iter().cycle().take(ping_count) {
+                assert_eq!(send_ping(&app, &format!("{ping}{suffix}"), "a log").await, 200);
             }
-            rows(&app).await
+            count_rows(&app).await
         };
         let before = flood(100).await;
         // Without throttling, these 20 outages would add 140 rows. Allow some slack, because one
@@ -145,15 +145,15 @@ async fn flood_adds_no_rows_and_its_last_report_counts() {
 
         // Simulate a fresh start, in which the flood ended 3 seconds ago and no gateway has run
         // yet.
-        let earlier =
+        let rewind_sql =
             "UPDATE heartbeats SET settles_at = settles_at - 3000, look_at = look_at - 3000";
         let mut tx = app.shared.store.begin().await.unwrap();
-        tx.execute(earlier, params![]).await.unwrap();
+        tx.execute(rewind_sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
         liveness::run_once(&app.shared, clock::new_id(), &mut Default::default()).await.unwrap();
         let verdict = async || app.get(&monitor, &owner).await.json()["state"]["verdict"].clone();
         assert_eq!(verdict().await, "up");
-        report(&app, &format!("{ping}/fail"), "").await;
+        send_ping(&app, &format!("{ping}/fail"), "").await;
         assert_eq!(verdict().await, "down", "a failure counts at once");
     })
     .await;

@@ -1,6 +1,6 @@
 //! Tests for uptime history, charts, per-region incident timelines and database capacity.
 
-use crate::results::watched;
+use crate::results::create_monitor_with_results;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::params;
@@ -9,12 +9,12 @@ use hyperverge_test_fixtures::seed::opened;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const HOUR: TimeDelta = TimeDelta::from_hours(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 
 /// Replaces the verdict history with the given `(age, verdict)` pairs, and returns the current
 /// time.
-async fn stood(
+async fn set_verdict_history(
     app: &App,
     organisation: OrganisationId,
     monitor: &str,
@@ -34,51 +34,51 @@ async fn stood(
 }
 
 #[tokio::test]
-async fn uptime_is_time_and_leaves_maintenance_out() {
+async fn uptime_is_time_weighted_and_excludes_maintenance() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let (_, id) = opened(&app, organisation, "checkout").await;
-    let verdicts = [(10 * DAY_MS, "up"), (5 * HOUR_MS, "down"), (4 * HOUR_MS, "up")];
-    let now = stood(&app, organisation, &id, &verdicts).await;
-    let at = |ago: TimeDelta| (now - ago).to_string();
+    let verdicts = [(10 * DAY, "up"), (5 * HOUR, "down"), (4 * HOUR, "up")];
+    let now = set_verdict_history(&app, organisation, &id, &verdicts).await;
+    let time_ago = |ago: TimeDelta| (now - ago).to_string();
     let path =
-        format!("/api/v1/history?monitor={id}&from={}&to={}", at(8 * HOUR_MS), at(TimeDelta::ZERO));
-    let seen = app.get(&path, &token).await.expect(200).json();
-    let item = &seen["items"][0];
+        format!("/api/v1/history?monitor={id}&from={}&to={}", time_ago(8 * HOUR), time_ago(TimeDelta::ZERO));
+    let history = app.get(&path, &token).await.expect(200).json();
+    let item = &history["items"][0];
     assert_eq!(item["monitor"], json!(id));
     assert_eq!((&item["time"]["up"], &item["time"]["down"]), (&json!(25_200.0), &json!(3_600.0)));
     assert_eq!(item["time"]["uptime"], 0.875);
     assert_eq!(item["uptime"]["90"].as_f64(), Some(0.995_833), "{item}");
     let days = item["days"].as_array().unwrap();
-    let down: f64 = days.iter().map(|day| day["down"].as_f64().unwrap()).sum();
-    assert_eq!(down, 3_600.0, "{days:?}");
+    let downtime: f64 = days.iter().map(|day| day["down"].as_f64().unwrap()).sum();
+    assert_eq!(downtime, 3_600.0, "{days:?}");
 
-    let window =
+    let insert_window =
         "INSERT INTO suppressions (organisation_id, id, kind, text, matchers, starts_at, ends_at,
             revision, created_by, created_at)
         VALUES ($1, $1, 'maintenance', 'work', '{\"monitors\": [\"checkout\"]}', $2, $3, 1, $1, 1)";
     let mut tx = app.shared.store.begin().await.unwrap();
-    let times = (now - 5 * HOUR_MS, now - 4 * HOUR_MS - HOUR_MS / 2);
-    tx.execute(window, params![organisation, times.0, times.1]).await.unwrap();
+    let times = (now - 5 * HOUR, now - 4 * HOUR - HOUR / 2);
+    tx.execute(insert_window, params![organisation, times.0, times.1]).await.unwrap();
     tx.commit().await.unwrap();
-    let seen = app.get(&path, &token).await.expect(200).json();
-    let time = &seen["items"][0]["time"];
+    let history = app.get(&path, &token).await.expect(200).json();
+    let time = &history["items"][0]["time"];
     assert_eq!((&time["down"], &time["maintenance"]), (&json!(1_800.0), &json!(1_800.0)));
 }
 
 #[tokio::test]
-async fn whose_uptime_must_be_said_and_another_organisation_has_none() {
+async fn history_validates_parameters_and_isolates_organisations() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let (_, id) = opened(&app, organisation, "checkout").await;
-    let (_, other) = app.organisation().await;
+    let (_, other_token) = app.organisation().await;
     let path = format!("/api/v1/history?monitor={id}");
-    assert_eq!(app.get(&path, &other).await.expect(200).json(), json!({ "items": [] }));
-    let many = vec![id.as_str(); 101].join(",");
+    assert_eq!(app.get(&path, &other_token).await.expect(200).json(), json!({ "items": [] }));
+    let too_many_ids = vec![id.as_str(); 101].join(",");
     for (query, field) in [
         (String::new(), "monitor"),
         ("monitor=checkout".to_owned(), "monitor"),
-        (format!("monitor={many}"), "monitor"),
+        (format!("monitor={too_many_ids}"), "monitor"),
         (format!("monitor={id}&days=401"), "days"),
         (format!("monitor={id}&from=2020-01-02&to=2020-01-01"), "from"),
     ] {
@@ -87,15 +87,15 @@ async fn whose_uptime_must_be_said_and_another_organisation_has_none() {
 }
 
 #[tokio::test]
-async fn a_chart_has_a_point_for_each_step() {
+async fn series_has_one_point_per_step() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
-    let id = watched(&app, organisation, &token).await;
-    let times = "from=2026-01-31T12:00Z&to=2026-01-31T13:00Z&points=60";
-    let path = format!("/api/v1/monitors/{id}/series?{times}");
-    let seen = app.get(&path, &token).await.expect(200).json();
-    assert_eq!((&seen["step"], &seen["from"]), (&json!("1m"), &json!("2026-01-31T12:00:00.000Z")));
-    let regions = seen["regions"].as_array().unwrap();
+    let id = create_monitor_with_results(&app, organisation, &token).await;
+    let range_query = "from=2026-01-31T12:00Z&to=2026-01-31T13:00Z&points=60";
+    let path = format!("/api/v1/monitors/{id}/series?{range_query}");
+    let series = app.get(&path, &token).await.expect(200).json();
+    assert_eq!((&series["step"], &series["from"]), (&json!("1m"), &json!("2026-01-31T12:00:00.000Z")));
+    let regions = series["regions"].as_array().unwrap();
     assert_eq!(regions.len(), 2);
     let points = regions[0]["points"].as_array().unwrap();
     assert_eq!((points.len(), &points[2]["state"]), (60, &json!("down")));
@@ -103,52 +103,52 @@ async fn a_chart_has_a_point_for_each_step() {
     assert_eq!(checks, 3);
     assert_eq!(points[3]["state"], "unknown");
 
-    let long = format!("/api/v1/monitors/{id}/series?from=2026-01-01&to=2026-03-01&region=eu-west");
-    let seen = app.get(&long, &token).await.expect(200).json();
-    assert_eq!((&seen["step"], seen["regions"].as_array().unwrap().len()), (&json!("6h"), 1));
+    let long_range_path = format!("/api/v1/monitors/{id}/series?from=2026-01-01&to=2026-03-01&region=eu-west");
+    let series = app.get(&long_range_path, &token).await.expect(200).json();
+    assert_eq!((&series["step"], series["regions"].as_array().unwrap().len()), (&json!("6h"), 1));
 
     for (query, field) in [("points=0", "points"), ("from=2030-01-01", "from")] {
         let path = format!("/api/v1/monitors/{id}/series?{query}");
         app.get(&path, &token).await.expect(422).names(field);
     }
-    let unknown = format!("/api/v1/monitors/{}/series", Uuid::from_u128(1));
-    app.get(&unknown, &token).await.expect(404);
+    let unknown_path = format!("/api/v1/monitors/{}/series", Uuid::from_u128(1));
+    app.get(&unknown_path, &token).await.expect(404);
 }
 
 #[tokio::test]
-async fn an_incident_is_shown_region_by_region() {
+async fn incident_timeline_shows_state_per_region() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
-    let monitor = watched(&app, organisation, &token).await;
-    let (incident, other) = opened(&app, organisation, "search").await;
+    let monitor = create_monitor_with_results(&app, organisation, &token).await;
+    let (incident, incident_monitor) = opened(&app, organisation, "search").await;
     let mut tx = app.shared.store.begin().await.unwrap();
     // Move the first monitor's results to the incident's monitor. Their timestamps match the start
     // of the incident.
-    let series = "UPDATE series SET monitor_id = $1";
-    let other: MonitorId = other.parse().unwrap();
-    tx.execute(series, params![other]).await.unwrap();
+    let sql = "UPDATE series SET monitor_id = $1";
+    let incident_monitor: MonitorId = incident_monitor.parse().unwrap();
+    tx.execute(sql, params![incident_monitor]).await.unwrap();
     tx.commit().await.unwrap();
-    assert_ne!(monitor, other.to_string());
+    assert_ne!(monitor, incident_monitor.to_string());
 
     let path = format!("/api/v1/incidents/{incident}/lanes");
-    let seen = app.get(&path, &token).await.expect(200).json();
-    let regions = seen["regions"].as_array().unwrap();
-    let names: Vec<&str> = regions.iter().map(|one| one["region"].as_str().unwrap()).collect();
+    let timeline = app.get(&path, &token).await.expect(200).json();
+    let regions = timeline["regions"].as_array().unwrap();
+    let names: Vec<&str> = regions.iter().map(|region| region["region"].as_str().unwrap()).collect();
     assert_eq!(names, ["eu-west", "us-east"]);
     let states: Vec<&Value> =
         regions[0]["spans"].as_array().unwrap().iter().map(|span| &span["state"]).collect();
     assert_eq!(states, ["unknown", "down", "unknown"]);
-    assert_eq!(seen["marks"][0]["kind"], "quorum");
+    assert_eq!(timeline["marks"][0]["kind"], "quorum");
     app.get(&format!("/api/v1/incidents/{}/lanes", Uuid::from_u128(1)), &token).await.expect(404);
 }
 
 #[tokio::test]
-async fn the_size_of_the_database_is_for_admins() {
+async fn capacity_reports_database_size_and_retention_forecast() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
-    let seen = app.get("/api/v1/capacity?results_days=365", &token).await.expect(200).json();
-    assert!(seen["database_bytes"].as_i64().unwrap() > 0);
-    let days = |which: &str| seen[which]["results_days"].as_i64().unwrap();
+    let capacity = app.get("/api/v1/capacity?results_days=365", &token).await.expect(200).json();
+    assert!(capacity["database_bytes"].as_i64().unwrap() > 0);
+    let days = |field: &str| capacity[field]["results_days"].as_i64().unwrap();
     assert_eq!((days("retention"), days("asked")), (90, 365));
     app.get("/api/v1/capacity?uptime_days=0", &token).await.expect(422).names("uptime_days");
 }

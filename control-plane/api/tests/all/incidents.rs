@@ -8,7 +8,7 @@ use hyperverge_test_fixtures::seed::opened;
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn an_incident_has_the_shape_that_clients_rely_on() {
+async fn incident_response_has_expected_fields() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let (id, monitor) = opened(&app, organisation, "checkout").await;
@@ -34,23 +34,23 @@ async fn an_incident_has_the_shape_that_clients_rely_on() {
 }
 
 #[tokio::test]
-async fn acknowledging_is_noted_once_and_by_whom() {
+async fn acknowledgement_is_idempotent_and_records_first_user() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let (id, monitor) = opened(&app, organisation, "checkout").await;
     let path = format!("/api/v1/incidents/{id}");
     for _ in 0..2 {
-        let answer = app.post(&format!("{path}/acknowledge"), &token, Value::Null).await;
-        let incident = answer.expect(200).json();
+        let response = app.post(&format!("{path}/acknowledge"), &token, Value::Null).await;
+        let incident = response.expect(200).json();
         assert_eq!(incident["state"], "acknowledged");
-        let by = &incident["acknowledged_by"];
-        assert!(by["id"].is_string() && by["email"].as_str().unwrap().contains('@'), "{by}");
+        let user = &incident["acknowledged_by"];
+        assert!(user["id"].is_string() && user["email"].as_str().unwrap().contains('@'), "{user}");
     }
 
-    let other = app.member(organisation, Role::Editor).await;
-    let by = app.get(&path, &token).await.json()["acknowledged_by"].clone();
-    let again = app.post(&format!("{path}/acknowledge"), &other, Value::Null).await.expect(200);
-    assert_eq!(again.json()["acknowledged_by"], by, "it stays with who said so first");
+    let other_token = app.member(organisation, Role::Editor).await;
+    let acknowledged_by = app.get(&path, &token).await.json()["acknowledged_by"].clone();
+    let repeated = app.post(&format!("{path}/acknowledge"), &other_token, Value::Null).await.expect(200);
+    assert_eq!(repeated.json()["acknowledged_by"], acknowledged_by, "it stays with who said so first");
 
     let timeline = app.get(&format!("{path}/timeline"), &token).await.expect(200).json();
     let kinds: Vec<_> = timeline["items"]
@@ -60,8 +60,8 @@ async fn acknowledging_is_noted_once_and_by_whom() {
         .map(|event| (event["number"].as_i64().unwrap(), event["kind"].as_str().unwrap()))
         .collect();
     assert_eq!(kinds, [(1, "opened"), (2, "acknowledged")]);
-    let who = by["email"].as_str().unwrap();
-    assert_eq!(timeline["items"][1]["summary"], format!("{who} takes care of it"));
+    let email = acknowledged_by["email"].as_str().unwrap();
+    assert_eq!(timeline["items"][1]["summary"], format!("{email} takes care of it"));
 
     let monitor = format!("/monitors/{monitor}");
     app.call(Method::DELETE, &monitor, &token, Value::Null).await.expect(204);
@@ -69,40 +69,40 @@ async fn acknowledging_is_noted_once_and_by_whom() {
 }
 
 #[tokio::test]
-async fn lists_are_filtered_by_state_and_monitor_and_paged_newest_first() {
+async fn incidents_are_filtered_and_paginated_newest_first() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
-    let mut made = Vec::new();
+    let mut incidents = Vec::new();
     for name in ["a", "b", "c"] {
-        made.push(opened(&app, organisation, name).await);
+        incidents.push(opened(&app, organisation, name).await);
     }
-    let [a, b, c] = made.as_slice() else { unreachable!() };
-    app.post(&format!("/api/v1/incidents/{}/acknowledge", b.0), &token, Value::Null)
+    let [open, acknowledged, resolved] = incidents.as_slice() else { unreachable!() };
+    app.post(&format!("/api/v1/incidents/{}/acknowledge", acknowledged.0), &token, Value::Null)
         .await
         .expect(200);
-    let monitor = format!("/monitors/{}", c.1);
+    let monitor = format!("/monitors/{}", resolved.1);
     app.call(Method::DELETE, &monitor, &token, Value::Null).await.expect(204);
 
-    let ids = async |query: &str| {
+    let list_ids = async |query: &str| {
         let page = app.get(&format!("/api/v1/incidents?{query}"), &token).await.expect(200).json();
         let items = page["items"].as_array().unwrap().clone();
         items.iter().map(|item| item["id"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
     };
-    assert_eq!(ids("").await, [&c.0, &b.0, &a.0].map(String::as_str));
-    assert_eq!(ids("state=open").await, [a.0.as_str()]);
-    assert_eq!(ids("state=acknowledged").await, [b.0.as_str()]);
-    assert_eq!(ids("state=resolved").await, [c.0.as_str()]);
-    assert_eq!(ids("state=unresolved").await, [&b.0, &a.0].map(String::as_str));
-    assert_eq!(ids(&format!("monitor={}", a.1)).await, [a.0.as_str()]);
+    assert_eq!(list_ids("").await, [&resolved.0, &acknowledged.0, &open.0].map(String::as_str));
+    assert_eq!(list_ids("state=open").await, [open.0.as_str()]);
+    assert_eq!(list_ids("state=acknowledged").await, [acknowledged.0.as_str()]);
+    assert_eq!(list_ids("state=resolved").await, [resolved.0.as_str()]);
+    assert_eq!(list_ids("state=unresolved").await, [&acknowledged.0, &open.0].map(String::as_str));
+    assert_eq!(list_ids(&format!("monitor={}", open.1)).await, [open.0.as_str()]);
     app.get("/api/v1/incidents?state=closed", &token).await.expect(422).names("state");
 
-    let first = app.get("/api/v1/incidents?limit=2", &token).await.expect(200).json();
-    let cursor = first["next_cursor"].as_str().unwrap();
-    assert_eq!(ids(&format!("limit=2&cursor={cursor}")).await, [a.0.as_str()]);
+    let first_page = app.get("/api/v1/incidents?limit=2", &token).await.expect(200).json();
+    let cursor = first_page["next_cursor"].as_str().unwrap();
+    assert_eq!(list_ids(&format!("limit=2&cursor={cursor}")).await, [open.0.as_str()]);
 }
 
 #[tokio::test]
-async fn who_stops_looking_resolves_the_incident_and_says_why() {
+async fn deleting_or_disabling_monitor_resolves_incident() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     app.post("/api/v1/regions", &token, json!({ "name": "us-east" })).await.expect(201);
@@ -110,17 +110,17 @@ async fn who_stops_looking_resolves_the_incident_and_says_why() {
         (Method::DELETE, Value::Null, "was deleted"),
         (Method::PATCH, json!({ "enabled": false }), "was disabled"),
     ];
-    for (index, (method, body, why)) in changes.into_iter().enumerate() {
+    for (index, (method, body, reason)) in changes.into_iter().enumerate() {
         let (incident, monitor) = opened(&app, organisation, &format!("m{index}")).await;
         let path = format!("/monitors/{monitor}");
-        let answer = app.call(method.clone(), &path, &token, body).await;
-        assert!(answer.status.is_success(), "{answer:?}");
+        let response = app.call(method.clone(), &path, &token, body).await;
+        assert!(response.status.is_success(), "{response:?}");
         let path = format!("/api/v1/incidents/{incident}");
         let incident = app.get(&path, &token).await.expect(200).json();
-        assert_eq!(incident["state"], "resolved", "{why}");
-        assert!(incident["summary"].as_str().unwrap().contains(why), "{incident}");
+        assert_eq!(incident["state"], "resolved", "{reason}");
+        assert!(incident["summary"].as_str().unwrap().contains(reason), "{incident}");
         if method == Method::PATCH {
-            assert_eq!(answer.json()["state"], json!({ "verdict": "unknown", "scope": null }));
+            assert_eq!(response.json()["state"], json!({ "verdict": "unknown", "scope": null }));
         }
     }
 

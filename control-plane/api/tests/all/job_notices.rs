@@ -1,6 +1,6 @@
 //! Tests for notifications about failed heartbeat monitors.
 
-use super::heartbeats::report;
+use super::heartbeats::send_ping;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::Notice;
 use hyperverge_control_scheduler::correlator::{self, Correlator};
@@ -10,7 +10,7 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
 #[tokio::test]
-async fn failed_jobs_get_their_own_notices_with_the_output_of_their_last_run() {
+async fn failed_jobs_notify_separately_with_last_output() {
     on_both(async |store| {
         let app = App::over(store);
         let (_, owner) = app.organisation().await;
@@ -19,13 +19,13 @@ async fn failed_jobs_get_their_own_notices_with_the_output_of_their_last_run() {
         app.post("/api/v1/channels", &owner, channel).await.expect(201);
         for (name, last_output) in [("backup", "\u{1b}[31mdisk full\u{1b}[0m"), ("invoices", "")] {
             let job = json!({ "name": name, "kind": "heartbeat", "target": "nightly run" });
-            let made = app.post("/api/v1/monitors", &owner, job).await.expect(201).json();
-            let id = made["id"].as_str().unwrap();
-            let found = app.get(&format!("/api/v1/monitors/{id}/heartbeat"), &owner).await.json();
-            let url = found["url"].as_str().unwrap();
+            let created = app.post("/api/v1/monitors", &owner, job).await.expect(201).json();
+            let id = created["id"].as_str().unwrap();
+            let heartbeat = app.get(&format!("/api/v1/monitors/{id}/heartbeat"), &owner).await.json();
+            let url = heartbeat["url"].as_str().unwrap();
             let ping = &url[url.find("/ping/").unwrap()..];
-            assert_eq!(report(&app, ping, "all done").await, 200);
-            assert_eq!(report(&app, &format!("{ping}/3"), last_output).await, 200);
+            assert_eq!(send_ping(&app, ping, "all done").await, 200);
+            assert_eq!(send_ping(&app, &format!("{ping}/3"), last_output).await, 200);
         }
 
         let mut tx = app.shared.store.begin().await.unwrap();
@@ -37,7 +37,7 @@ async fn failed_jobs_get_their_own_notices_with_the_output_of_their_last_run() {
         let rows = tx.fetch_all("SELECT notice FROM deliveries", params![]).await.unwrap();
         let notices = rows.iter().map(|row| row.json::<Notice>("notice").unwrap());
         let mut sent: Vec<_> =
-            notices.map(|it| (it.subject.name, it.output, it.group.is_some())).collect();
+            notices.map(|notice| (notice.subject.name, notice.output, notice.group.is_some())).collect();
         sent.sort();
         let backup = ("backup".to_owned(), Some("disk full".to_owned()), false);
         assert_eq!(sent, [backup, ("invoices".to_owned(), None, false)]);

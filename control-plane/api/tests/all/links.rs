@@ -14,7 +14,7 @@ use hyperverge_test_fixtures::seed::opened;
 use serde_json::json;
 
 /// Returns the action link paths for a notification about `incident` sent at `now`.
-fn links(
+fn action_link_paths(
     app: &App,
     organisation: OrganisationId,
     channel: ChannelId,
@@ -53,27 +53,27 @@ fn links(
         output: None,
     };
 
-    let place = (organisation, channel);
-    let links = action_links(&app.shared.keys, "https://hv.example", place, &notice, now);
-    let path = |url: &str| url.strip_prefix("https://hv.example").unwrap().to_owned();
-    links.iter().map(|link| path(&link.url)).collect()
+    let channel_key = (organisation, channel);
+    let links = action_links(&app.shared.keys, "https://hv.example", channel_key, &notice, now);
+    let to_path = |url: &str| url.strip_prefix("https://hv.example").unwrap().to_owned();
+    links.iter().map(|link| to_path(&link.url)).collect()
 }
 
-async fn press(app: &App, path: &str, form: &str) -> Answer {
+async fn submit_form(app: &App, path: &str, form: &str) -> Answer {
     let request = Request::builder().method(Method::POST).uri(path);
     let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
     app.send(request.body(Body::from(form.to_owned())).unwrap()).await
 }
 
 #[tokio::test]
-async fn a_reader_without_an_account_acknowledges_and_silences_by_a_button() {
+async fn action_links_acknowledge_and_silence_without_login() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;
-    let made = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
-    let channel = made["id"].as_str().unwrap().parse().unwrap();
+    let created = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
+    let channel = created["id"].as_str().unwrap().parse().unwrap();
     let (incident, _) = opened(&app, organisation, "shop").await;
     let now = hyperverge_control_base::clock::wall();
-    let links = links(&app, organisation, channel, &incident, now);
+    let links = action_link_paths(&app, organisation, channel, &incident, now);
     let [acknowledge, silence] = links.as_slice() else { panic!("{links:?}") };
 
     let path = format!("/api/v1/incidents/{incident}");
@@ -84,39 +84,39 @@ async fn a_reader_without_an_account_acknowledges_and_silences_by_a_button() {
     assert_eq!(app.get(&path, &owner).await.json()["state"], "open");
     assert_eq!(app.get("/api/v1/silences", &owner).await.json()["items"], json!([]));
 
-    let name = "name=%3Cb%3EAnn%3C%2Fb%3E";
+    let name_param = "name=%3Cb%3EAnn%3C%2Fb%3E";
     assert!(
-        press(&app, silence, &format!("{name}&hours=4")).await.expect(200).text.contains("4 hours")
+        submit_form(&app, silence, &format!("{name_param}&hours=4")).await.expect(200).text.contains("4 hours")
     );
     let silences = app.get("/api/v1/silences", &owner).await.json();
     assert_eq!(silences["items"][0]["matchers"]["monitors"], json!(["shop"]));
     assert_eq!(silences["items"][0]["state"], "active");
 
-    press(&app, acknowledge, name).await.expect(200);
+    submit_form(&app, acknowledge, name_param).await.expect(200);
     assert_eq!(app.get(&path, &owner).await.json()["state"], "acknowledged");
     let timeline = app.get(&format!("{path}/timeline"), &owner).await.text;
     assert!(timeline.contains("<b>Ann</b> (by a link in ops) takes care of it"), "{timeline}");
     let audit = app.get("/api/v1/audit-log", &owner).await.text;
     assert!(audit.contains("channel ops"), "{audit}");
-    let again = app.get(acknowledge, "").await.expect(200).text;
-    assert!(again.contains("Already acknowledged") && !again.contains("<button>"), "{again}");
+    let page = app.get(acknowledge, "").await.expect(200).text;
+    assert!(page.contains("Already acknowledged") && !page.contains("<button>"), "{page}");
 }
 
 #[tokio::test]
-async fn a_link_that_is_old_or_made_up_does_nothing() {
+async fn expired_or_forged_link_has_no_effect() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;
-    let made = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
-    let channel = made["id"].as_str().unwrap().parse().unwrap();
+    let created = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
+    let channel = created["id"].as_str().unwrap().parse().unwrap();
     let (incident, _) = opened(&app, organisation, "shop").await;
-    let long_ago = hyperverge_control_base::clock::wall() - TimeDelta::from_days(4);
-    let mut links = links(&app, organisation, channel, &incident, long_ago);
+    let four_days_ago = hyperverge_control_base::clock::wall() - TimeDelta::from_days(4);
+    let mut links = action_link_paths(&app, organisation, channel, &incident, four_days_ago);
     links.extend(["/acknowledge/x".to_owned(), "/silence/%FF".to_owned()]);
 
     for link in links {
         let status = app.get(&link, "").await.status.as_u16();
         assert!([400, 410].contains(&status), "{link}: {status}");
-        assert_eq!(press(&app, &link, "hours=1").await.status.as_u16(), status, "{link}");
+        assert_eq!(submit_form(&app, &link, "hours=1").await.status.as_u16(), status, "{link}");
     }
     let state = app.get(&format!("/api/v1/incidents/{incident}"), &owner).await.json();
     assert_eq!(state["state"], "open");

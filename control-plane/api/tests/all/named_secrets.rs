@@ -9,28 +9,28 @@ use hyperverge_test_fixtures::app::{Answer, App};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
-pub(crate) const PATH: &str = "/api/v1/secrets/shop_token";
+pub(crate) const SECRET_PATH: &str = "/api/v1/secrets/shop_token";
 
-pub(crate) struct Team {
+pub(crate) struct SecretsFixture {
     pub(crate) app: App,
     pub(crate) organisation: OrganisationId,
-    pub(crate) admin: String,
-    pub(crate) editor: String,
+    pub(crate) admin_token: String,
+    pub(crate) editor_token: String,
 }
 
-impl Team {
+impl SecretsFixture {
     pub(crate) async fn new(store: Store) -> Self {
         let app = App::over(store);
-        let (organisation, admin) = app.organisation().await;
-        Self { editor: app.member(organisation, Role::Editor).await, app, organisation, admin }
+        let (organisation, admin_token) = app.organisation().await;
+        Self { editor_token: app.member(organisation, Role::Editor).await, app, organisation, admin_token }
     }
 
     async fn with_secret(store: Store) -> Self {
-        let team = Self::new(store).await;
+        let fixture = Self::new(store).await;
         let secret =
             json!({ "name": "SHOP_TOKEN", "value": "first-value\n", "hosts": ["api.test"] });
-        team.app.post("/api/v1/secrets", &team.admin, secret).await.expect(201);
-        team
+        fixture.app.post("/api/v1/secrets", &fixture.admin_token, secret).await.expect(201);
+        fixture
     }
 
     pub(crate) async fn patch(&self, path: &str, token: &str, body: Value) -> Answer {
@@ -38,13 +38,13 @@ impl Team {
     }
 
     /// Creates a monitor that uses the secret, and returns its ID.
-    pub(crate) async fn monitor(&self, name: &str) -> MonitorId {
-        let made = self.app.post("/monitors", &self.editor, monitor(name, "api.test")).await;
-        made.expect(201).json()["id"].as_str().and_then(|id| id.parse().ok()).expect("an id")
+    pub(crate) async fn create_monitor(&self, name: &str) -> MonitorId {
+        let response = self.app.post("/monitors", &self.editor_token, monitor_body(name, "api.test")).await;
+        response.expect(201).json()["id"].as_str().and_then(|id| id.parse().ok()).expect("an id")
     }
 
     /// Returns the monitor revision and the resolved bearer token that would be sent to agents.
-    pub(crate) async fn assigned(&self, id: MonitorId) -> (i64, Value) {
+    pub(crate) async fn assigned_revision_and_token(&self, id: MonitorId) -> (i64, Value) {
         let mut tx = self.app.shared.store.read().await.expect("a transaction");
         let rows = assignments::load_monitors(&mut tx, self.organisation, vec![id]).await.expect("rows");
         let json = rows[0].decrypt_spec(&self.app.shared.keys, self.organisation).expect("readable");
@@ -53,119 +53,119 @@ impl Team {
     }
 }
 
-fn monitor(name: &str, host: &str) -> Value {
+fn monitor_body(name: &str, host: &str) -> Value {
     json!({ "name": name, "target": format!("https://{host}/"),
         "http": { "auth": { "bearer": "{{secret.SHOP_TOKEN}}" } } })
 }
 
 #[tokio::test]
-async fn new_value_reaches_monitors_and_channels() {
+async fn secret_update_propagates_to_monitors_and_channels() {
     on_both(async |store| {
-        let team = Team::with_secret(store).await;
-        let (app, id) = (&team.app, team.monitor("orders").await);
+        let fixture = SecretsFixture::with_secret(store).await;
+        let (app, id) = (&fixture.app, fixture.create_monitor("orders").await);
         let url = "https://api.test/?key={{secret.shop_token}}";
-        let hook = json!({ "name": "hook", "kind": "webhook", "config": { "url": url } });
-        let shown = app.post("/api/v1/channels", &team.editor, hook).await.expect(201).json();
-        assert_eq!(shown["config"]["url"], url);
-        assert_eq!(team.assigned(id).await, (1, json!("first-value")));
+        let webhook = json!({ "name": "hook", "kind": "webhook", "config": { "url": url } });
+        let created = app.post("/api/v1/channels", &fixture.editor_token, webhook).await.expect(201).json();
+        assert_eq!(created["config"]["url"], url);
+        assert_eq!(fixture.assigned_revision_and_token(id).await, (1, json!("first-value")));
 
         for _ in 0..2 {
-            let changed = team.patch(PATH, &team.editor, json!({ "value": "second" })).await;
+            let changed = fixture.patch(SECRET_PATH, &fixture.editor_token, json!({ "value": "second" })).await;
             let changed = changed.expect(200).json();
             assert_eq!(
                 (&changed["uses"], &changed["used_by"][1]["name"]),
                 (&json!(2), &json!("orders"))
             );
-            assert_eq!(team.assigned(id).await, (2, json!("second")));
+            assert_eq!(fixture.assigned_revision_and_token(id).await, (2, json!("second")));
         }
         let mut tx = app.shared.store.read().await.unwrap();
-        let channel = channels::find_by_name(&mut tx, team.organisation, "hook").await.unwrap().unwrap();
+        let channel = channels::find_by_name(&mut tx, fixture.organisation, "hook").await.unwrap().unwrap();
         drop(tx);
-        let sent = decrypt_resolved_config(&app.shared.keys, &channel).unwrap();
-        assert_eq!(sent.destination(), Some("https://api.test/?key=second"));
+        let config = decrypt_resolved_config(&app.shared.keys, &channel).unwrap();
+        assert_eq!(config.destination(), Some("https://api.test/?key=second"));
 
-        team.patch(&format!("/monitors/{id}"), &team.editor, json!({ "name": "b" }))
+        fixture.patch(&format!("/monitors/{id}"), &fixture.editor_token, json!({ "name": "b" }))
             .await
             .expect(200);
-        assert_eq!(team.assigned(id).await, (3, json!("second")));
-        let log = app.get("/api/v1/audit-log", &team.admin).await.expect(200).text;
+        assert_eq!(fixture.assigned_revision_and_token(id).await, (3, json!("second")));
+        let log = app.get("/api/v1/audit-log", &fixture.admin_token).await.expect(200).text;
         assert!(log.contains("another secret") && !log.contains("first-value"), "{log}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn editor_cannot_send_a_secret_elsewhere() {
+async fn editor_cannot_send_secret_to_unlisted_host() {
     on_both(async |store| {
-        let team = Team::with_secret(store).await;
-        let (app, editor) = (&team.app, &team.editor);
-        let path = format!("/monitors/{}", team.monitor("orders").await);
+        let fixture = SecretsFixture::with_secret(store).await;
+        let (app, editor) = (&fixture.app, &fixture.editor_token);
+        let path = format!("/monitors/{}", fixture.create_monitor("orders").await);
         for route in ["/monitors", "/api/v1/checks"] {
-            app.post(route, editor, monitor("a", "b.test"))
+            app.post(route, editor, monitor_body("a", "b.test"))
                 .await
                 .expect(422)
                 .names("http.auth.bearer");
         }
-        team.patch(&path, editor, json!({ "target": "https://b.test" })).await.expect(422);
-        team.patch(PATH, editor, json!({ "hosts": ["api.test", "b.test"] })).await.expect(403);
-        let hook = json!({ "name": "hook", "kind": "webhook",
+        fixture.patch(&path, editor, json!({ "target": "https://b.test" })).await.expect(422);
+        fixture.patch(SECRET_PATH, editor, json!({ "hosts": ["api.test", "b.test"] })).await.expect(403);
+        let webhook = json!({ "name": "hook", "kind": "webhook",
             "config": { "url": "https://b.test/{{secret.SHOP_TOKEN}}" } });
-        app.post("/api/v1/channels", editor, hook).await.expect(422).names("config.url");
+        app.post("/api/v1/channels", editor, webhook).await.expect(422).names("config.url");
 
         let proxy = json!({ "http": { "proxy": "http://proxy.test:3128" } });
-        team.patch(&path, editor, proxy.clone()).await.expect(403).names("http.proxy");
-        team.patch(&path, &team.admin, proxy).await.expect(200);
-        team.patch(&path, editor, json!({ "interval": "2m" })).await.expect(200);
+        fixture.patch(&path, editor, proxy.clone()).await.expect(403).names("http.proxy");
+        fixture.patch(&path, &fixture.admin_token, proxy).await.expect(200);
+        fixture.patch(&path, editor, json!({ "interval": "2m" })).await.expect(200);
 
-        let (_, stranger) = app.organisation().await;
-        app.post("/monitors", &stranger, monitor("a", "api.test")).await.expect(422);
+        let (_, other_token) = app.organisation().await;
+        app.post("/monitors", &other_token, monitor_body("a", "api.test")).await.expect(422);
     })
     .await;
 }
 
 #[tokio::test]
-async fn secret_in_use_keeps_its_monitors_working() {
+async fn secret_changes_that_break_monitors_are_rejected() {
     on_both(async |store| {
-        let team = Team::with_secret(store).await;
-        let (app, admin, id) = (&team.app, &team.admin, team.monitor("orders").await);
-        team.patch(PATH, admin, json!({ "hosts": ["b.test"] })).await.expect(422).names("hosts");
-        team.patch(PATH, admin, json!({ "value": "a\nb" })).await.expect(422).names("value");
-        team.patch(PATH, admin, json!({ "name": "other" })).await.expect(409);
-        app.call(Method::DELETE, PATH, admin, Value::Null).await.expect(409);
-        assert_eq!(team.assigned(id).await, (1, json!("first-value")));
+        let fixture = SecretsFixture::with_secret(store).await;
+        let (app, admin, id) = (&fixture.app, &fixture.admin_token, fixture.create_monitor("orders").await);
+        fixture.patch(SECRET_PATH, admin, json!({ "hosts": ["b.test"] })).await.expect(422).names("hosts");
+        fixture.patch(SECRET_PATH, admin, json!({ "value": "a\nb" })).await.expect(422).names("value");
+        fixture.patch(SECRET_PATH, admin, json!({ "name": "other" })).await.expect(409);
+        app.call(Method::DELETE, SECRET_PATH, admin, Value::Null).await.expect(409);
+        assert_eq!(fixture.assigned_revision_and_token(id).await, (1, json!("first-value")));
 
-        let shown = app.get(PATH, admin).await.expect(200).json();
-        let same = app.call(Method::PUT, PATH, admin, shown.clone()).await.expect(200).json();
-        assert_eq!(same, shown);
+        let fetched = app.get(SECRET_PATH, admin).await.expect(200).json();
+        let resubmitted = app.call(Method::PUT, SECRET_PATH, admin, fetched.clone()).await.expect(200).json();
+        assert_eq!(resubmitted, fetched);
         app.call(Method::DELETE, &format!("/monitors/{id}"), admin, Value::Null).await.expect(204);
-        app.call(Method::DELETE, PATH, admin, Value::Null).await.expect(204);
+        app.call(Method::DELETE, SECRET_PATH, admin, Value::Null).await.expect(204);
     })
     .await;
 }
 
 #[tokio::test]
-async fn file_creates_a_secret_before_its_monitor() {
+async fn apply_creates_secret_before_dependent_monitor() {
     on_both(async |store| {
-        let team = Team::new(store).await;
+        let fixture = SecretsFixture::new(store).await;
         let mut resources = [
-            monitor("orders", "api.test"),
+            monitor_body("orders", "api.test"),
             json!({ "kind": "Secret", "name": "SHOP_TOKEN", "hosts": "api.test", "value": "a" }),
         ];
         resources[0]["kind"] = json!("Monitor");
         let apply = async |token: &str| {
             let body = json!({ "source": "git", "resources": resources });
-            team.app.post("/api/v1/apply", token, body).await.expect(200).json()
+            fixture.app.post("/api/v1/apply", token, body).await.expect(200).json()
         };
-        assert_eq!(apply(&team.editor).await["applied"], false);
-        assert_eq!(apply(&team.admin).await["applied"], true);
-        assert_eq!(apply(&team.editor).await["unchanged"], 2);
+        assert_eq!(apply(&fixture.editor_token).await["applied"], false);
+        assert_eq!(apply(&fixture.admin_token).await["applied"], true);
+        assert_eq!(apply(&fixture.editor_token).await["unchanged"], 2);
 
         resources[1]["hosts"] = json!(["b.test"]);
         for (target, is_applied) in [("https://api.test/", false), ("https://b.test/", true)] {
             resources[0]["target"] = json!(target);
             let body = json!({ "source": "git", "resources": resources });
-            let moved = team.app.post("/api/v1/apply", &team.admin, body).await.expect(200);
-            assert_eq!(moved.json()["applied"], is_applied);
+            let response = fixture.app.post("/api/v1/apply", &fixture.admin_token, body).await.expect(200);
+            assert_eq!(response.json()["applied"], is_applied);
         }
     })
     .await;

@@ -10,7 +10,7 @@ use serde_json::json;
 const PATH: &str = "/api/v1/organisation";
 
 #[tokio::test]
-async fn new_name_reaches_the_account_and_the_audit_log() {
+async fn rename_updates_account_and_audit_log() {
     on_both(async |store| {
         let owner = Editor::new(store).await;
         owner.rename(PATH, " Käse & Co ").await;
@@ -32,9 +32,9 @@ async fn new_name_reaches_the_account_and_the_audit_log() {
 }
 
 #[tokio::test]
-async fn name_that_single_sign_on_uses_is_neither_given_up_nor_taken() {
+async fn rename_cannot_release_or_claim_sso_organisation_name() {
     let app = App::new().await;
-    let ((_, owner), (_, other)) = (app.organisation().await, app.organisation().await);
+    let ((_, owner), (_, other_owner)) = (app.organisation().await, app.organisation().await);
     let rename = async |token: &str, name: &str| {
         app.call(Method::PATCH, PATH, token, json!({ "name": name })).await
     };
@@ -43,6 +43,6 @@ async fn name_that_single_sign_on_uses_is_neither_given_up_nor_taken() {
     settings.oidc.organisation = "shop".into();
     app.shared.set_settings(settings);
     rename(&owner, "Store").await.expect(422).names("name");
-    rename(&other, "SHOP").await.expect(422).names("name");
-    rename(&other, "Store").await.expect(200);
+    rename(&other_owner, "SHOP").await.expect(422).names("name");
+    rename(&other_owner, "Store").await.expect(200);
 }

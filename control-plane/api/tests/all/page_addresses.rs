@@ -7,7 +7,7 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
 #[tokio::test]
-async fn old_address_redirects_until_another_page_takes_it() {
+async fn old_url_redirects_until_name_is_reused() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let (app, path) = (&editor.app, editor.create("status-pages", page(&[])).await);
@@ -21,10 +21,10 @@ async fn old_address_redirects_until_another_page_takes_it() {
             );
         }
 
-        let other = json!({ "name": "store", "title": "Other", "published": true });
-        let other = editor.create("status-pages", other).await;
+        let body = json!({ "name": "store", "title": "Other", "published": true });
+        let other_page = editor.create("status-pages", body).await;
         assert_eq!(editor.get("/status/store.json").await["title"], "Other");
-        editor.delete(&other).await;
+        editor.delete(&other_page).await;
         app.get("/status/store", "").await.expect(404);
 
         for number in 0..MAX_PAGE_REDIRECTS {
@@ -39,15 +39,15 @@ async fn old_address_redirects_until_another_page_takes_it() {
 }
 
 #[tokio::test]
-async fn new_address_must_be_a_name_and_a_stored_one_stays() {
+async fn invalid_page_name_is_rejected_unless_already_stored() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let (app, token) = (&editor.app, &editor.token);
         let path = editor.create("status-pages", page(&[])).await;
         for name in ["", "acme/status", "Müller Status"] {
-            let wanted = json!({ "name": name, "title": "Acme" });
-            app.post("/api/v1/status-pages", token, wanted.clone()).await.expect(422).names("name");
-            app.call(Method::PATCH, &path, token, wanted).await.expect(422).names("name");
+            let body = json!({ "name": name, "title": "Acme" });
+            app.post("/api/v1/status-pages", token, body.clone()).await.expect(422).names("name");
+            app.call(Method::PATCH, &path, token, body).await.expect(422).names("name");
         }
 
         let mut tx = app.shared.store.begin().await.unwrap();

@@ -9,7 +9,7 @@ use serde_json::json;
 const GIF: &str = "R0lGODlhAQABAAAAACH5BAEKAAEALAAAAAABAAEAAAICTAEAOw==";
 
 #[tokio::test]
-async fn file_sets_the_appearance_and_removes_what_it_leaves_out() {
+async fn apply_sets_appearance_and_resets_omitted_fields() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let mut file = json!([{ "kind": "StatusPage", "name": "store", "title": "Store", "published": true,
@@ -18,8 +18,8 @@ async fn file_sets_the_appearance_and_removes_what_it_leaves_out() {
         editor.apply(file.clone()).await;
         assert_eq!(editor.apply(file.clone()).await, json!([]));
         let html = editor.app.get("/status/store", "").await.expect(200);
-        for part in ["src=\"data:image/gif;base64,R0l", "#00aa55", "mailto:help@example.com"] {
-            assert!(html.text.contains(part), "{part}: {}", html.text);
+        for fragment in ["src=\"data:image/gif;base64,R0l", "#00aa55", "mailto:help@example.com"] {
+            assert!(html.text.contains(fragment), "{fragment}: {}", html.text);
         }
         let policy = html.headers["content-security-policy"].to_str().unwrap();
         assert!(policy.contains("ancestors https://shop.example http://*.intranet.example:8080;"), "{policy}");
@@ -30,14 +30,14 @@ async fn file_sets_the_appearance_and_removes_what_it_leaves_out() {
         file[0] = json!({ "kind": "StatusPage", "name": "store", "title": "Store", "published": true });
         editor.apply(file).await;
         let html = editor.app.get("/status/store", "").await.expect(200);
-        assert!(["<img", "<style", "mailto"].iter().all(|part| !html.text.contains(part)));
+        assert!(["<img", "<style", "mailto"].iter().all(|fragment| !html.text.contains(fragment)));
         assert_eq!(html.headers["x-frame-options"], "DENY");
     })
     .await;
 }
 
 #[tokio::test]
-async fn values_that_could_become_code_are_refused() {
+async fn appearance_values_that_allow_injection_are_rejected() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let path = editor.create("status-pages", page(&[])).await;
@@ -62,7 +62,7 @@ async fn values_that_could_become_code_are_refused() {
 }
 
 #[tokio::test]
-async fn post_from_an_incident_gets_its_parts_and_ends_after_they_are_removed() {
+async fn incident_post_inherits_components_and_survives_their_removal() {
     on_both(async |store| {
         let editor = Editor::new(store.clone()).await;
         opened(&editor.app, editor.organisation, "shop").await;
@@ -74,21 +74,21 @@ async fn post_from_an_incident_gets_its_parts_and_ends_after_they_are_removed() 
         editor.create("status-posts", body.clone()).await;
         body["incident_id"] = json!(incident);
         let post = editor.create("status-posts", body.clone()).await;
-        let listed = editor.get(&format!("/api/v1/status-posts?incident_id={incident}")).await;
-        assert_eq!(listed["items"], json!([editor.get(&post).await]));
-        assert_eq!(listed["items"][0]["parts"], json!(["Shop"]));
+        let posts = editor.get(&format!("/api/v1/status-posts?incident_id={incident}")).await;
+        assert_eq!(posts["items"], json!([editor.get(&post).await]));
+        assert_eq!(posts["items"][0]["parts"], json!(["Shop"]));
         assert!(!editor.get("/status/store.json").await.to_string().contains(&incident));
 
         editor.patch(&path, json!({ "groups": [] })).await;
-        let over = json!({ "state": "over", "text": "They work." });
-        editor.app.post(&format!("{post}/updates"), &editor.token, over).await.expect(200);
+        let resolution = json!({ "state": "over", "text": "They work." });
+        editor.app.post(&format!("{post}/updates"), &editor.token, resolution).await.expect(200);
 
-        let other = Editor::new(store).await;
-        other.create("status-pages", json!({ "name": "other", "title": "Other" })).await;
+        let other_editor = Editor::new(store).await;
+        other_editor.create("status-pages", json!({ "name": "other", "title": "Other" })).await;
         body["page"] = json!("other");
-        other
+        other_editor
             .app
-            .post("/api/v1/status-posts", &other.token, body)
+            .post("/api/v1/status-posts", &other_editor.token, body)
             .await
             .expect(422)
             .names("incident_id");
@@ -97,7 +97,7 @@ async fn post_from_an_incident_gets_its_parts_and_ends_after_they_are_removed() 
 }
 
 #[tokio::test]
-async fn post_follows_a_renamed_part() {
+async fn component_rename_updates_posts() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         editor.monitor("shop", json!({})).await;
@@ -105,11 +105,11 @@ async fn post_follows_a_renamed_part() {
         let body =
             json!({ "page": "store", "kind": "incident", "title": "Down", "parts": ["Shop"] });
         let post = editor.create("status-posts", body).await;
-        for (parts, expected) in [
+        for (components, expected) in [
             (json!([{ "name": "Post" }, { "name": "Store", "monitors": ["shop"] }]), "Store"),
             (json!([{ "name": "Post" }, { "name": "Orders" }]), "Orders"),
         ] {
-            editor.patch(&path, json!({ "groups": [{ "name": "All", "parts": parts }] })).await;
+            editor.patch(&path, json!({ "groups": [{ "name": "All", "parts": components }] })).await;
             assert_eq!(editor.get(&post).await["parts"], json!([expected]));
         }
     })

@@ -6,16 +6,16 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
 #[tokio::test]
-async fn component_without_a_group_follows_its_monitor_and_outlasts_older_requests() {
+async fn ungrouped_component_survives_monitor_rename_and_group_patch() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let monitor = editor.monitor("site", json!({})).await;
         let path = editor.create("status-pages", page(&[])).await;
-        for (field, part) in [
+        for (field, component) in [
             ("parts[0].monitors[0]", json!({ "name": "Site", "monitors": ["no"] })),
             ("groups[0].parts[0].name", json!({ "name": "Shop" })),
         ] {
-            let change = json!({ "parts": [part] });
+            let change = json!({ "parts": [component] });
             editor
                 .app
                 .call(http::Method::PATCH, &path, &editor.token, change)
@@ -26,11 +26,11 @@ async fn component_without_a_group_follows_its_monitor_and_outlasts_older_reques
 
         editor.patch(&path, json!({ "parts": [{ "name": "Site", "monitors": ["site"] }] })).await;
         editor.rename(&monitor, "web").await;
-        let read = editor.patch(&path, json!({ "groups": [] })).await;
-        assert_eq!((&read["parts"][0]["monitors"], &read["groups"]), (&json!(["web"]), &json!([])));
-        let shown = editor.get("/status/store.json").await;
+        let updated = editor.patch(&path, json!({ "groups": [] })).await;
+        assert_eq!((&updated["parts"][0]["monitors"], &updated["groups"]), (&json!(["web"]), &json!([])));
+        let status = editor.get("/status/store.json").await;
         assert_eq!(
-            (&shown["groups"][0]["name"], &shown["groups"][0]["parts"][0]["name"]),
+            (&status["groups"][0]["name"], &status["groups"][0]["parts"][0]["name"]),
             (&json!(""), &json!("Site"))
         );
         assert!(!editor.app.get("/status/store", "").await.text.contains("<h2"));
@@ -39,28 +39,28 @@ async fn component_without_a_group_follows_its_monitor_and_outlasts_older_reques
 }
 
 #[tokio::test]
-async fn response_times_have_labels_and_no_names_of_regions() {
+async fn response_times_show_labels_instead_of_region_names() {
     on_both(async |store| {
-        let mut checked = Checked::new(store).await;
-        checked.slow(60, &[0], &[2]).await;
+        let mut fixture = Checked::new(store).await;
+        fixture.slow(60, &[0], &[2]).await;
         let mut body = page(&["cart"]);
         body["response_times"] = json!([{ "region": "nowhere", "label": "Moon" }]);
-        checked.call("POST status-pages", body.clone(), 422).await;
+        fixture.call("POST status-pages", body.clone(), 422).await;
         body["response_times"] = json!([{ "region": "region-2", "label": "Asia" }, { "region": "region-1", "label": "Europe" }]);
-        checked.call("POST status-pages", body, 201).await;
-        checked.call("PATCH regions/region-2", json!({ "name": "region-far" }), 200).await;
+        fixture.call("POST status-pages", body, 201).await;
+        fixture.call("PATCH regions/region-2", json!({ "name": "region-far" }), 200).await;
 
-        let shown = checked.app.get("/status/store.json", "").await.json();
-        let times = shown["groups"][0]["parts"][0]["response_times"].as_array().unwrap();
-        let newest = |region: usize| {
-            times[region]["half_hours_ms"].as_array().unwrap().iter().rev().find_map(|it| it.as_f64()).unwrap()
+        let status = fixture.app.get("/status/store.json", "").await.json();
+        let response_times = status["groups"][0]["parts"][0]["response_times"].as_array().unwrap();
+        let latest_value = |region: usize| {
+            response_times[region]["half_hours_ms"].as_array().unwrap().iter().rev().find_map(|value| value.as_f64()).unwrap()
         };
-        assert_eq!((times.len(), &times[0]["label"]), (2, &json!("Asia")));
-        assert!((newest(0) - 2_620.0).abs() < 60.0 && newest(1) < 200.0, "{shown}");
-        for ending in ["", ".json", ".atom", ".svg", ".shields.json"] {
-            let text = checked.app.get(&format!("/status/store{ending}"), "").await.expect(200).text;
+        assert_eq!((response_times.len(), &response_times[0]["label"]), (2, &json!("Asia")));
+        assert!((latest_value(0) - 2_620.0).abs() < 60.0 && latest_value(1) < 200.0, "{status}");
+        for suffix in ["", ".json", ".atom", ".svg", ".shields.json"] {
+            let text = fixture.app.get(&format!("/status/store{suffix}"), "").await.expect(200).text;
             assert!(!text.contains("region") && !text.contains("cart"), "{text}");
-            assert_eq!(text.contains("Asia"), ["", ".json"].contains(&ending));
+            assert_eq!(text.contains("Asia"), ["", ".json"].contains(&suffix));
         }
     })
     .await;

@@ -18,118 +18,118 @@ const PASSWORD: &str = "open-sesame";
 const TITLE: &str = "Confidential";
 const HOST_NAME: &str = "status.example.com";
 
-fn file() -> Value {
+fn page_definition() -> Value {
     json!({ "name": "store", "title": TITLE, "published": true, "host": HOST_NAME, "password": PASSWORD })
 }
 
-async fn protected(store: Store) -> (Editor, String) {
+async fn create_protected_page(store: Store) -> (Editor, String) {
     let editor = Editor::new(store).await;
-    let path = editor.create("status-pages", file()).await;
+    let path = editor.create("status-pages", page_definition()).await;
     (editor, path)
 }
 
-async fn ask(app: &App, request: http::request::Builder, form: &str) -> Answer {
+async fn send_form(app: &App, request: http::request::Builder, form: &str) -> Answer {
     let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
     app.send(request.body(Body::from(form.to_owned())).unwrap()).await
 }
 
-fn basic(path: &str, password: &str) -> http::request::Builder {
+fn basic_auth_request(path: &str, password: &str) -> http::request::Builder {
     let value = format!("Basic {}", BASE64_STANDARD.encode(format!("anybody:{password}")));
     Request::get(path).header(AUTHORIZATION, value)
 }
 
 /// Submits the password form and returns the access cookie.
-async fn enter(app: &App) -> String {
-    let answer = ask(app, Request::post("/status/store"), &format!("password={PASSWORD}")).await;
-    let cookie = answer.expect(303).headers["set-cookie"].to_str().unwrap().to_owned();
+async fn unlock_page(app: &App) -> String {
+    let response = send_form(app, Request::post("/status/store"), &format!("password={PASSWORD}")).await;
+    let cookie = response.expect(303).headers["set-cookie"].to_str().unwrap().to_owned();
     cookie.split(';').next().unwrap().to_owned()
 }
 
-fn is_private(answer: &Answer) -> bool {
-    answer.headers["cache-control"].to_str().unwrap().starts_with("private")
+fn has_private_cache_control(response: &Answer) -> bool {
+    response.headers["cache-control"].to_str().unwrap().starts_with("private")
 }
 
 #[tokio::test]
-async fn only_the_links_of_subscribers_answer_without_the_password() {
+async fn all_routes_except_subscriber_links_require_password() {
     on_both(async |store| {
-        let (editor, path) = protected(store).await;
+        let (editor, path) = create_protected_page(store).await;
         let (app, shared) = (&editor.app, &editor.app.shared);
-        let cookie = enter(app).await;
+        let cookie = unlock_page(app).await;
         editor.rename(&path, "shop").await;
         shared.status_pages.refresh(&shared.store, &shared.settings().server).await.unwrap();
-        for (host, folder) in [("hv.example", "/status"), (HOST_NAME, "")] {
-            for ending in ["", ".json", ".atom", ".svg", ".shields.json", "/subscribe"] {
+        for (host, prefix) in [("hv.example", "/status"), (HOST_NAME, "")] {
+            for suffix in ["", ".json", ".atom", ".svg", ".shields.json", "/subscribe"] {
                 for name in ["shop", "store"] {
-                    let path = format!("{folder}/{name}{ending}");
-                    let status = if name == "shop" || ending == "/subscribe" { 200 } else { 308 };
-                    let refused =
-                        ask(app, Request::get(&path).header(HOST, host), "").await.expect(401);
-                    assert!(is_private(&refused) && !refused.text.contains(TITLE), "{refused:?}");
+                    let path = format!("{prefix}/{name}{suffix}");
+                    let status = if name == "shop" || suffix == "/subscribe" { 200 } else { 308 };
+                    let rejected =
+                        send_form(app, Request::get(&path).header(HOST, host), "").await.expect(401);
+                    assert!(has_private_cache_control(&rejected) && !rejected.text.contains(TITLE), "{rejected:?}");
                     for request in
-                        [basic(&path, PASSWORD), Request::get(&path).header(COOKIE, &cookie)]
+                        [basic_auth_request(&path, PASSWORD), Request::get(&path).header(COOKIE, &cookie)]
                     {
-                        let answer = ask(app, request.header(HOST, host), "").await.expect(status);
-                        assert!(is_private(&answer), "{path}");
+                        let response = send_form(app, request.header(HOST, host), "").await.expect(status);
+                        assert!(has_private_cache_control(&response), "{path}");
                     }
                 }
             }
         }
-        ask(app, Request::get("/").header(HOST, HOST_NAME), "").await.expect(401);
-        ask(app, Request::post("/status/shop/subscribe"), "address=a%40example.com")
+        send_form(app, Request::get("/").header(HOST, HOST_NAME), "").await.expect(401);
+        send_form(app, Request::post("/status/shop/subscribe"), "address=a%40example.com")
             .await
             .expect(401);
-        let feed = ask(app, basic("/status/shop.atom", "wrong"), "").await.expect(401);
+        let feed = send_form(app, basic_auth_request("/status/shop.atom", "wrong"), "").await.expect(401);
         assert!(feed.headers["www-authenticate"].to_str().unwrap().starts_with("Basic"));
 
-        let until = hyperverge_control_base::clock::wall() + TimeDelta::from_days(1);
-        let asked = PendingSubscription { page: id(&path), address: "a@example.com".into(), expires_at: until };
-        let confirm = format!("/status/store/confirm/{}", asked.encrypt(&shared.keys));
-        let leaving = UnsubscribeTicket { organisation: editor.organisation, subscriber: id(&path) };
-        for link in [&confirm, &format!("/status/shop/unsubscribe/{}", leaving.encrypt(&shared.keys))]
+        let expires_at = hyperverge_control_base::clock::wall() + TimeDelta::from_days(1);
+        let subscription = PendingSubscription { page: id(&path), address: "a@example.com".into(), expires_at };
+        let confirm_path = format!("/status/store/confirm/{}", subscription.encrypt(&shared.keys));
+        let unsubscribe = UnsubscribeTicket { organisation: editor.organisation, subscriber: id(&path) };
+        for link in [&confirm_path, &format!("/status/shop/unsubscribe/{}", unsubscribe.encrypt(&shared.keys))]
         {
-            assert!(is_private(&ask(app, Request::post(link), "").await.expect(200)));
+            assert!(has_private_cache_control(&send_form(app, Request::post(link), "").await.expect(200)));
         }
 
         editor.patch(&path, json!({ "password": "another one" })).await;
-        ask(app, Request::get("/status/shop").header(COOKIE, &cookie), "").await.expect(401);
-        ask(app, basic("/status/shop.json", PASSWORD), "").await.expect(401);
-        ask(app, Request::post(&confirm), "").await.expect(410);
-        ask(app, basic("/status/shop.json", "another one"), "").await.expect(200);
+        send_form(app, Request::get("/status/shop").header(COOKIE, &cookie), "").await.expect(401);
+        send_form(app, basic_auth_request("/status/shop.json", PASSWORD), "").await.expect(401);
+        send_form(app, Request::post(&confirm_path), "").await.expect(410);
+        send_form(app, basic_auth_request("/status/shop.json", "another one"), "").await.expect(200);
     })
     .await;
 }
 
 #[tokio::test]
-async fn password_stays_until_a_write_removes_it() {
+async fn password_is_kept_until_explicitly_removed() {
     on_both(async |store| {
-        let (editor, path) = protected(store).await;
-        let (app, cookie) = (&editor.app, enter(&editor.app).await);
-        let mut read = editor.patch(&path, json!({ "title": "Other", "password": null })).await;
-        assert_eq!(editor.patch(&path, read.clone()).await, read);
-        let mut file = file();
+        let (editor, path) = create_protected_page(store).await;
+        let (app, cookie) = (&editor.app, unlock_page(&editor.app).await);
+        let mut page_json = editor.patch(&path, json!({ "title": "Other", "password": null })).await;
+        assert_eq!(editor.patch(&path, page_json.clone()).await, page_json);
+        let mut file = page_definition();
         file["kind"] = json!("StatusPage");
         editor.apply(json!([file])).await;
         assert_eq!(editor.apply(json!([file])).await, json!([]));
         file.as_object_mut().unwrap().remove("password");
         assert_eq!(editor.apply(json!([file])).await, json!([]));
         app.get("/status/store", "").await.expect(401);
-        ask(app, Request::get("/status/store").header(COOKIE, &cookie), "").await.expect(200);
+        send_form(app, Request::get("/status/store").header(COOKIE, &cookie), "").await.expect(200);
 
         file["password"] = json!("a wrong guess");
         let viewer = app.member(editor.organisation, Role::Viewer).await;
-        let dry = json!({ "source": "git", "dry_run": true, "resources": [file] });
+        let dry_run = json!({ "source": "git", "dry_run": true, "resources": [file] });
         assert_eq!(
-            app.post("/api/v1/apply", &viewer, dry).await.expect(200).json()["items"],
+            app.post("/api/v1/apply", &viewer, dry_run).await.expect(200).json()["items"],
             json!([])
         );
         assert_eq!(editor.apply(json!([file])).await.as_array().unwrap().len(), 1);
-        let texts = format!("{read} {}", editor.get("/api/v1/audit-log").await);
-        assert!(!texts.contains(PASSWORD) && !texts.contains("argon2"), "{texts}");
+        let responses = format!("{page_json} {}", editor.get("/api/v1/audit-log").await);
+        assert!(!responses.contains(PASSWORD) && !responses.contains("argon2"), "{responses}");
 
-        (read["name"], read["host"]) = (json!("copy"), Value::Null);
-        app.post("/api/v1/status-pages", &editor.token, read).await.expect(422).names("password");
-        let empty = app.call(Method::PATCH, &path, &editor.token, json!({ "password": "" })).await;
-        empty.expect(422).names("password");
+        (page_json["name"], page_json["host"]) = (json!("copy"), Value::Null);
+        app.post("/api/v1/status-pages", &editor.token, page_json).await.expect(422).names("password");
+        let response = app.call(Method::PATCH, &path, &editor.token, json!({ "password": "" })).await;
+        response.expect(422).names("password");
         editor.patch(&path, json!({ "remove_password": true })).await;
         app.get("/status/store", "").await.expect(200);
     })
@@ -137,30 +137,30 @@ async fn password_stays_until_a_write_removes_it() {
 }
 
 #[tokio::test]
-async fn guesses_stop_only_their_own_address() {
+async fn password_guesses_are_rate_limited_per_ip() {
     on_both(async |store| {
-        let (editor, _) = protected(store).await;
+        let (editor, _) = create_protected_page(store).await;
         let app = &editor.app;
         let mut settings = Settings::clone(&app.shared.settings());
         settings.server.trusted_proxies = vec!["192.0.2.1".into()];
         app.shared.set_settings(settings);
-        let cookie = enter(app).await;
-        let from = async |address: &str, request: http::request::Builder| {
-            ask(app, request.header("x-forwarded-for", address), "password=a-guess").await
+        let cookie = unlock_page(app).await;
+        let send_from = async |address: &str, request: http::request::Builder| {
+            send_form(app, request.header("x-forwarded-for", address), "password=a-guess").await
         };
 
         for _ in 0..5 {
-            from("203.0.113.1", basic("/status/store.json", "a guess")).await.expect(401);
-            from("203.0.113.1", Request::post("/status/store")).await.expect(401);
+            send_from("203.0.113.1", basic_auth_request("/status/store.json", "a guess")).await.expect(401);
+            send_from("203.0.113.1", Request::post("/status/store")).await.expect(401);
         }
-        let refused = from("203.0.113.1", basic("/status/store.json", PASSWORD)).await.expect(429);
-        assert!(refused.headers.contains_key("retry-after"));
-        from("203.0.113.1", Request::get("/status/store").header(COOKIE, &cookie))
+        let throttled = send_from("203.0.113.1", basic_auth_request("/status/store.json", PASSWORD)).await.expect(429);
+        assert!(throttled.headers.contains_key("retry-after"));
+        send_from("203.0.113.1", Request::get("/status/store").header(COOKIE, &cookie))
             .await
             .expect(200);
 
         for _ in 0..20 {
-            from("203.0.113.2", basic("/status/store.json", PASSWORD)).await.expect(200);
+            send_from("203.0.113.2", basic_auth_request("/status/store.json", PASSWORD)).await.expect(200);
         }
     })
     .await;
@@ -169,13 +169,13 @@ async fn guesses_stop_only_their_own_address() {
 /// Replicas on older versions are unaware of passwords, and only read and write the `published`
 /// column.
 #[tokio::test]
-async fn older_version_can_neither_show_nor_publish_a_protected_page() {
+async fn older_replica_cannot_serve_or_publish_protected_page() {
     on_both(async |store| {
-        let (editor, path) = protected(store.clone()).await;
+        let (editor, path) = create_protected_page(store.clone()).await;
         assert_eq!(editor.get(&path).await["published"], true);
         let mut tx = store.begin().await.unwrap();
-        let shown = tx.fetch_all("SELECT id FROM status_pages WHERE published", params![]).await;
-        assert!(shown.unwrap().is_empty());
+        let published_rows = tx.fetch_all("SELECT id FROM status_pages WHERE published", params![]).await;
+        assert!(published_rows.unwrap().is_empty());
         assert!(tx.execute("UPDATE status_pages SET published = TRUE", params![]).await.is_err());
     })
     .await;

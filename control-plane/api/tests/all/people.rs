@@ -5,14 +5,14 @@ mod linking;
 mod providers;
 mod standing;
 
-use crate::support::people::{NEXT, sign_in, token_of};
+use crate::support::people::{NEW_PASSWORD, sign_in, token_from_link};
 use http::Method;
 use hyperverge_control_core::people::Role;
 use hyperverge_test_fixtures::app::{App, PASSWORD};
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn an_invitation_becomes_an_account_once() {
+async fn only_latest_invitation_can_be_accepted_once() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;
     let admin = app.member(organisation, Role::Admin).await;
@@ -27,19 +27,19 @@ async fn an_invitation_becomes_an_account_once() {
     assert_eq!(second["mailed"], false, "the server hangs up, and the answer says so");
 
     let join = async |link: &Value| {
-        let body = json!({ "token": token_of(&link["invitation"]), "password": PASSWORD });
+        let body = json!({ "token": token_from_link(&link["invitation"]), "password": PASSWORD });
         app.post("/api/v1/auth/join", "", body).await
     };
     join(&first).await.expect(410);
-    let ann = join(&second).await.expect(200).json()["access_token"].as_str().unwrap().to_owned();
+    let ann_token = join(&second).await.expect(200).json()["access_token"].as_str().unwrap().to_owned();
     join(&second).await.expect(410);
-    let me = app.get("/api/v1/me", &ann).await.expect(200).json();
+    let me = app.get("/api/v1/me", &ann_token).await.expect(200).json();
     assert_eq!((&me["email"], &me["role"]), (&json!("ann@example.com"), &json!("editor")));
     invite(&owner, "viewer").await.expect(409).names("email");
 }
 
 #[tokio::test]
-async fn removing_somebody_ends_their_sessions_and_their_tokens_at_once() {
+async fn removing_user_revokes_sessions_and_tokens_immediately() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;
     let admin = app.member(organisation, Role::Admin).await;
@@ -50,8 +50,8 @@ async fn removing_somebody_ends_their_sessions_and_their_tokens_at_once() {
     app.post("/api/v1/monitors", token, monitor).await.expect(201);
     app.get("/api/v1/people", token).await.expect(403);
     app.get("/api/v1/me/sessions", token).await.expect(403);
-    let who = app.get("/api/v1/me", token).await.expect(200).json();
-    assert_eq!((&who["token"], &who["role"]), (&json!("deploy"), &json!("editor")));
+    let identity = app.get("/api/v1/me", token).await.expect(200).json();
+    assert_eq!((&identity["token"], &identity["role"]), (&json!("deploy"), &json!("editor")));
 
     let me = app.get("/api/v1/me", &admin).await.json();
     let path = format!("/api/v1/people/{}", me["id"].as_str().unwrap());
@@ -61,66 +61,66 @@ async fn removing_somebody_ends_their_sessions_and_their_tokens_at_once() {
 
     // The audit log still shows the names of the removed user and their token.
     let log = app.get("/api/v1/audit-log", &owner).await.expect(200).json();
-    let described = |entry: &Value| {
+    let describe = |entry: &Value| {
         let text = |field: &str| entry[field].as_str().unwrap().to_owned();
         format!("{} {} {} {}", text("actor"), text("action"), text("kind"), text("subject"))
     };
-    let described: Vec<String> = log["items"].as_array().unwrap().iter().map(described).collect();
+    let entries: Vec<String> = log["items"].as_array().unwrap().iter().map(describe).collect();
     let email = me["email"].as_str().unwrap();
-    assert!(described[0].ends_with(&format!("removed person {email}")), "{described:?}");
-    assert_eq!(described[1], "token deploy created monitor shop");
-    assert_eq!(described[2], format!("{email} created api-token deploy"));
+    assert!(entries[0].ends_with(&format!("removed person {email}")), "{entries:?}");
+    assert_eq!(entries[1], "token deploy created monitor shop");
+    assert_eq!(entries[2], format!("{email} created api-token deploy"));
     assert!(!log.to_string().contains("hv_"), "no entry holds a token");
 }
 
 #[tokio::test]
-async fn there_is_always_an_owner_and_nobody_rises_by_themselves() {
+async fn last_owner_is_protected_and_self_promotion_fails() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;
     let admin = app.member(organisation, Role::Admin).await;
-    let id = async |token: &str| {
+    let user_path = async |token: &str| {
         let me = app.get("/api/v1/me", token).await.json();
         format!("/api/v1/people/{}", me["id"].as_str().unwrap())
     };
-    let (first, other) = (id(&owner).await, id(&admin).await);
+    let (owner_path, admin_path) = (user_path(&owner).await, user_path(&admin).await);
     let role = |role: &str| json!({ "role": role });
 
-    app.call(Method::PATCH, &first, &owner, role("admin")).await.expect(409);
-    app.call(Method::DELETE, &first, &owner, Value::Null).await.expect(409);
-    app.call(Method::PATCH, &first, &admin, role("viewer")).await.expect(403);
-    app.call(Method::PATCH, &other, &admin, role("owner")).await.expect(422);
-    app.call(Method::PATCH, &other, &owner, role("owner")).await.expect(204);
+    app.call(Method::PATCH, &owner_path, &owner, role("admin")).await.expect(409);
+    app.call(Method::DELETE, &owner_path, &owner, Value::Null).await.expect(409);
+    app.call(Method::PATCH, &owner_path, &admin, role("viewer")).await.expect(403);
+    app.call(Method::PATCH, &admin_path, &admin, role("owner")).await.expect(422);
+    app.call(Method::PATCH, &admin_path, &owner, role("owner")).await.expect(204);
     app.get("/api/v1/me", &admin).await.expect(401);
-    app.call(Method::DELETE, &first, &owner, Value::Null).await.expect(204);
+    app.call(Method::DELETE, &owner_path, &owner, Value::Null).await.expect(204);
 }
 
 #[tokio::test]
-async fn a_new_password_ends_the_other_sessions() {
+async fn password_change_revokes_other_sessions() {
     let app = App::new().await;
     let (organisation, _) = app.organisation().await;
     let (_, email) = app.person(organisation, Role::Viewer).await;
-    let here = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
-    let there = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
-    let sessions = app.get("/api/v1/me/sessions", &here).await.expect(200).json();
+    let current_session = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
+    let other_session = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
+    let sessions = app.get("/api/v1/me/sessions", &current_session).await.expect(200).json();
     assert_eq!(sessions["items"].as_array().unwrap().len(), 2);
 
-    let body = json!({ "old": PASSWORD, "new": NEXT });
-    app.post("/api/v1/me/password", &here, body.clone()).await.expect(204);
-    app.get("/api/v1/me", &there).await.expect(401);
-    app.get("/api/v1/me", &here).await.expect(200);
-    sign_in(&app, &email, NEXT, "").await.expect(200);
-    app.post("/api/v1/me/password", &here, body).await.expect(422).names("old");
+    let body = json!({ "old": PASSWORD, "new": NEW_PASSWORD });
+    app.post("/api/v1/me/password", &current_session, body.clone()).await.expect(204);
+    app.get("/api/v1/me", &other_session).await.expect(401);
+    app.get("/api/v1/me", &current_session).await.expect(200);
+    sign_in(&app, &email, NEW_PASSWORD, "").await.expect(200);
+    app.post("/api/v1/me/password", &current_session, body).await.expect(422).names("old");
 }
 
 #[tokio::test]
-async fn the_log_says_what_changed_and_exports_as_a_table_without_formulas() {
+async fn audit_log_records_diffs_and_csv_escapes_formulas() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
-    let made = app.post("/api/v1/monitors", &owner, json!({
+    let create_request = app.post("/api/v1/monitors", &owner, json!({
         "name": "shop", "target": "https://example.com/", "http": { "auth": { "bearer": "s3cret" } },
     }));
     let path =
-        format!("/api/v1/monitors/{}", made.await.expect(201).json()["id"].as_str().unwrap());
+        format!("/api/v1/monitors/{}", create_request.await.expect(201).json()["id"].as_str().unwrap());
     let change = json!({ "interval": "30s", "labels": { "note": "=1+1" } });
     app.call(Method::PATCH, &path, &owner, change).await.expect(200);
 
@@ -134,15 +134,15 @@ async fn the_log_says_what_changed_and_exports_as_a_table_without_formulas() {
     let silence = json!({ "comment": "=2+2", "matchers": { "monitors": ["shop"] }, "ends_at": "2998-12-31T00:00:00Z",
         "starts_at": "2998-12-01T00:00:00Z" });
     app.post("/api/v1/silences", &owner, silence).await.expect(201);
-    let table = app.get("/api/v1/audit-log/export?format=csv", &owner).await.expect(200).text;
-    assert!(table.contains("\"'=2+2\"") && !table.contains(",\"="), "{table}");
-    let lines = app.get("/api/v1/audit-log/export", &owner).await.expect(200).text;
-    let entries = lines.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    let csv = app.get("/api/v1/audit-log/export?format=csv", &owner).await.expect(200).text;
+    assert!(csv.contains("\"'=2+2\"") && !csv.contains(",\"="), "{csv}");
+    let ndjson = app.get("/api/v1/audit-log/export", &owner).await.expect(200).text;
+    let entries = ndjson.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     assert_eq!(entries.filter(|entry| entry["kind"] != "sign-in").count(), 3);
 }
 
 #[tokio::test]
-async fn a_forgotten_password_leads_to_the_same_answer_for_everybody() {
+async fn forgot_password_does_not_reveal_account_existence() {
     let app = App::new().await;
     let (organisation, _) = app.organisation().await;
     let (_, email) = app.person(organisation, Role::Viewer).await;

@@ -1,7 +1,7 @@
 //! Tests for applying configuration files from multiple teams, covering resource ownership,
 //! renames, viewer dry runs and maintenance windows.
 
-use super::named_secrets::Team;
+use super::named_secrets::SecretsFixture;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
@@ -12,40 +12,40 @@ fn monitor(name: &str, path: &str) -> Value {
     json!({ "kind": "monitor", "name": name, "target": format!("https://a.test/{path}"), "labels": { "tier": 1 } })
 }
 
-async fn apply(team: &Team, source: &str, resources: Value, mut body: Value) -> Value {
+async fn apply(fixture: &SecretsFixture, source: &str, resources: Value, mut body: Value) -> Value {
     (body["source"], body["resources"]) = (json!(source), resources);
-    team.app.post("/api/v1/apply", &team.editor, body).await.expect(200).json()
+    fixture.app.post("/api/v1/apply", &fixture.editor_token, body).await.expect(200).json()
 }
 
-async fn get(team: &Team, path: &str) -> Value {
-    team.app.get(&format!("/api/v1/{path}"), &team.admin).await.expect(200).json()
+async fn get(fixture: &SecretsFixture, path: &str) -> Value {
+    fixture.app.get(&format!("/api/v1/{path}"), &fixture.admin_token).await.expect(200).json()
 }
 
 #[tokio::test]
-async fn source_changes_only_its_own_resources() {
+async fn apply_rejects_resources_owned_by_other_source() {
     on_both(async |store| {
-        let (team, own) = (Team::new(store).await, json!({ "take_over": false, "prune": true }));
-        apply(&team, "payments", json!([monitor("api", "payments")]), own.clone()).await;
+        let (fixture, options) = (SecretsFixture::new(store).await, json!({ "take_over": false, "prune": true }));
+        apply(&fixture, "payments", json!([monitor("api", "payments")]), options.clone()).await;
         let mut renamed = monitor("other", "search");
         renamed["renamed_from"] = json!("api");
-        for wanted in [monitor("API", "search"), renamed] {
-            let refused = apply(&team, "search", json!([wanted]), own.clone()).await;
-            assert!(refused["items"][0]["errors"][0]["rule"].to_string().contains("payments"));
+        for resource in [monitor("API", "search"), renamed] {
+            let rejected = apply(&fixture, "search", json!([resource]), options.clone()).await;
+            assert!(rejected["items"][0]["errors"][0]["rule"].to_string().contains("payments"));
         }
-        assert_eq!(get(&team, "monitors/api").await["source"], "payments");
+        assert_eq!(get(&fixture, "monitors/api").await["source"], "payments");
 
         // Older clients don't send `take_over`, and take ownership implicitly.
-        let taken = apply(&team, "search", json!([monitor("api", "payments")]), json!({})).await;
-        assert_eq!(taken["items"][0]["changes"], json!({ "applied_by": ["payments", "search"] }));
+        let takeover = apply(&fixture, "search", json!([monitor("api", "payments")]), json!({})).await;
+        assert_eq!(takeover["items"][0]["changes"], json!({ "applied_by": ["payments", "search"] }));
         assert_eq!(
-            get(&team, "audit-log").await["items"][0]["changes"],
-            taken["items"][0]["changes"]
+            get(&fixture, "audit-log").await["items"][0]["changes"],
+            takeover["items"][0]["changes"]
         );
 
         let rename = json!({ "from": "search", "to": "find" });
-        team.app.post("/api/v1/sources/rename", &team.admin, rename).await.expect(200);
+        fixture.app.post("/api/v1/sources/rename", &fixture.admin_token, rename).await.expect(200);
         assert_eq!(
-            get(&team, "sources").await["items"],
+            get(&fixture, "sources").await["items"],
             json!([{ "name": "find", "resources": 1 }])
         );
     })
@@ -53,12 +53,12 @@ async fn source_changes_only_its_own_resources() {
 }
 
 #[tokio::test]
-async fn repositories_with_one_name_keep_their_own_resources() {
+async fn repositories_sharing_source_name_own_separate_resources() {
     on_both(async |store| {
-        let team = Team::new(store).await;
+        let fixture = SecretsFixture::new(store).await;
         let send = async |repository: Option<&str>, name: &str, take_over: bool| {
             let body = json!({ "repository": repository, "take_over": take_over, "prune": true });
-            apply(&team, "git", json!([monitor(name, "")]), body).await
+            apply(&fixture, "git", json!([monitor(name, "")]), body).await
         };
 
         // A repository adopts resources created by an older client that sends no repository name.
@@ -67,93 +67,93 @@ async fn repositories_with_one_name_keep_their_own_resources() {
         for repository in [Some("shop/git"), None] {
             assert_eq!(send(repository, "a", false).await["unchanged"], 1);
         }
-        let refused = send(Some("search/git"), "a", false).await;
-        assert!(refused["items"][0]["errors"][0]["rule"].to_string().contains("shop/git"));
+        let rejected = send(Some("search/git"), "a", false).await;
+        assert!(rejected["items"][0]["errors"][0]["rule"].to_string().contains("shop/git"));
         send(Some("search/git"), "b", false).await;
-        assert_eq!(get(&team, "sources").await["items"][0]["resources"], 2);
+        assert_eq!(get(&fixture, "sources").await["items"][0]["resources"], 2);
 
-        let taken = send(Some("search/git"), "a", true).await;
-        assert_eq!(taken["items"][0]["changes"]["applied_by"], json!(["shop/git", "search/git"]));
-        assert_eq!(taken["items"][1]["action"], "ended");
+        let takeover = send(Some("search/git"), "a", true).await;
+        assert_eq!(takeover["items"][0]["changes"]["applied_by"], json!(["shop/git", "search/git"]));
+        assert_eq!(takeover["items"][1]["action"], "ended");
         assert_eq!(send(None, "c", false).await["items"][1]["action"], "ended");
     })
     .await;
 }
 
 #[tokio::test]
-async fn channel_loses_the_templates_that_its_file_drops() {
+async fn omitting_templates_from_file_restores_defaults() {
     on_both(async |store| {
-        let team = Team::new(store).await;
+        let fixture = SecretsFixture::new(store).await;
         let plain = json!({ "kind": "Channel", "type": "pagerduty", "name": "a", "config": { "routing_key": "k" } });
-        apply(&team, "git", json!([plain]), json!({})).await;
-        let (usual, mut own) = (get(&team, "channels/a").await["templates"].clone(), plain.clone());
-        own["templates"] = json!({ "title": "Ours: {{headline}}" });
-        for (channel, is_usual) in [(own, false), (plain.clone(), true)] {
-            apply(&team, "git", json!([channel]), json!({})).await;
-            assert_eq!(get(&team, "channels/a").await["templates"] == usual, is_usual);
+        apply(&fixture, "git", json!([plain]), json!({})).await;
+        let (default_templates, mut customized) = (get(&fixture, "channels/a").await["templates"].clone(), plain.clone());
+        customized["templates"] = json!({ "title": "Ours: {{headline}}" });
+        for (channel, expect_defaults) in [(customized, false), (plain.clone(), true)] {
+            apply(&fixture, "git", json!([channel]), json!({})).await;
+            assert_eq!(get(&fixture, "channels/a").await["templates"] == default_templates, expect_defaults);
         }
-        assert_eq!(apply(&team, "git", json!([plain]), json!({})).await["unchanged"], 1);
+        assert_eq!(apply(&fixture, "git", json!([plain]), json!({})).await["unchanged"], 1);
     })
     .await;
 }
 
 #[tokio::test]
-async fn renamed_from_keeps_the_monitor() {
+async fn renamed_from_preserves_monitor_id() {
     on_both(async |store| {
-        let (team, prune) = (Team::new(store).await, json!({ "prune": true }));
-        apply(&team, "git", json!([monitor("old", "")]), prune.clone()).await;
-        let (id, mut new) = (get(&team, "monitors/old").await["id"].clone(), monitor("new", ""));
-        new["renamed_from"] = json!("old");
+        let (fixture, prune) = (SecretsFixture::new(store).await, json!({ "prune": true }));
+        apply(&fixture, "git", json!([monitor("old", "")]), prune.clone()).await;
+        let (id, mut renamed) = (get(&fixture, "monitors/old").await["id"].clone(), monitor("new", ""));
+        renamed["renamed_from"] = json!("old");
         for unchanged in [0, 2] {
-            let done = apply(&team, "git", json!([monitor("old", "b"), new]), prune.clone()).await;
-            assert_eq!((&done["applied"], &done["unchanged"]), (&json!(true), &json!(unchanged)));
-            assert_eq!(get(&team, "monitors/new").await["id"], id);
+            let result = apply(&fixture, "git", json!([monitor("old", "b"), renamed]), prune.clone()).await;
+            assert_eq!((&result["applied"], &result["unchanged"]), (&json!(true), &json!(unchanged)));
+            assert_eq!(get(&fixture, "monitors/new").await["id"], id);
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn prune_warns_of_another_folder() {
+async fn prune_warns_about_resources_from_other_directory() {
     on_both(async |store| {
-        let team = Team::new(store).await;
-        apply(&team, "git", json!([monitor("a", "")]), json!({ "paths": ["teams/a"] })).await;
-        for (path, is_warned) in [("teams/b", true), ("teams", false), (".", false)] {
+        let fixture = SecretsFixture::new(store).await;
+        apply(&fixture, "git", json!([monitor("a", "")]), json!({ "paths": ["teams/a"] })).await;
+        for (path, expect_warning) in [("teams/b", true), ("teams", false), (".", false)] {
             let options = json!({ "paths": [path], "prune": true, "dry_run": true });
-            let shown = apply(&team, "git", json!([monitor("b", "")]), options).await;
-            assert_eq!(shown["items"][1]["warnings"].is_array(), is_warned, "{path}");
+            let result = apply(&fixture, "git", json!([monitor("b", "")]), options).await;
+            assert_eq!(result["items"][1]["warnings"].is_array(), expect_warning, "{path}");
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn viewer_compares_without_learning_secrets() {
+async fn viewer_dry_run_does_not_leak_secrets() {
     on_both(async |store| {
-        let team = Team::new(store).await;
-        let viewer = team.app.member(team.organisation, Role::Viewer).await;
-        let files = |token: &str| {
+        let fixture = SecretsFixture::new(store).await;
+        let viewer = fixture.app.member(fixture.organisation, Role::Viewer).await;
+        let resources = |token: &str| {
             let mut monitor = monitor("a", "");
             monitor["http"] = json!({ "auth": { "bearer": token } });
             json!([monitor, { "kind": "Channel", "type": "pagerduty", "name": "a", "config": { "routing_key": token } }])
         };
-        apply(&team, "git", files("right"), json!({})).await;
+        apply(&fixture, "git", resources("right"), json!({})).await;
 
         for token in ["right", "wrong"] {
-            let body = json!({ "source": "git", "resources": files(token), "dry_run": true });
-            let shown = team.app.post("/api/v1/apply", &viewer, body).await.expect(200).json();
-            assert_eq!(shown, json!({ "applied": false, "unchanged": 2, "items": [] }));
+            let body = json!({ "source": "git", "resources": resources(token), "dry_run": true });
+            let result = fixture.app.post("/api/v1/apply", &viewer, body).await.expect(200).json();
+            assert_eq!(result, json!({ "applied": false, "unchanged": 2, "items": [] }));
         }
-        assert_eq!(apply(&team, "git", files("wrong"), json!({})).await["unchanged"], 0);
+        assert_eq!(apply(&fixture, "git", resources("wrong"), json!({})).await["unchanged"], 0);
     })
     .await;
 }
 
 #[tokio::test]
-async fn window_applies_again_whatever_the_time() {
+async fn reapplying_maintenance_windows_is_idempotent() {
     on_both(async |store| {
-        let (team, prune) = (Team::new(store).await, json!({ "prune": true }));
-        let soon = hyperverge_api_types::Timestamp::from(
+        let (fixture, prune) = (SecretsFixture::new(store).await, json!({ "prune": true }));
+        let in_one_hour = hyperverge_api_types::Timestamp::from(
             hyperverge_control_base::clock::wall() + TimeDelta::from_hours(1),
         );
         let window = |name: &str, starts_at: Value, ends_at: Value, repeats: Value| {
@@ -161,29 +161,29 @@ async fn window_applies_again_whatever_the_time() {
                 "starts_at": starts_at, "ends_at": ends_at, "repeats": repeats })
         };
         let (start, end) = (json!("2024-01-07T02:00:00Z"), json!("2024-01-07T04:00:00Z"));
-        let begun = hyperverge_api_types::Timestamp(soon.0 - 7_200_000);
-        let mut files = json!([
+        let one_hour_ago = hyperverge_api_types::Timestamp(in_one_hour.0 - 7_200_000);
+        let mut resources = json!([
             window(
                 "weekly",
                 start.clone(),
                 end.clone(),
                 json!({ "on": ["sunday"], "time_zone": "Europe/Berlin" })
             ),
-            window("begun", json!(begun), json!(soon), Value::Null),
-            window("from now", Value::Null, json!(soon), Value::Null),
+            window("begun", json!(one_hour_ago), json!(in_one_hour), Value::Null),
+            window("from now", Value::Null, json!(in_one_hour), Value::Null),
             window("over", start, end, Value::Null),
         ]);
-        assert_eq!(apply(&team, "git", files.clone(), prune.clone()).await["unchanged"], 1);
-        assert_eq!(apply(&team, "git", files.clone(), prune.clone()).await["unchanged"], 4);
+        assert_eq!(apply(&fixture, "git", resources.clone(), prune.clone()).await["unchanged"], 1);
+        assert_eq!(apply(&fixture, "git", resources.clone(), prune.clone()).await["unchanged"], 4);
 
-        files[0]["repeats"]["on"] = json!(["monday"]);
-        let moved = apply(&team, "git", files.clone(), prune.clone()).await;
+        resources[0]["repeats"]["on"] = json!(["monday"]);
+        let rescheduled = apply(&fixture, "git", resources.clone(), prune.clone()).await;
         assert_eq!(
-            (&moved["items"][0]["action"], &moved["unchanged"]),
+            (&rescheduled["items"][0]["action"], &rescheduled["unchanged"]),
             (&json!("changed"), &json!(3))
         );
-        assert_eq!(apply(&team, "git", files, prune).await["unchanged"], 4);
-        let mut tx = team.app.shared.store.read().await.unwrap();
+        assert_eq!(apply(&fixture, "git", resources, prune).await["unchanged"], 4);
+        let mut tx = fixture.app.shared.store.read().await.unwrap();
         let rows = tx.fetch_all("SELECT id FROM suppressions", params![]).await.unwrap();
         assert_eq!(rows.len(), 4, "the old weekly window stays as it was");
     })
@@ -191,20 +191,20 @@ async fn window_applies_again_whatever_the_time() {
 }
 
 #[tokio::test]
-async fn gate_sends_no_secret_to_another_host() {
+async fn deployment_test_does_not_send_secrets_to_other_host() {
     on_both(async |store| {
-        let team = Team::new(store).await;
-        let mut files =
+        let fixture = SecretsFixture::new(store).await;
+        let mut resources =
             json!([monitor("open", "x"), monitor("paused", ""), monitor("signed", "?token=abcd")]);
-        files[1]["enabled"] = json!(false);
-        apply(&team, "git", files, json!({})).await;
+        resources[1]["enabled"] = json!(false);
+        apply(&fixture, "git", resources, json!({})).await;
 
-        let test = async |body: Value| team.app.post("/api/v1/tests", &team.editor, body).await;
-        test(json!({ "labels": { "tier": "2" } })).await.expect(422).names("labels");
-        let done = test(json!({ "labels": { "tier": "1" }, "base_url": "https://b.test" })).await;
-        let done = done.expect(200).json();
+        let run_test = async |body: Value| fixture.app.post("/api/v1/tests", &fixture.editor_token, body).await;
+        run_test(json!({ "labels": { "tier": "2" } })).await.expect(422).names("labels");
+        let response = run_test(json!({ "labels": { "tier": "1" }, "base_url": "https://b.test" })).await;
+        let result = response.expect(200).json();
         let item = |name: &str| {
-            done["items"].as_array().unwrap().iter().find(|it| it["name"] == name).unwrap()
+            result["items"].as_array().unwrap().iter().find(|entry| entry["name"] == name).unwrap()
         };
         assert_eq!(item("open")["target"], "https://b.test/x");
         assert_eq!(item("open")["check"]["verdict"], "unknown", "no region has checked it");

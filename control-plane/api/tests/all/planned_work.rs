@@ -10,17 +10,17 @@ use serde_json::{Value, json};
 
 /// Creates a status page with one subscriber, and a daily maintenance window that covers its
 /// monitor. Returns the client and the paths of the page and the window.
-async fn with_window(store: Store) -> (Editor, String, String) {
+async fn setup_page_with_window(store: Store) -> (Editor, String, String) {
     let editor = Editor::new(store).await;
     editor.monitor("db", json!({ "labels": { "team": "data" } })).await;
     let (path, now) = (editor.create("status-pages", page(&["db"])).await, editor.now().await);
-    let asked = PendingSubscription {
+    let subscription = PendingSubscription {
         page: id(&path),
         address: "a@example.com".into(),
         expires_at: now + HOUR_MS,
     };
-    let confirm = format!("/status/store/confirm/{}", asked.encrypt(&editor.app.shared.keys));
-    editor.app.post(&confirm, "", Value::Null).await.expect(200);
+    let confirm_path = format!("/status/store/confirm/{}", subscription.encrypt(&editor.app.shared.keys));
+    editor.app.post(&confirm_path, "", Value::Null).await.expect(200);
 
     let mut window = String::new();
     for (team, hours) in [("other", 1), ("data", 2)] {
@@ -33,7 +33,7 @@ async fn with_window(store: Store) -> (Editor, String, String) {
 
 /// Runs the announcement task twice concurrently, to simulate two replicas. Returns the public
 /// posts and the number of queued subscriber messages.
-async fn announced(editor: &Editor) -> (Vec<Value>, usize) {
+async fn run_announcements(editor: &Editor) -> (Vec<Value>, usize) {
     let shared = &editor.app.shared;
     tokio::try_join!(announcements::run_once(shared), announcements::run_once(shared)).unwrap();
     let posts = editor.get("/status/store.json").await["posts"].as_array().unwrap().clone();
@@ -42,46 +42,46 @@ async fn announced(editor: &Editor) -> (Vec<Value>, usize) {
 }
 
 #[tokio::test]
-async fn occurrence_is_announced_once_and_cancelled_with_its_window() {
+async fn maintenance_is_announced_once_and_cancelled_on_delete() {
     on_both(async |store| {
-        let (editor, path, window) = with_window(store).await;
-        assert_eq!(announced(&editor).await, (Vec::new(), 0));
-        for (how, title) in [
+        let (editor, path, window) = setup_page_with_window(store).await;
+        assert_eq!(run_announcements(&editor).await, (Vec::new(), 0));
+        for (visibility, title) in [
             ("unnamed", "Planned maintenance"),
             ("named", "Internal name"),
             ("hidden", "Planned maintenance"),
         ] {
-            editor.patch(&path, json!({ "maintenance": how })).await;
-            let (posts, messages) = announced(&editor).await;
-            assert_eq!((posts.len(), messages), (1, 1), "{how}");
+            editor.patch(&path, json!({ "maintenance": visibility })).await;
+            let (posts, messages) = run_announcements(&editor).await;
+            assert_eq!((posts.len(), messages), (1, 1), "{visibility}");
             assert_eq!((&posts[0]["title"], &posts[0]["parts"]), (&json!(title), &json!(["Shop"])));
         }
 
         editor.delete(&window).await;
-        let (posts, messages) = announced(&editor).await;
+        let (posts, messages) = run_announcements(&editor).await;
         assert_eq!((&posts[0]["updates"][1]["cancelled"], messages), (&json!(true), 2));
     })
     .await;
 }
 
 #[tokio::test]
-async fn longer_or_later_window_changes_its_post_and_cancels_nothing() {
+async fn rescheduling_window_updates_existing_post() {
     on_both(async |store| {
-        let (editor, path, mut window) = with_window(store).await;
+        let (editor, path, mut window) = setup_page_with_window(store).await;
         editor.patch(&path, json!({ "maintenance": "named" })).await;
-        let (first, _) = announced(&editor).await;
+        let (initial_posts, _) = run_announcements(&editor).await;
         let now = editor.now().await;
         for (from, until, updates) in [(2, 4, 2), (6, 7, 3)] {
             let (from, until) = (time(now + from * HOUR_MS), time(now + until * HOUR_MS));
             let mut body = editor.get(&window).await;
             (body["starts_at"], body["ends_at"]) = (json!(from), json!(until));
-            let new =
+            let replacement =
                 editor.app.post(&format!("{window}/replace"), &editor.token, body).await.json();
-            window = format!("/api/v1/maintenance-windows/{}", new["id"].as_str().unwrap());
+            window = format!("/api/v1/maintenance-windows/{}", replacement["id"].as_str().unwrap());
 
-            let (posts, messages) = announced(&editor).await;
+            let (posts, messages) = run_announcements(&editor).await;
             assert_eq!((posts.len(), messages), (1, updates));
-            assert_eq!(posts[0]["id"], first[0]["id"]);
+            assert_eq!(posts[0]["id"], initial_posts[0]["id"]);
             // Ignore fractional seconds, which the status page omits.
             assert_eq!(posts[0]["ends_at"].as_str().unwrap()[..19], until.as_str().unwrap()[..19]);
             assert_eq!(posts[0]["updates"][updates - 1]["state"], "planned");
@@ -91,52 +91,52 @@ async fn longer_or_later_window_changes_its_post_and_cancels_nothing() {
 }
 
 #[tokio::test]
-async fn next_occurrence_replaces_a_past_one_and_a_deleted_post_stays_away() {
+async fn next_occurrence_replaces_old_post_and_deletion_persists() {
     on_both(async |store| {
-        let (editor, path, _) = with_window(store.clone()).await;
+        let (editor, path, _) = setup_page_with_window(store.clone()).await;
         editor.patch(&path, json!({ "maintenance": "unnamed" })).await;
-        let (first, _) = announced(&editor).await;
+        let (initial_posts, _) = run_announcements(&editor).await;
 
         let mut tx = store.begin().await.unwrap();
-        for yesterday in [
+        for backdate_sql in [
             "UPDATE status_announcements SET starts_at = starts_at - 86400000, ends_at = ends_at - 86400000",
             "UPDATE status_posts SET starts_at = starts_at - 86400000, ends_at = ends_at - 86400000",
         ] {
-            tx.execute(yesterday, params![]).await.unwrap();
+            tx.execute(backdate_sql, params![]).await.unwrap();
         }
         tx.commit().await.unwrap();
 
-        let (next, messages) = announced(&editor).await;
-        assert_eq!((next.len(), messages), (1, 1));
-        assert_ne!(next[0]["id"], first[0]["id"]);
-        editor.delete(&format!("/api/v1/status-posts/{}", next[0]["id"].as_str().unwrap())).await;
-        assert_eq!(announced(&editor).await, (Vec::new(), 0));
+        let (next_posts, messages) = run_announcements(&editor).await;
+        assert_eq!((next_posts.len(), messages), (1, 1));
+        assert_ne!(next_posts[0]["id"], initial_posts[0]["id"]);
+        editor.delete(&format!("/api/v1/status-posts/{}", next_posts[0]["id"].as_str().unwrap())).await;
+        assert_eq!(run_announcements(&editor).await, (Vec::new(), 0));
     })
     .await;
 }
 
 #[tokio::test]
-async fn work_is_cancelled_by_its_flag_or_by_an_end_before_its_start() {
+async fn maintenance_is_cancelled_by_flag_or_early_resolution() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         editor.create("status-pages", page(&[])).await;
         let now = editor.now().await;
-        for (hours, flag, is_cancelled) in [(1, false, true), (-1, true, true), (-1, false, false)]
+        for (hours, cancelled_flag, is_cancelled) in [(1, false, true), (-1, true, true), (-1, false, false)]
         {
-            let work = json!({ "page": "store", "kind": "maintenance", "title": "Move",
+            let maintenance = json!({ "page": "store", "kind": "maintenance", "title": "Move",
                 "starts_at": time(now + hours * HOUR_MS), "ends_at": time(now + 2 * HOUR_MS) });
-            let post = editor.create("status-posts", work).await;
+            let post = editor.create("status-posts", maintenance).await;
             let mut update = json!({ "state": "planned", "cancelled": true, "text": "Sorry." });
-            let updates = format!("{post}/updates");
+            let updates_path = format!("{post}/updates");
             editor
                 .app
-                .post(&updates, &editor.token, update.clone())
+                .post(&updates_path, &editor.token, update.clone())
                 .await
                 .expect(422)
                 .names("cancelled");
 
-            (update["state"], update["cancelled"]) = (json!("over"), json!(flag));
-            editor.app.post(&updates, &editor.token, update).await.expect(200);
+            (update["state"], update["cancelled"]) = (json!("over"), json!(cancelled_flag));
+            editor.app.post(&updates_path, &editor.token, update).await.expect(200);
             for path in ["/status/store", "/status/store.atom"] {
                 let text = editor.app.get(path, "").await.text;
                 assert_eq!(

@@ -15,15 +15,15 @@ use hyperverge_test_fixtures::seed::enrolled;
 use serde_json::json;
 
 const PATH: &str = "/api/v1/metrics/probes";
-const HOUR_MS: TimeDelta = TimeDelta::from_hours(1);
+const HOUR: TimeDelta = TimeDelta::from_hours(1);
 
 /// Stores a failed check that started `age_ms` ago in `region`.
-async fn seen(
+async fn store_result(
     app: &App,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     region: &str,
-    age_ms: TimeDelta,
+    age: TimeDelta,
 ) {
     let agent_id = enrolled(app, organisation_id, region).await;
     let mut tx = app.shared.store.begin().await.unwrap();
@@ -55,14 +55,14 @@ async fn seen(
         received_at: now,
         complete_through: None,
     };
-    let started_us = (now - age_ms).to_micros();
+    let started = (now - age).to_micros();
     let row = NewResult {
         monitor_id,
         revision: 1,
         slot: 1,
-        due: started_us,
-        started: started_us,
-        ended: started_us + Micros::from_millis(250),
+        due: started,
+        started,
+        ended: started + Micros::from_millis(250),
         outcome: 3,
         status: Some(503),
         ..NewResult::default()
@@ -71,51 +71,51 @@ async fn seen(
     tx.commit().await.unwrap();
 }
 
-async fn by_password(app: &App, email: &str, password: &str) -> Answer {
+async fn scrape_with_password(app: &App, email: &str, password: &str) -> Answer {
     let credentials = STANDARD.encode(format!("{email}:{password}"));
     let request = Request::get(PATH).header(AUTHORIZATION, format!("Basic {credentials}"));
     app.send(request.body(Body::empty()).unwrap()).await
 }
 
 #[tokio::test]
-async fn a_region_has_series_while_its_result_is_fresh() {
+async fn stale_results_are_not_exported() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     let monitor = json!({ "name": "checkout", "target": "https://example.com/" });
-    let made = app.post("/monitors", &token, monitor).await.expect(201).json();
-    let monitor: MonitorId = made["id"].as_str().unwrap().parse().unwrap();
-    seen(&app, organisation, monitor, "eu-west", TimeDelta::from_secs(1)).await;
-    seen(&app, organisation, monitor, "us-east", HOUR_MS).await;
+    let created = app.post("/monitors", &token, monitor).await.expect(201).json();
+    let monitor: MonitorId = created["id"].as_str().unwrap().parse().unwrap();
+    store_result(&app, organisation, monitor, "eu-west", TimeDelta::from_secs(1)).await;
+    store_result(&app, organisation, monitor, "us-east", HOUR).await;
 
-    let answer = app.get(PATH, &token).await.expect(200);
-    assert_eq!(answer.headers["content-type"], "text/plain; version=0.0.4; charset=utf-8");
+    let response = app.get(PATH, &token).await.expect(200);
+    assert_eq!(response.headers["content-type"], "text/plain; version=0.0.4; charset=utf-8");
     let labels = "monitor=\"checkout\",region=\"eu-west\"";
     for line in [
         format!("probe_success{{{labels}}} 0"),
         format!("probe_duration_seconds{{{labels}}} 0.25"),
         format!("probe_http_status_code{{{labels}}} 503"),
     ] {
-        assert!(answer.text.lines().any(|found| found == line), "{line} in {}", answer.text);
+        assert!(response.text.lines().any(|actual| actual == line), "{line} in {}", response.text);
     }
-    assert!(!answer.text.contains("us-east"), "{}", answer.text);
+    assert!(!response.text.contains("us-east"), "{}", response.text);
 
-    let (_, elsewhere) = app.organisation().await;
-    let other = app.get(PATH, &elsewhere).await.expect(200);
-    assert!(!other.text.contains("checkout"), "{}", other.text);
+    let (_, other_token) = app.organisation().await;
+    let other_response = app.get(PATH, &other_token).await.expect(200);
+    assert!(!other_response.text.contains("checkout"), "{}", other_response.text);
 }
 
 #[tokio::test]
-async fn prometheus_signs_in_with_a_password() {
+async fn scrape_accepts_basic_auth() {
     let app = App::new().await;
-    let ann = json!({ "email": "ann@example.com", "password": PASSWORD });
-    app.post("/auth/register", "", ann).await.expect(201);
-    by_password(&app, "ann@example.com", PASSWORD).await.expect(200);
-    by_password(&app, "ann@example.com", PASSWORD).await.expect(200);
-    by_password(&app, "ann@example.com", "something else").await.expect(401);
-    by_password(&app, "ann@example.com", "something else").await.expect(429);
-    by_password(&app, "", "").await.expect(401);
+    let credentials = json!({ "email": "ann@example.com", "password": PASSWORD });
+    app.post("/auth/register", "", credentials).await.expect(201);
+    scrape_with_password(&app, "ann@example.com", PASSWORD).await.expect(200);
+    scrape_with_password(&app, "ann@example.com", PASSWORD).await.expect(200);
+    scrape_with_password(&app, "ann@example.com", "something else").await.expect(401);
+    scrape_with_password(&app, "ann@example.com", "something else").await.expect(429);
+    scrape_with_password(&app, "", "").await.expect(401);
 
     // Failed scrapes with an outdated password must not lock the user out of normal sign-in.
-    let ann = json!({ "email": "ann@example.com", "password": PASSWORD });
-    app.post("/auth/login", "", ann).await.expect(200);
+    let credentials = json!({ "email": "ann@example.com", "password": PASSWORD });
+    app.post("/auth/login", "", credentials).await.expect(200);
 }

@@ -8,7 +8,7 @@ use serde_json::json;
 use uuid::Uuid;
 
 #[tokio::test]
-async fn references_list_everything_that_names_the_monitor() {
+async fn references_endpoint_lists_all_referencing_resources() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let monitor = editor.monitor("shop", json!({})).await;
@@ -31,36 +31,36 @@ async fn references_list_everything_that_names_the_monitor() {
 }
 
 #[tokio::test]
-async fn page_shows_a_lost_monitor_until_its_name_is_back() {
+async fn status_page_flags_deleted_monitor_until_recreated() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let (_, monitor) = opened(&editor.app, editor.organisation, "shop").await;
         let page = editor.create("status-pages", page(&["shop"])).await;
         assert_eq!(editor.get("/status/store.json").await["headline"], "Shop is disrupted");
-        let whole = editor.app.get(&page, &editor.token).await;
+        let before_delete = editor.app.get(&page, &editor.token).await;
 
         editor.delete(&format!("/api/v1/monitors/{monitor}")).await;
-        let public = editor.get("/status/store.json").await;
-        assert_eq!(public["headline"], "There is no data for Shop");
-        assert_eq!(public["state"], "unknown");
-        let uptime = public["groups"][0]["parts"][0]["uptime"].as_f64();
-        assert!(uptime.is_some_and(|share| share < 1.0), "its outage stays: {public}");
-        let lost = editor.app.get(&page, &editor.token).await;
-        assert_eq!(lost.json()["unknown_monitors"], json!(["shop"]));
-        assert_ne!(lost.headers["etag"], whole.headers["etag"]);
+        let status = editor.get("/status/store.json").await;
+        assert_eq!(status["headline"], "There is no data for Shop");
+        assert_eq!(status["state"], "unknown");
+        let uptime = status["groups"][0]["parts"][0]["uptime"].as_f64();
+        assert!(uptime.is_some_and(|ratio| ratio < 1.0), "its outage stays: {status}");
+        let after_delete = editor.app.get(&page, &editor.token).await;
+        assert_eq!(after_delete.json()["unknown_monitors"], json!(["shop"]));
+        assert_ne!(after_delete.headers["etag"], before_delete.headers["etag"]);
         let retitled = editor.patch(&page, json!({ "title": "Another title" })).await;
         assert_eq!(retitled["unknown_monitors"], json!(["shop"]));
-        let lost = editor.app.get(&page, &editor.token).await;
+        let after_delete = editor.app.get(&page, &editor.token).await;
 
         editor.monitor("shop", json!({ "enabled": false })).await;
-        assert_eq!(editor.patch(&page, lost.json()).await["unknown_monitors"], json!([]));
+        assert_eq!(editor.patch(&page, after_delete.json()).await["unknown_monitors"], json!([]));
         assert_eq!(editor.get("/status/store.json").await["state"], "unknown", "it is paused");
     })
     .await;
 }
 
 #[tokio::test]
-async fn prune_warns_only_of_references_that_stay() {
+async fn prune_warns_only_about_remaining_references() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let monitor =

@@ -9,37 +9,37 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-async fn named(editor: &Editor, suppression: &str) -> Value {
-    editor.get(suppression).await["matchers"]["monitors"].clone()
+async fn matched_monitors(editor: &Editor, suppression_path: &str) -> Value {
+    editor.get(suppression_path).await["matchers"]["monitors"].clone()
 }
 
 #[tokio::test]
-async fn rename_changes_pages_windows_silences_and_dependents() {
+async fn monitor_rename_updates_pages_suppressions_and_dependents() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let monitor = editor.monitor("old", json!({})).await;
         let http = json!({ "auth": { "bearer": "a-secret-token" } });
         let child = editor.monitor("child", json!({ "depends_on": ["old"], "http": http })).await;
-        let other = editor.monitor("other", json!({ "labels": { "team": "old" } })).await;
+        let unrelated = editor.monitor("other", json!({ "labels": { "team": "old" } })).await;
         let page = editor.create("status-pages", page(&["old", "other"])).await;
         let window = editor.window(json!({ "monitors": ["old", "other"] })).await;
         let silence = editor.silence(&["old", "new", "later"]).await;
-        let ended = editor.silence(&["old"]).await;
-        editor.delete(&ended).await;
-        let (stranger, token) = editor.app.organisation().await;
+        let expired_silence = editor.silence(&["old"]).await;
+        editor.delete(&expired_silence).await;
+        let (other_organisation, token) = editor.app.organisation().await;
         let app = hyperverge_test_fixtures::app::App::beside(&editor.app);
-        let stranger = Editor { app, organisation: stranger, token };
-        let foreign = stranger.silence(&["old"]).await;
+        let other_editor = Editor { app, organisation: other_organisation, token };
+        let other_silence = other_editor.silence(&["old"]).await;
 
         editor.rename(&monitor, "new").await;
-        let shown = editor.get(&page).await;
-        assert_eq!(shown["groups"][0]["parts"][0]["monitors"], json!(["new", "other"]));
-        assert_eq!(named(&editor, &window).await, json!(["new", "other"]));
-        assert_eq!(named(&editor, &silence).await, json!(["new", "later"]));
-        assert_eq!(named(&editor, &ended).await, json!(["old"]));
-        assert_eq!(named(&stranger, &foreign).await, json!(["old"]));
+        let updated_page = editor.get(&page).await;
+        assert_eq!(updated_page["groups"][0]["parts"][0]["monitors"], json!(["new", "other"]));
+        assert_eq!(matched_monitors(&editor, &window).await, json!(["new", "other"]));
+        assert_eq!(matched_monitors(&editor, &silence).await, json!(["new", "later"]));
+        assert_eq!(matched_monitors(&editor, &expired_silence).await, json!(["old"]));
+        assert_eq!(matched_monitors(&other_editor, &other_silence).await, json!(["old"]));
         assert_eq!(editor.get(&child).await["depends_on"], json!(["new"]));
-        assert_eq!(editor.get(&other).await["revision"], 1);
+        assert_eq!(editor.get(&unrelated).await["revision"], 1);
         for path in [&page, &window, &silence, &child] {
             assert_eq!(editor.get(path).await["revision"], 2, "{path}");
             let log = editor.get(&format!("/api/v1/audit-log?subject={}", id::<Uuid>(path))).await;
@@ -49,40 +49,40 @@ async fn rename_changes_pages_windows_silences_and_dependents() {
         let shared = &editor.app.shared;
         let mut tx = shared.store.read().await.unwrap();
         let child = monitors::get(&mut tx, editor.organisation, id(&child)).await.unwrap().unwrap();
-        let whole = json!(child.decrypt_spec(&shared.keys, editor.organisation).unwrap());
-        assert_eq!(whole["http"]["auth"], http["auth"]);
+        let decrypted_spec = json!(child.decrypt_spec(&shared.keys, editor.organisation).unwrap());
+        assert_eq!(decrypted_spec["http"]["auth"], http["auth"]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn references_stay_with_monitors_that_swap_names() {
+async fn references_track_monitors_through_name_swap() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
-        let (a, b) = (editor.monitor("a", json!({})).await, editor.monitor("b", json!({})).await);
+        let (monitor_a, monitor_b) = (editor.monitor("a", json!({})).await, editor.monitor("b", json!({})).await);
         let window = editor.window(json!({ "monitors": ["a"] })).await;
         let page = editor.create("status-pages", page(&["a", "b"])).await;
-        for (monitor, name) in [(&a, "aside"), (&b, "a"), (&a, "b")] {
+        for (monitor, name) in [(&monitor_a, "aside"), (&monitor_b, "a"), (&monitor_a, "b")] {
             editor.rename(monitor, name).await;
         }
-        assert_eq!(named(&editor, &window).await, json!(["b"]));
+        assert_eq!(matched_monitors(&editor, &window).await, json!(["b"]));
         assert_eq!(editor.get(&page).await["groups"][0]["parts"][0]["monitors"], json!(["b", "a"]));
 
         for (change, status, field) in [
             (json!({ "name": "a" }), 409, "name"),
             (json!({ "name": "c", "depends_on": ["b"] }), 422, "depends_on[0]"),
         ] {
-            let answer = editor.app.call(Method::PATCH, &a, &editor.token, change).await;
-            answer.expect(status).names(field);
+            let response = editor.app.call(Method::PATCH, &monitor_a, &editor.token, change).await;
+            response.expect(status).names(field);
         }
-        assert_eq!(named(&editor, &window).await, json!(["b"]));
+        assert_eq!(matched_monitors(&editor, &window).await, json!(["b"]));
     })
     .await;
 }
 
 #[tokio::test]
-async fn rename_changes_only_the_open_incident_and_its_group() {
-    const GROUP: &str = "INSERT INTO incident_groups (organisation_id, id, cause_kind, cause_value,
+async fn rename_updates_open_incident_and_group_only() {
+    const INSERT_GROUP: &str = "INSERT INTO incident_groups (organisation_id, id, cause_kind, cause_value,
             summary, lead_incident_id, state, opened_at, paged, quiet, told_global,
             newest_started_at, interval_ms)
         VALUES ($1, $2, 'parent', 'old', '2 monitors that depend on old are down', $2, 'open', 1,
@@ -91,15 +91,15 @@ async fn rename_changes_only_the_open_incident_and_its_group() {
         let editor = Editor::new(store.clone()).await;
         let (incident, monitor) = opened(&editor.app, editor.organisation, "old").await;
         let mut tx = store.begin().await.unwrap();
-        tx.execute(GROUP, params![editor.organisation, id::<IncidentId>(&incident)]).await.unwrap();
+        tx.execute(INSERT_GROUP, params![editor.organisation, id::<IncidentId>(&incident)]).await.unwrap();
         tx.commit().await.unwrap();
 
         let incident = format!("/api/v1/incidents/{incident}");
         let monitor = format!("/api/v1/monitors/{monitor}");
         editor.rename(&monitor, "new").await;
-        let open = editor.get(&incident).await;
-        assert_eq!(open["subject"]["name"], "new");
-        assert_eq!(open["summary"], "new is down everywhere: connection refused");
+        let open_incident = editor.get(&incident).await;
+        assert_eq!(open_incident["subject"]["name"], "new");
+        assert_eq!(open_incident["summary"], "new is down everywhere: connection refused");
         let mut tx = store.read().await.unwrap();
         let group = tx.fetch_all("SELECT * FROM incident_groups", params![]).await.unwrap();
         let texts = ["cause_value", "summary"].map(|name| group[0].get::<String>(name).unwrap());
@@ -114,27 +114,27 @@ async fn rename_changes_only_the_open_incident_and_its_group() {
 }
 
 #[tokio::test]
-async fn file_with_the_old_name_still_applies() {
+async fn apply_accepts_old_name_of_renamed_monitor() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let monitor = editor.monitor("old", json!({})).await;
         let window = json!({ "kind": "MaintenanceWindow", "name": "work",
             "matchers": { "monitors": ["old"] }, "ends_at": time(editor.now().await + HOUR_MS) });
         editor.apply(json!([window])).await;
-        let names = async || {
+        let window_monitors = async || {
             editor.get("/api/v1/maintenance-windows").await["items"][0]["matchers"]["monitors"]
                 .clone()
         };
 
         editor.rename(&monitor, "new").await;
         assert_eq!(editor.apply(json!([window])).await, json!([]));
-        assert_eq!(names().await, json!(["new"]));
+        assert_eq!(window_monitors().await, json!(["new"]));
 
         // Once a new monitor is created with the old name, the window refers to that monitor
         // instead.
-        let old = json!({ "kind": "Monitor", "name": "old", "target": "https://example.com/" });
-        editor.apply(json!([window, old])).await;
-        assert_eq!(names().await, json!(["old"]));
+        let new_monitor = json!({ "kind": "Monitor", "name": "old", "target": "https://example.com/" });
+        editor.apply(json!([window, new_monitor])).await;
+        assert_eq!(window_monitors().await, json!(["old"]));
     })
     .await;
 }

@@ -18,20 +18,20 @@ fn replicas(store: &Store) -> [App; 2] {
     [first, second]
 }
 
-async fn owner(apps: &[App; 2]) -> String {
-    let racing = (0..6).map(|n| {
+async fn register_owner_concurrently(apps: &[App; 2]) -> String {
+    let registrations = (0..6).map(|n| {
         let body = json!({ "email": format!("u{n}@example.com"), "password": PASSWORD });
         let app = &apps[n % 2];
         async move { (n, app.post("/auth/register", "", body).await.status.as_u16()) }
     });
-    let answers = join_all(racing).await;
-    let won: Vec<_> = answers.iter().filter(|(_, status)| *status == 201).collect();
-    assert_eq!(won.len(), 1, "{answers:?}");
-    let pair = apps[0].login(&format!("u{}@example.com", won[0].0)).await;
-    pair["access_token"].as_str().unwrap().to_owned()
+    let responses = join_all(registrations).await;
+    let successful: Vec<_> = responses.iter().filter(|(_, status)| *status == 201).collect();
+    assert_eq!(successful.len(), 1, "{responses:?}");
+    let tokens = apps[0].login(&format!("u{}@example.com", successful[0].0)).await;
+    tokens["access_token"].as_str().unwrap().to_owned()
 }
 
-async fn send(
+async fn send_with_header(
     app: &App,
     token: &str,
     method: &str,
@@ -45,42 +45,42 @@ async fn send(
         .header("authorization", format!("Bearer {token}"))
         .header("content-type", "application/json")
         .header(header.0, header.1);
-    let answer = app.send(request.body(Body::from(body.to_string())).unwrap()).await;
-    (answer.status.as_u16(), answer.text)
+    let response = app.send(request.body(Body::from(body.to_string())).unwrap()).await;
+    (response.status.as_u16(), response.text)
 }
 
 #[tokio::test]
-async fn the_database_decides_every_race() {
+async fn concurrent_writes_across_replicas_stay_consistent() {
     on_both(async |store| {
         let apps = replicas(&store);
-        let token = owner(&apps).await;
+        let token = register_owner_concurrently(&apps).await;
         let (token, apps) = (token.as_str(), &apps);
 
         let monitor = json!({ "name": "one", "target": "https://example.com/" });
         let key = ("idempotency-key", "k");
-        let made = join_all(
-            (0..6).map(|n| send(&apps[n % 2], token, "POST", "/monitors", key, monitor.clone())),
+        let created = join_all(
+            (0..6).map(|n| send_with_header(&apps[n % 2], token, "POST", "/monitors", key, monitor.clone())),
         )
         .await;
-        assert!(made.iter().all(|answer| answer == &made[0] && answer.0 == 201), "{made:?}");
+        assert!(created.iter().all(|response| response == &created[0] && response.0 == 201), "{created:?}");
 
-        let id = serde_json::from_str::<Value>(&made[0].1).unwrap()["id"].clone();
+        let id = serde_json::from_str::<Value>(&created[0].1).unwrap()["id"].clone();
         let path = format!("/monitors/{}", id.as_str().unwrap());
-        let tag = ("if-match", "\"1\"");
+        let if_match = ("if-match", "\"1\"");
         let patched = join_all((0..6).map(|n| {
             let patch = json!({ "interval": format!("{}s", 30 + n) });
-            send(&apps[n % 2], token, "PATCH", &path, tag, patch)
+            send_with_header(&apps[n % 2], token, "PATCH", &path, if_match, patch)
         }))
         .await;
-        let count = |status: u16| patched.iter().filter(|answer| answer.0 == status).count();
+        let count = |status: u16| patched.iter().filter(|response| response.0 == status).count();
         assert_eq!((count(200), count(412)), (1, 5), "{patched:?}");
 
-        let wanted = json!({ "region": "eu-west" });
+        let body = json!({ "region": "eu-west" });
         let tokens = join_all(
-            (0..4).map(|n| apps[n % 2].post("/api/v1/enrollment-tokens", token, wanted.clone())),
+            (0..4).map(|n| apps[n % 2].post("/api/v1/enrollment-tokens", token, body.clone())),
         )
         .await;
-        assert!(tokens.iter().all(|answer| answer.status == 201), "{tokens:?}");
+        assert!(tokens.iter().all(|response| response.status == 201), "{tokens:?}");
         let regions = apps[1].get("/api/v1/regions", token).await.expect(200).json();
         assert_eq!(regions["items"].as_array().unwrap().len(), 1);
 
@@ -92,7 +92,7 @@ async fn the_database_decides_every_race() {
 }
 
 #[tokio::test]
-async fn every_list_and_read_answers_on_both() {
+async fn read_endpoints_work_on_both_databases() {
     on_both(async |store| {
         let app = App::over(store);
         let (organisation, token) = app.organisation().await;
@@ -130,57 +130,57 @@ async fn every_list_and_read_answers_on_both() {
 
 /// Whichever request wins the race, no route or monitor may be left referencing a deleted channel.
 #[tokio::test]
-async fn a_channel_does_not_go_while_it_becomes_named() {
+async fn concurrent_channel_delete_leaves_no_dangling_references() {
     on_both(async |store| {
         let apps = replicas(&store);
-        let token = owner(&apps).await;
+        let token = register_owner_concurrently(&apps).await;
         let (token, apps) = (token.as_str(), &apps);
         for round in 0..6 {
             let name = format!("c{round}");
             let channel = json!({ "name": name, "kind": "webhook",
                 "config": { "url": "https://example.com/" } });
-            let made = apps[0].post("/api/v1/channels", token, channel).await.expect(201).json();
-            let channel = format!("/api/v1/channels/{}", made["id"].as_str().unwrap());
+            let created = apps[0].post("/api/v1/channels", token, channel).await.expect(201).json();
+            let channel = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
             let route = json!({ "name": name, "channels": [name] });
             let monitor =
                 json!({ "name": name, "target": "https://example.com/", "notify": [name] });
 
-            let (deleted, routed, monitored) = futures_util::join!(
+            let (delete_response, route_response, monitor_response) = futures_util::join!(
                 apps[0].call(http::Method::DELETE, &channel, token, Value::Null),
                 apps[1].post("/api/v1/routes", token, route),
                 apps[1].post("/monitors", token, monitor),
             );
-            let named = routed.status == 201 || monitored.status == 201;
-            assert_eq!(deleted.status, if named { 409 } else { 204 }, "{routed:?} {monitored:?}");
+            let is_referenced = route_response.status == 201 || monitor_response.status == 201;
+            assert_eq!(delete_response.status, if is_referenced { 409 } else { 204 }, "{route_response:?} {monitor_response:?}");
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn an_incident_has_one_handler_and_no_gaps_in_its_timeline() {
+async fn concurrent_acknowledgements_and_comments_keep_timeline_consistent() {
     on_both(async |store| {
         let apps = replicas(&store);
         let (organisation, token) = apps[0].organisation().await;
-        let other = apps[0].member(organisation, Role::Editor).await;
+        let other_token = apps[0].member(organisation, Role::Editor).await;
         let (incident, _) = opened(&apps[0], organisation, "checkout").await;
         let path = format!("/api/v1/incidents/{incident}");
-        let (acknowledge, comments) = (format!("{path}/acknowledge"), format!("{path}/comments"));
+        let (acknowledge_path, comments_path) = (format!("{path}/acknowledge"), format!("{path}/comments"));
 
-        let acknowledged = join_all((0..6).map(|n| {
-            let token = if n % 3 == 0 { &token } else { &other };
-            apps[n % 2].post(&acknowledge, token, Value::Null)
+        let ack_requests = join_all((0..6).map(|n| {
+            let token = if n % 3 == 0 { &token } else { &other_token };
+            apps[n % 2].post(&acknowledge_path, token, Value::Null)
         }));
-        let written = join_all(
-            (0..6).map(|n| apps[n % 2].post(&comments, &token, json!({ "text": format!("{n}") }))),
+        let comment_requests = join_all(
+            (0..6).map(|n| apps[n % 2].post(&comments_path, &token, json!({ "text": format!("{n}") }))),
         );
-        let (acknowledged, written) = futures_util::join!(acknowledged, written);
+        let (ack_responses, comment_responses) = futures_util::join!(ack_requests, comment_requests);
 
-        assert!(written.iter().all(|answer| answer.status == 201), "{written:?}");
-        let by = acknowledged[0].json()["acknowledged_by"].clone();
-        assert!(by["id"].is_string());
-        for answer in acknowledged {
-            assert_eq!(answer.expect(200).json()["acknowledged_by"], by);
+        assert!(comment_responses.iter().all(|response| response.status == 201), "{comment_responses:?}");
+        let acknowledged_by = ack_responses[0].json()["acknowledged_by"].clone();
+        assert!(acknowledged_by["id"].is_string());
+        for response in ack_responses {
+            assert_eq!(response.expect(200).json()["acknowledged_by"], acknowledged_by);
         }
 
         let timeline = apps[1].get(&format!("{path}/timeline"), &token).await.expect(200).json();

@@ -10,13 +10,13 @@ use hyperverge_test_fixtures::seed::enrolled;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-const DUE_US: TimestampMicros = TimestampMicros::from_micros(1_769_860_800_000_000);
+const FIRST_DUE: TimestampMicros = TimestampMicros::from_micros(1_769_860_800_000_000);
 
 /// Creates a monitor with three results in each of two regions, and returns its ID.
-pub(crate) async fn watched(app: &App, organisation: OrganisationId, token: &str) -> String {
+pub(crate) async fn create_monitor_with_results(app: &App, organisation: OrganisationId, token: &str) -> String {
     let monitor = json!({ "name": "checkout", "target": "https://example.com/" });
-    let made = app.post("/monitors", token, monitor).await.expect(201).json();
-    let monitor_id: MonitorId = made["id"].as_str().unwrap().parse().unwrap();
+    let created = app.post("/monitors", token, monitor).await.expect(201).json();
+    let monitor_id: MonitorId = created["id"].as_str().unwrap().parse().unwrap();
     for name in ["eu-west", "us-east"] {
         let agent_id = enrolled(app, organisation, name).await;
         let mut tx = app.shared.store.begin().await.unwrap();
@@ -30,22 +30,22 @@ pub(crate) async fn watched(app: &App, organisation: OrganisationId, token: &str
             received_at,
             complete_through: None,
         };
-        let rows: Vec<NewResult> = (0..3).map(|slot| result(monitor_id, slot)).collect();
+        let rows: Vec<NewResult> = (0..3).map(|slot| failed_result(monitor_id, slot)).collect();
         results::insert(&mut tx, &origin, &rows).await.unwrap();
         tx.commit().await.unwrap();
     }
     monitor_id.to_string()
 }
 
-fn result(monitor_id: MonitorId, slot: i64) -> NewResult {
-    let due_us = DUE_US + slot * Micros::from_secs(60);
+fn failed_result(monitor_id: MonitorId, slot: i64) -> NewResult {
+    let due = FIRST_DUE + slot * Micros::from_secs(60);
     NewResult {
         monitor_id,
         revision: 1,
         slot,
-        due: due_us,
-        started: due_us + Micros::from_micros(1_000),
-        ended: due_us + Micros::from_micros(52_500),
+        due,
+        started: due + Micros::from_micros(1_000),
+        ended: due + Micros::from_micros(52_500),
         outcome: 3,
         reason: Some("status".into()),
         message: Some("HTTP 503".into()),
@@ -60,16 +60,16 @@ fn result(monitor_id: MonitorId, slot: i64) -> NewResult {
 }
 
 #[tokio::test]
-async fn history_is_paged_newest_first_and_by_region() {
+async fn results_are_paginated_newest_first_and_filtered_by_region() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
-    let id = watched(&app, organisation, &token).await;
+    let id = create_monitor_with_results(&app, organisation, &token).await;
     let mut path = format!("/api/v1/monitors/{id}/results?limit=4");
-    let mut seen = Vec::new();
+    let mut entries = Vec::new();
     loop {
         let page = app.get(&path, &token).await.expect(200).json();
         for item in page["items"].as_array().unwrap() {
-            seen.push((
+            entries.push((
                 item["slot"].as_i64().unwrap(),
                 item["region"].as_str().unwrap().to_owned(),
             ));
@@ -77,41 +77,41 @@ async fn history_is_paged_newest_first_and_by_region() {
         let Some(cursor) = page["next_cursor"].as_str() else { break };
         path = format!("/api/v1/monitors/{id}/results?limit=4&cursor={cursor}");
     }
-    let slots: Vec<i64> = seen.iter().map(|(slot, _)| *slot).collect();
+    let slots: Vec<i64> = entries.iter().map(|(slot, _)| *slot).collect();
     assert_eq!(slots, [2, 2, 1, 1, 0, 0]);
-    seen.sort();
-    seen.dedup();
-    assert_eq!(seen.len(), 6, "each once: {seen:?}");
+    entries.sort();
+    entries.dedup();
+    assert_eq!(entries.len(), 6, "each once: {entries:?}");
 
     let path = format!("/api/v1/monitors/{id}/results?region=us-east");
     let page = app.get(&path, &token).await.expect(200).json();
     let items = page["items"].as_array().unwrap();
     assert_eq!(items.len(), 3);
     assert!(items.iter().all(|item| item["region"] == "us-east"));
-    let newest = &items[0];
-    assert_eq!((&newest["outcome"], &newest["status"]), (&json!("fail"), &json!(503)));
-    assert_eq!(newest["due_at"], "2026-01-31T12:02:00.000Z");
-    assert_eq!(newest["phases"]["connect"], 10.0);
-    assert!(newest["phases"]["tls"].is_null());
-    assert_eq!(newest["sample"], "oops \u{fffd}");
+    let latest = &items[0];
+    assert_eq!((&latest["outcome"], &latest["status"]), (&json!("fail"), &json!(503)));
+    assert_eq!(latest["due_at"], "2026-01-31T12:02:00.000Z");
+    assert_eq!(latest["phases"]["connect"], 10.0);
+    assert!(latest["phases"]["tls"].is_null());
+    assert_eq!(latest["sample"], "oops \u{fffd}");
 
     app.call(Method::DELETE, &format!("/monitors/{id}"), &token, Value::Null).await.expect(204);
-    let kept = app.get(&path, &token).await.expect(200).json();
-    assert_eq!(kept["items"].as_array().unwrap().len(), 3, "history outlives the monitor");
-    let unknown = format!("/api/v1/monitors/{}/results", Uuid::from_u128(1));
-    app.get(&unknown, &token).await.expect(404);
-    let bad = format!("/api/v1/monitors/{id}/results?cursor=a");
-    app.get(&bad, &token).await.expect(422).names("cursor");
+    let after_delete = app.get(&path, &token).await.expect(200).json();
+    assert_eq!(after_delete["items"].as_array().unwrap().len(), 3, "history outlives the monitor");
+    let unknown_path = format!("/api/v1/monitors/{}/results", Uuid::from_u128(1));
+    app.get(&unknown_path, &token).await.expect(404);
+    let invalid_cursor_path = format!("/api/v1/monitors/{id}/results?cursor=a");
+    app.get(&invalid_cursor_path, &token).await.expect(422).names("cursor");
 }
 
 #[tokio::test]
-async fn a_region_that_nobody_watches_from_is_unknown_and_says_so() {
+async fn unassigned_region_is_reported_as_unknown() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
-    let id = watched(&app, organisation, &token).await;
-    let seen = app.get(&format!("/api/v1/monitors/{id}/regions"), &token).await.expect(200).json();
-    assert_eq!((&seen["verdict"], &seen["scope"]), (&json!("unknown"), &Value::Null));
-    let items = seen["items"].as_array().unwrap();
+    let id = create_monitor_with_results(&app, organisation, &token).await;
+    let region_states = app.get(&format!("/api/v1/monitors/{id}/regions"), &token).await.expect(200).json();
+    assert_eq!((&region_states["verdict"], &region_states["scope"]), (&json!("unknown"), &Value::Null));
+    let items = region_states["items"].as_array().unwrap();
     let names: Vec<_> = items.iter().map(|item| item["region"].as_str().unwrap()).collect();
     assert_eq!(names, ["eu-west", "us-east"]);
     for item in items {
@@ -124,7 +124,7 @@ async fn a_region_that_nobody_watches_from_is_unknown_and_says_so() {
     let overview = app.get("/api/v1/overview", &token).await.expect(200).json();
     let row = &overview["items"][0];
     assert_eq!((&row["id"], &row["name"]), (&json!(id), &json!("checkout")));
-    assert_eq!(row["items"], seen["items"]);
+    assert_eq!(row["items"], region_states["items"]);
 
     let mut tx = app.shared.store.read().await.unwrap();
     let id: MonitorId = id.parse().unwrap();

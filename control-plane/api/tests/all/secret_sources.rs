@@ -1,7 +1,7 @@
 //! Tests for file-backed secrets, covering path restrictions, refreshes and the incident opened
 //! when a refresh fails.
 
-use super::named_secrets::{PATH, Team};
+use super::named_secrets::{SECRET_PATH, SecretsFixture};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_scheduler::secrets::run_once;
 use hyperverge_control_store::params;
@@ -10,62 +10,62 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
 
-fn allow(team: &Team, folder: &Path) {
-    let mut settings = Settings::clone(&team.app.shared.settings());
-    settings.secrets.allow = vec![format!("{}=file:{}", team.organisation, folder.display())];
-    team.app.shared.set_settings(settings);
+fn allow_secret_dir(fixture: &SecretsFixture, dir: &Path) {
+    let mut settings = Settings::clone(&fixture.app.shared.settings());
+    settings.secrets.allow = vec![format!("{}=file:{}", fixture.organisation, dir.display())];
+    fixture.app.shared.set_settings(settings);
 }
 
-fn secret(file: &Path) -> Value {
+fn file_secret_body(file: &Path) -> Value {
     json!({ "name": "SHOP_TOKEN", "hosts": ["api.test"], "source": format!("file:{}", file.display()) })
 }
 
 #[tokio::test]
-async fn organisation_reads_only_its_own_paths() {
+async fn secret_source_is_restricted_to_allowed_directory() {
     on_both(async |store| {
-        let (team, root) = (Team::new(store).await, tempfile::tempdir().unwrap());
-        let (own, other) = (root.path().join("own"), root.path().join("other"));
-        fs::create_dir(&own).unwrap();
-        fs::write(own.join("token"), "a").unwrap();
-        fs::write(&other, "b").unwrap();
-        std::os::unix::fs::symlink(&other, own.join("link")).unwrap();
-        allow(&team, &own);
+        let (fixture, root) = (SecretsFixture::new(store).await, tempfile::tempdir().unwrap());
+        let (allowed_dir, outside_file) = (root.path().join("own"), root.path().join("other"));
+        fs::create_dir(&allowed_dir).unwrap();
+        fs::write(allowed_dir.join("token"), "a").unwrap();
+        fs::write(&outside_file, "b").unwrap();
+        std::os::unix::fs::symlink(&outside_file, allowed_dir.join("link")).unwrap();
+        allow_secret_dir(&fixture, &allowed_dir);
 
         let create = async |token: &str, file: &Path| {
-            team.app.post("/api/v1/secrets", token, secret(file)).await
+            fixture.app.post("/api/v1/secrets", token, file_secret_body(file)).await
         };
         for file in
-            [other, own.join("../other"), own.join("link"), own.join("missing"), own.clone()]
+            [outside_file, allowed_dir.join("../other"), allowed_dir.join("link"), allowed_dir.join("missing"), allowed_dir.clone()]
         {
-            create(&team.admin, &file).await.expect(422).names("source");
+            create(&fixture.admin_token, &file).await.expect(422).names("source");
         }
 
-        let (_, stranger) = team.app.organisation().await;
-        create(&stranger, &own.join("token")).await.expect(422).names("source");
-        create(&team.admin, &own.join("token")).await.expect(201);
-        team.patch(PATH, &team.editor, json!({ "source": null })).await.expect(403);
-        team.patch(PATH, &team.editor, json!({ "value": "c" })).await.expect(422).names("value");
+        let (_, other_token) = fixture.app.organisation().await;
+        create(&other_token, &allowed_dir.join("token")).await.expect(422).names("source");
+        create(&fixture.admin_token, &allowed_dir.join("token")).await.expect(201);
+        fixture.patch(SECRET_PATH, &fixture.editor_token, json!({ "source": null })).await.expect(403);
+        fixture.patch(SECRET_PATH, &fixture.editor_token, json!({ "value": "c" })).await.expect(422).names("value");
     })
     .await;
 }
 
 #[tokio::test]
-async fn last_value_stays_while_the_source_is_away() {
+async fn last_value_is_kept_while_source_is_unavailable() {
     on_both(async |store| {
-        let (team, folder) = (Team::new(store).await, tempfile::tempdir().unwrap());
-        let (file, shared) = (folder.path().join("token"), &team.app.shared);
+        let (fixture, dir) = (SecretsFixture::new(store).await, tempfile::tempdir().unwrap());
+        let (file, shared) = (dir.path().join("token"), &fixture.app.shared);
         fs::write(&file, "first\n").unwrap();
-        allow(&team, folder.path());
-        team.app.post("/api/v1/secrets", &team.admin, secret(&file)).await.expect(201);
-        let id = team.monitor("orders").await;
-        let incidents = async || {
+        allow_secret_dir(&fixture, dir.path());
+        fixture.app.post("/api/v1/secrets", &fixture.admin_token, file_secret_body(&file)).await.expect(201);
+        let id = fixture.create_monitor("orders").await;
+        let refresh_and_list_incidents = async || {
             run_once(shared).await.unwrap();
-            team.app.get("/api/v1/incidents", &team.editor).await.json()["items"].clone()
+            fixture.app.get("/api/v1/incidents", &fixture.editor_token).await.json()["items"].clone()
         };
 
         fs::write(&file, "two\nlines").unwrap();
-        assert_eq!(incidents().await, json!([]));
-        let failure = team.app.get(PATH, &team.editor).await.json()["failure"].to_string();
+        assert_eq!(refresh_and_list_incidents().await, json!([]));
+        let failure = fixture.app.get(SECRET_PATH, &fixture.editor_token).await.json()["failure"].to_string();
         assert!(failure.contains("does not suit the monitor orders"), "{failure}");
 
         fs::remove_file(&file).unwrap();
@@ -75,20 +75,20 @@ async fn last_value_stays_while_the_source_is_away() {
             .unwrap();
         tx.commit().await.unwrap();
         for _ in 0..2 {
-            let open = incidents().await;
+            let open_incidents = refresh_and_list_incidents().await;
             assert_eq!(
-                (open.as_array().unwrap().len(), &open[0]["severity"]),
+                (open_incidents.as_array().unwrap().len(), &open_incidents[0]["severity"]),
                 (1, &json!("warning"))
             );
-            assert!(open[0]["summary"].as_str().unwrap().contains("SHOP_TOKEN"), "{open}");
+            assert!(open_incidents[0]["summary"].as_str().unwrap().contains("SHOP_TOKEN"), "{open_incidents}");
         }
-        assert_eq!(team.assigned(id).await, (1, json!("first")));
-        team.patch(PATH, &team.admin, json!({ "name": "shop_token" })).await.expect(200);
-        assert!(incidents().await[0]["summary"].as_str().unwrap().contains("shop_token"));
+        assert_eq!(fixture.assigned_revision_and_token(id).await, (1, json!("first")));
+        fixture.patch(SECRET_PATH, &fixture.admin_token, json!({ "name": "shop_token" })).await.expect(200);
+        assert!(refresh_and_list_incidents().await[0]["summary"].as_str().unwrap().contains("shop_token"));
 
         fs::write(&file, "second").unwrap();
-        assert!(incidents().await[0]["resolved_at"].is_string());
-        assert_eq!(team.assigned(id).await, (2, json!("second")));
+        assert!(refresh_and_list_incidents().await[0]["resolved_at"].is_string());
+        assert_eq!(fixture.assigned_revision_and_token(id).await, (2, json!("second")));
     })
     .await;
 }

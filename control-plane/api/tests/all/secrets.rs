@@ -9,57 +9,57 @@ use hyperverge_control_store::channels;
 use hyperverge_test_fixtures::app::App;
 use serde_json::{Value, json};
 
-const PLANTED: &str = "pl4nted-s3cret";
-const MARKER: &str = "__redacted__";
+const SECRET: &str = "pl4nted-s3cret";
+const REDACTED: &str = "__redacted__";
 
-fn monitor() -> Value {
+fn monitor_with_secrets() -> Value {
     json!({
         "name": "checkout",
-        "target": format!("https://example.com/health?verbose=1&api_key={PLANTED}"),
+        "target": format!("https://example.com/health?verbose=1&api_key={SECRET}"),
         "http": {
             "method": "POST",
-            "headers": {"X-Api-Key": PLANTED, "Accept": "application/json"},
-            "body": format!(r#"{{"user":"probe","password":"{PLANTED}"}}"#),
-            "auth": {"basic": {"username": "probe", "password": PLANTED}},
+            "headers": {"X-Api-Key": SECRET, "Accept": "application/json"},
+            "body": format!(r#"{{"user":"probe","password":"{SECRET}"}}"#),
+            "auth": {"basic": {"username": "probe", "password": SECRET}},
         },
     })
 }
 
-struct Made {
+struct MonitorFixture {
     app: App,
     organisation: OrganisationId,
-    editor: String,
+    editor_token: String,
     path: String,
-    shown: Value,
+    created: Value,
 }
 
-async fn made(monitor: Value) -> Made {
+async fn setup(monitor: Value) -> MonitorFixture {
     let app = App::new().await;
     let (organisation, _) = app.organisation().await;
-    let editor = app.member(organisation, Role::Editor).await;
-    let shown = app.post("/monitors", &editor, monitor).await.expect(201).json();
-    let path = format!("/monitors/{}", shown["id"].as_str().unwrap());
-    Made { app, organisation, editor, path, shown }
+    let editor_token = app.member(organisation, Role::Editor).await;
+    let created = app.post("/monitors", &editor_token, monitor).await.expect(201).json();
+    let path = format!("/monitors/{}", created["id"].as_str().unwrap());
+    MonitorFixture { app, organisation, editor_token, path, created }
 }
 
-impl Made {
+impl MonitorFixture {
     /// Returns the decrypted specification that the planner would send to agents.
-    async fn stored(&self) -> Value {
-        let id = self.shown["id"].as_str().unwrap().parse().unwrap();
+    async fn stored_spec(&self) -> Value {
+        let id = self.created["id"].as_str().unwrap().parse().unwrap();
         let mut tx = self.app.shared.store.read().await.unwrap();
         let sql = "SELECT organisation_id FROM monitors WHERE id = $1";
-        let id_value = hyperverge_control_store::params![id];
-        let row = tx.fetch_optional(sql, id_value).await.unwrap().unwrap();
+        let query_params = hyperverge_control_store::params![id];
+        let row = tx.fetch_optional(sql, query_params).await.unwrap().unwrap();
         let organisation = row.get("organisation_id").unwrap();
         let monitor = hyperverge_control_store::monitors::get(&mut tx, organisation, id);
         let monitor = monitor.await.unwrap().unwrap();
-        let whole = monitor.decrypt_spec(&self.app.shared.keys, organisation).unwrap();
-        serde_json::to_value(whole).unwrap()
+        let spec = monitor.decrypt_spec(&self.app.shared.keys, organisation).unwrap();
+        serde_json::to_value(spec).unwrap()
     }
 
     /// Returns the specification from the API response, without server-managed fields.
-    fn spec(&self) -> Value {
-        let mut spec = self.shown.clone();
+    fn redacted_spec(&self) -> Value {
+        let mut spec = self.created.clone();
         for name in ["id", "revision", "created_at", "updated_at", "state"] {
             spec.as_object_mut().unwrap().remove(name);
         }
@@ -68,62 +68,62 @@ impl Made {
 }
 
 #[tokio::test]
-async fn nobody_reads_a_secret_and_the_rest_stays_readable() {
-    let made = made(monitor()).await;
-    let history = format!("/api/v1{}/explain", made.path);
-    for path in [&made.path, "/monitors", "/api/v1/overview", &history] {
-        let answer = made.app.get(path, &made.editor).await.json().to_string();
-        assert!(!answer.contains(PLANTED), "{path}: {answer}");
+async fn responses_redact_only_secret_values() {
+    let fixture = setup(monitor_with_secrets()).await;
+    let explain_path = format!("/api/v1{}/explain", fixture.path);
+    for path in [&fixture.path, "/monitors", "/api/v1/overview", &explain_path] {
+        let response = fixture.app.get(path, &fixture.editor_token).await.json().to_string();
+        assert!(!response.contains(SECRET), "{path}: {response}");
     }
-    let http = &made.shown["http"];
+    let http = &fixture.created["http"];
     assert_eq!(
-        made.shown["target"],
-        format!("https://example.com/health?verbose=1&api_key={MARKER}")
+        fixture.created["target"],
+        format!("https://example.com/health?verbose=1&api_key={REDACTED}")
     );
-    assert_eq!(http["headers"], json!({"X-Api-Key": MARKER, "Accept": "application/json"}));
-    assert_eq!(http["body"], format!(r#"{{"user":"probe","password":"{MARKER}"}}"#));
+    assert_eq!(http["headers"], json!({"X-Api-Key": REDACTED, "Accept": "application/json"}));
+    assert_eq!(http["body"], format!(r#"{{"user":"probe","password":"{REDACTED}"}}"#));
 }
 
 #[tokio::test]
-async fn what_was_read_can_be_written_back() {
-    let made = made(monitor()).await;
-    let stored = made.stored().await;
-    let mut spec = made.spec();
-    let answer = made.app.call(Method::PUT, &made.path, &made.editor, spec.clone()).await;
-    assert_eq!(answer.expect(200).json()["revision"], 1, "nothing changed");
+async fn resubmitting_redacted_spec_preserves_secrets() {
+    let fixture = setup(monitor_with_secrets()).await;
+    let stored = fixture.stored_spec().await;
+    let mut spec = fixture.redacted_spec();
+    let response = fixture.app.call(Method::PUT, &fixture.path, &fixture.editor_token, spec.clone()).await;
+    assert_eq!(response.expect(200).json()["revision"], 1, "nothing changed");
 
     spec["interval"] = json!("30s");
-    made.app.call(Method::PUT, &made.path, &made.editor, spec).await.expect(200);
-    let patch = json!({"http": {"headers": {"Accept": "text/html"}, "auth": {"basic": {"password": MARKER}}}});
-    made.app.call(Method::PATCH, &made.path, &made.editor, patch).await.expect(200);
+    fixture.app.call(Method::PUT, &fixture.path, &fixture.editor_token, spec).await.expect(200);
+    let patch = json!({"http": {"headers": {"Accept": "text/html"}, "auth": {"basic": {"password": REDACTED}}}});
+    fixture.app.call(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.expect(200);
     let mut expected = stored;
     expected["interval"] = json!("30s");
     expected["http"]["headers"]["Accept"] = json!("text/html");
-    assert_eq!(made.stored().await, expected);
+    assert_eq!(fixture.stored_spec().await, expected);
 
     let patch = json!({"http": {"auth": {"basic": {"password": "another"}}}});
-    made.app.call(Method::PATCH, &made.path, &made.editor, patch).await.expect(200);
-    assert_eq!(made.stored().await["http"]["auth"]["basic"]["password"], "another");
+    fixture.app.call(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.expect(200);
+    assert_eq!(fixture.stored_spec().await["http"]["auth"]["basic"]["password"], "another");
 
     let patch = json!({"http": {"auth": {"bearer": "a-token"}}});
-    made.app.call(Method::PATCH, &made.path, &made.editor, patch).await.expect(200);
-    assert_eq!(made.stored().await["http"]["auth"], json!({"bearer": "a-token"}));
+    fixture.app.call(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.expect(200);
+    assert_eq!(fixture.stored_spec().await["http"]["auth"], json!({"bearer": "a-token"}));
 }
 
 #[tokio::test]
-async fn a_new_monitor_needs_the_secrets_themselves() {
-    let made = made(monitor()).await;
-    let mut spec = made.spec();
+async fn new_monitor_rejects_redacted_placeholders() {
+    let fixture = setup(monitor_with_secrets()).await;
+    let mut spec = fixture.redacted_spec();
     spec["name"] = json!("copy");
-    let refused = made.app.post("/monitors", &made.editor, spec).await.expect(422);
-    refused.names("http.auth.basic.password").names("target").names("http.body");
+    let response = fixture.app.post("/monitors", &fixture.editor_token, spec).await.expect(422);
+    response.names("http.auth.basic.password").names("target").names("http.body");
 }
 
 /// An editor who doesn't know a secret must not be able to redirect it to a new destination.
 #[tokio::test]
-async fn each_field_that_decides_who_receives_a_secret_asks_for_it_again() {
-    let made = made(monitor()).await;
-    let before = made.stored().await;
+async fn changing_destination_requires_reentering_secrets() {
+    let fixture = setup(monitor_with_secrets()).await;
+    let before = fixture.stored_spec().await;
     for patch in [
         json!({"target": "http://example.com/health"}),
         json!({"target": "https://example.org/health"}),
@@ -136,10 +136,10 @@ async fn each_field_that_decides_who_receives_a_secret_asks_for_it_again() {
         json!({"tls": {"min_version": "1.3"}}),
         json!({"tls": {"pins": ["0".repeat(64)]}}),
     ] {
-        let refused = made.app.call(Method::PATCH, &made.path, &made.editor, patch.clone()).await;
-        refused.expect(422).names("http.auth.basic.password").names("http.headers.X-Api-Key");
+        let response = fixture.app.call(Method::PATCH, &fixture.path, &fixture.editor_token, patch.clone()).await;
+        response.expect(422).names("http.auth.basic.password").names("http.headers.X-Api-Key");
 
-        let mut spec = made.spec();
+        let mut spec = fixture.redacted_spec();
         for (section, value) in patch.as_object().unwrap() {
             match value.as_object() {
                 Some(fields) if spec[section].is_object() => {
@@ -148,78 +148,78 @@ async fn each_field_that_decides_who_receives_a_secret_asks_for_it_again() {
                 _ => spec[section] = value.clone(),
             }
         }
-        let refused = made.app.call(Method::PUT, &made.path, &made.editor, spec).await;
-        refused.expect(422).names("http.auth.basic.password");
-        assert_eq!(made.stored().await, before, "{patch}");
+        let response = fixture.app.call(Method::PUT, &fixture.path, &fixture.editor_token, spec).await;
+        response.expect(422).names("http.auth.basic.password");
+        assert_eq!(fixture.stored_spec().await, before, "{patch}");
     }
 
     // The destination can be changed if the secrets are supplied again or removed.
-    let mut moved = monitor();
-    moved["target"] = json!("https://example.org/health");
-    made.app.call(Method::PUT, &made.path, &made.editor, moved).await.expect(200);
-    let open = json!({"target": "http://example.net/", "http": {"auth": null, "headers": null, "body": null, "method": null}});
-    made.app.call(Method::PATCH, &made.path, &made.editor, open).await.expect(200);
+    let mut retargeted = monitor_with_secrets();
+    retargeted["target"] = json!("https://example.org/health");
+    fixture.app.call(Method::PUT, &fixture.path, &fixture.editor_token, retargeted).await.expect(200);
+    let without_secrets = json!({"target": "http://example.net/", "http": {"auth": null, "headers": null, "body": null, "method": null}});
+    fixture.app.call(Method::PATCH, &fixture.path, &fixture.editor_token, without_secrets).await.expect(200);
 }
 
 #[tokio::test]
-async fn a_webhook_keeps_its_key_and_its_host() {
-    let made = made(json!({"name": "a", "target": "https://example.com/"})).await;
-    let url = format!("https://example.com/in?token={PLANTED}");
+async fn webhook_token_is_redacted_and_bound_to_host() {
+    let fixture = setup(json!({"name": "a", "target": "https://example.com/"})).await;
+    let url = format!("https://example.com/in?token={SECRET}");
     let channel = json!({"name": "hook", "kind": "webhook", "config": {"url": url}});
-    let channel = made.app.post("/api/v1/channels", &made.editor, channel).await.expect(201).json();
-    let shown = format!("https://example.com/in?token={MARKER}");
-    assert_eq!(channel["config"]["url"], shown);
+    let channel = fixture.app.post("/api/v1/channels", &fixture.editor_token, channel).await.expect(201).json();
+    let redacted_url = format!("https://example.com/in?token={REDACTED}");
+    assert_eq!(channel["config"]["url"], redacted_url);
 
     let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
-    let same = json!({"config": channel["config"]});
-    made.app.call(Method::PATCH, &path, &made.editor, same).await.expect(200);
-    let moved = json!({"config": {"url": shown.replace("example.com", "example.org")}});
-    let refused = made.app.call(Method::PATCH, &path, &made.editor, moved).await.expect(422);
-    refused.names("config.url");
-    let list = made.app.get("/api/v1/channels", &made.editor).await.expect(200).json();
-    assert!(!list.to_string().contains(PLANTED), "{list}");
+    let same_config = json!({"config": channel["config"]});
+    fixture.app.call(Method::PATCH, &path, &fixture.editor_token, same_config).await.expect(200);
+    let other_host = json!({"config": {"url": redacted_url.replace("example.com", "example.org")}});
+    let response = fixture.app.call(Method::PATCH, &path, &fixture.editor_token, other_host).await.expect(422);
+    response.names("config.url");
+    let list = fixture.app.get("/api/v1/channels", &fixture.editor_token).await.expect(200).json();
+    assert!(!list.to_string().contains(SECRET), "{list}");
 }
 
 #[tokio::test]
-async fn a_slack_webhook_is_secret_as_a_whole() {
-    let made = made(json!({"name": "a", "target": "https://example.com/"})).await;
-    let url = format!("https://hooks.slack.com/services/T0123/B0456/{PLANTED}");
-    let new = json!({"name": "slack", "kind": "slack_webhook", "config": {"url": url}});
-    let channel = made.app.post("/api/v1/channels", &made.editor, new).await.expect(201).json();
-    let shown = format!("https://hooks.slack.com/{MARKER}");
-    assert_eq!((&channel["config"]["url"], &channel["secret"]), (&json!(shown), &Value::Null));
+async fn slack_webhook_path_is_fully_redacted() {
+    let fixture = setup(json!({"name": "a", "target": "https://example.com/"})).await;
+    let url = format!("https://hooks.slack.com/services/T0123/B0456/{SECRET}");
+    let new_channel = json!({"name": "slack", "kind": "slack_webhook", "config": {"url": url}});
+    let channel = fixture.app.post("/api/v1/channels", &fixture.editor_token, new_channel).await.expect(201).json();
+    let redacted_url = format!("https://hooks.slack.com/{REDACTED}");
+    assert_eq!((&channel["config"]["url"], &channel["secret"]), (&json!(redacted_url), &Value::Null));
     let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
-    let read = made.app.get(&path, &made.editor).await.expect(200).json();
-    let list = made.app.get("/api/v1/channels", &made.editor).await.expect(200).json();
-    for answer in [&channel, &read, &list["items"][0]] {
+    let fetched = fixture.app.get(&path, &fixture.editor_token).await.expect(200).json();
+    let list = fixture.app.get("/api/v1/channels", &fixture.editor_token).await.expect(200).json();
+    for response in [&channel, &fetched, &list["items"][0]] {
         assert_eq!(
-            (&answer["kind"], &answer["config"]["url"]),
-            (&json!("slack_webhook"), &json!(shown))
+            (&response["kind"], &response["config"]["url"]),
+            (&json!("slack_webhook"), &json!(redacted_url))
         );
-        assert!(!answer.to_string().contains("T0123"), "{answer}");
+        assert!(!response.to_string().contains("T0123"), "{response}");
     }
 
-    let patch = async |body| made.app.call(Method::PATCH, &path, &made.editor, body).await;
-    assert_eq!(patch(read.clone()).await.expect(200).json()["revision"], 1, "nothing changed");
-    let whole = async || {
-        let (id, organisation) = (read["id"].as_str().unwrap().parse().unwrap(), made.organisation);
-        let mut tx = made.app.shared.store.read().await.unwrap();
+    let patch = async |body| fixture.app.call(Method::PATCH, &path, &fixture.editor_token, body).await;
+    assert_eq!(patch(fetched.clone()).await.expect(200).json()["revision"], 1, "nothing changed");
+    let stored_config = async || {
+        let (id, organisation) = (fetched["id"].as_str().unwrap().parse().unwrap(), fixture.organisation);
+        let mut tx = fixture.app.shared.store.read().await.unwrap();
         let stored = channels::get(&mut tx, organisation, id).await.unwrap().unwrap();
-        serde_json::to_value(decrypt_config(&made.app.shared.keys, &stored).unwrap()).unwrap()
+        serde_json::to_value(decrypt_config(&fixture.app.shared.keys, &stored).unwrap()).unwrap()
     };
-    assert_eq!(whole().await, json!({"url": url}));
+    assert_eq!(stored_config().await, json!({"url": url}));
 
-    for elsewhere in
+    for other_base in
         ["https://chat.example.com", "http://hooks.slack.com", "https://hooks.slack.com/services"]
     {
-        let moved = json!({"config": {"url": format!("{elsewhere}/{MARKER}")}});
-        patch(moved).await.expect(422).names("config.url");
+        let retargeted = json!({"config": {"url": format!("{other_base}/{REDACTED}")}});
+        patch(retargeted).await.expect(422).names("config.url");
     }
 
-    let mut copy = read.clone();
+    let mut copy = fetched.clone();
     copy["name"] = json!("copy");
-    made.app.post("/api/v1/channels", &made.editor, copy).await.expect(422).names("config.url");
-    let other = json!({"url": "https://hooks.slack.com/services/T0123/B0456/other"});
-    patch(json!({"config": other})).await.expect(200);
-    assert_eq!(whole().await, other);
+    fixture.app.post("/api/v1/channels", &fixture.editor_token, copy).await.expect(422).names("config.url");
+    let new_config = json!({"url": "https://hooks.slack.com/services/T0123/B0456/other"});
+    patch(json!({"config": new_config})).await.expect(200);
+    assert_eq!(stored_config().await, new_config);
 }

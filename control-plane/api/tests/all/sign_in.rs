@@ -9,14 +9,14 @@ use hyperverge_test_fixtures::app::{App, PASSWORD};
 use serde_json::json;
 use std::net::{IpAddr, SocketAddr};
 
-const PROXY: &str = "10.0.0.1";
-const ANN: &str = "192.0.2.1";
-const STRANGER: &str = "198.51.100.1";
+const PROXY_IP: &str = "10.0.0.1";
+const USER_IP: &str = "192.0.2.1";
+const ATTACKER_IP: &str = "198.51.100.1";
 /// Enough attempts to exceed the per-minute limit for a single network.
-const GUESSES: u32 = 20;
+const GUESS_COUNT: u32 = 20;
 
 /// Creates an app that trusts the given proxies, and registers `ann@example.com` as its owner.
-async fn installation(trusted_proxies: &[&str]) -> App {
+async fn app_with_trusted_proxies(trusted_proxies: &[&str]) -> App {
     let app = App::new().await;
     let mut settings = Settings::clone(&app.shared.settings());
     settings.server.trusted_proxies = trusted_proxies.iter().map(ToString::to_string).collect();
@@ -39,9 +39,9 @@ async fn sign_in(app: &App, peer: &str, client: &str, email: &str, password: &st
 
 /// Tries a wrong password against `GUESS_COUNT` accounts, and asserts that the rate limit is
 /// reached.
-async fn guess_until_refused(app: &App, peer: &str, client: impl Fn(u32) -> String) {
+async fn exhaust_rate_limit(app: &App, peer: &str, client: impl Fn(u32) -> String) {
     let mut statuses = Vec::new();
-    for n in 0..GUESSES {
+    for n in 0..GUESS_COUNT {
         let email = format!("user{n}@example.com");
         statuses.push(sign_in(app, peer, &client(n), &email, "a wrong one").await);
     }
@@ -49,40 +49,40 @@ async fn guess_until_refused(app: &App, peer: &str, client: impl Fn(u32) -> Stri
 }
 
 #[tokio::test]
-async fn people_behind_one_trusted_proxy_have_limits_of_their_own() {
-    let app = installation(&["10.0.0.0/8"]).await;
-    guess_until_refused(&app, PROXY, |_| STRANGER.into()).await;
-    assert_eq!(sign_in(&app, PROXY, ANN, "ann@example.com", PASSWORD).await, 200);
+async fn clients_behind_trusted_proxy_have_separate_limits() {
+    let app = app_with_trusted_proxies(&["10.0.0.0/8"]).await;
+    exhaust_rate_limit(&app, PROXY_IP, |_| ATTACKER_IP.into()).await;
+    assert_eq!(sign_in(&app, PROXY_IP, USER_IP, "ann@example.com", PASSWORD).await, 200);
 }
 
 #[tokio::test]
-async fn nobody_chooses_an_address_by_a_header_that_is_not_trusted() {
-    let app = installation(&["10.0.0.0/8"]).await;
-    guess_until_refused(&app, STRANGER, |n| format!("192.0.2.{n}")).await;
-    assert_eq!(sign_in(&app, PROXY, ANN, "ann@example.com", PASSWORD).await, 200);
+async fn forwarded_header_from_untrusted_peer_is_ignored() {
+    let app = app_with_trusted_proxies(&["10.0.0.0/8"]).await;
+    exhaust_rate_limit(&app, ATTACKER_IP, |n| format!("192.0.2.{n}")).await;
+    assert_eq!(sign_in(&app, PROXY_IP, USER_IP, "ann@example.com", PASSWORD).await, 200);
 }
 
 #[tokio::test]
-async fn a_known_account_signs_in_beside_a_guesser_at_the_same_address() {
-    let app = installation(&[]).await;
-    assert_eq!(sign_in(&app, PROXY, ANN, "ann@example.com", PASSWORD).await, 200);
-    guess_until_refused(&app, PROXY, |_| STRANGER.into()).await;
-    assert_eq!(sign_in(&app, PROXY, ANN, "ann@example.com", PASSWORD).await, 200);
+async fn known_user_can_sign_in_from_throttled_ip() {
+    let app = app_with_trusted_proxies(&[]).await;
+    assert_eq!(sign_in(&app, PROXY_IP, USER_IP, "ann@example.com", PASSWORD).await, 200);
+    exhaust_rate_limit(&app, PROXY_IP, |_| ATTACKER_IP.into()).await;
+    assert_eq!(sign_in(&app, PROXY_IP, USER_IP, "ann@example.com", PASSWORD).await, 200);
 }
 
 #[tokio::test]
-async fn an_account_that_is_guessed_from_everywhere_signs_in_from_its_known_address() {
-    let app = installation(&[PROXY]).await;
-    assert_eq!(sign_in(&app, PROXY, ANN, "ann@example.com", PASSWORD).await, 200);
+async fn distributed_guessing_does_not_block_known_ip() {
+    let app = app_with_trusted_proxies(&[PROXY_IP]).await;
+    assert_eq!(sign_in(&app, PROXY_IP, USER_IP, "ann@example.com", PASSWORD).await, 200);
     // Repeat on a replica, which shares the database but has fresh in-memory state, like a
     // restarted process.
     for app in [&app, &App::beside(&app)] {
         let mut statuses = Vec::new();
-        for n in 0..2 * GUESSES {
+        for n in 0..2 * GUESS_COUNT {
             let client = format!("203.0.113.{n}");
-            statuses.push(sign_in(app, PROXY, &client, "ann@example.com", "a wrong one").await);
+            statuses.push(sign_in(app, PROXY_IP, &client, "ann@example.com", "a wrong one").await);
         }
         assert!(statuses.contains(&429), "{statuses:?}");
-        assert_eq!(sign_in(app, PROXY, ANN, "ann@example.com", PASSWORD).await, 200);
+        assert_eq!(sign_in(app, PROXY_IP, USER_IP, "ann@example.com", PASSWORD).await, 200);
     }
 }

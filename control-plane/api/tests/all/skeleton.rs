@@ -8,54 +8,54 @@ use hyperverge_test_fixtures::app::App;
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn an_unknown_path_and_a_wrong_method_are_problems() {
+async fn unknown_path_and_wrong_method_return_problem_details() {
     let app = App::new().await;
-    let answer = app.get("/nowhere", "").await.expect(404);
-    let problem = answer.json();
-    assert_eq!(answer.headers[CONTENT_TYPE], "application/problem+json");
+    let response = app.get("/nowhere", "").await.expect(404);
+    let problem = response.json();
+    assert_eq!(response.headers[CONTENT_TYPE], "application/problem+json");
     assert_eq!(problem["status"], 404);
     assert_eq!(problem["type"], "urn:hyperverge:problem:not-found");
-    assert_eq!(problem["instance"], answer.headers["x-request-id"].to_str().unwrap());
+    assert_eq!(problem["instance"], response.headers["x-request-id"].to_str().unwrap());
 
-    let answer = app.call(Method::PUT, "/auth/login", "", json!({})).await.expect(405);
-    assert_eq!(answer.headers["allow"], "POST");
-    assert_eq!(answer.json()["title"], "Method not allowed");
+    let response = app.call(Method::PUT, "/auth/login", "", json!({})).await.expect(405);
+    assert_eq!(response.headers["allow"], "POST");
+    assert_eq!(response.json()["title"], "Method not allowed");
 }
 
 #[tokio::test]
-async fn every_answer_carries_the_security_headers_and_an_id() {
+async fn responses_include_security_headers_and_request_id() {
     let app = App::new().await;
     let request = Request::get("/nowhere").header("x-request-id", "from-the-client.1");
-    let answer = app.send(request.body(Body::empty()).unwrap()).await;
-    assert_eq!(answer.headers["x-request-id"], "from-the-client.1");
-    assert_eq!(answer.headers["x-content-type-options"], "nosniff");
-    let policy = answer.headers["content-security-policy"].to_str().unwrap();
+    let response = app.send(request.body(Body::empty()).unwrap()).await;
+    assert_eq!(response.headers["x-request-id"], "from-the-client.1");
+    assert_eq!(response.headers["x-content-type-options"], "nosniff");
+    let policy = response.headers["content-security-policy"].to_str().unwrap();
     assert!(policy.starts_with("default-src 'none'") && !policy.contains("unsafe"));
-    assert!(!answer.headers.contains_key("strict-transport-security"));
+    assert!(!response.headers.contains_key("strict-transport-security"));
 
     let request = Request::get("/nowhere").header("x-request-id", "<script>");
-    let answer = app.send(request.body(Body::empty()).unwrap()).await;
-    assert_ne!(answer.headers["x-request-id"], "<script>");
+    let response = app.send(request.body(Body::empty()).unwrap()).await;
+    assert_ne!(response.headers["x-request-id"], "<script>");
 }
 
 #[tokio::test]
-async fn a_body_that_is_too_large_not_json_or_not_called_so_is_refused() {
+async fn oversized_or_non_json_bodies_are_rejected() {
     let app = App::new().await;
-    let post = async |kind: &'static str, body: Vec<u8>| {
-        let request = Request::post("/auth/login").header(CONTENT_TYPE, kind);
+    let post = async |content_type: &'static str, body: Vec<u8>| {
+        let request = Request::post("/auth/login").header(CONTENT_TYPE, content_type);
         app.send(request.body(Body::from(body)).unwrap()).await
     };
-    let large = post("application/json", vec![b' '; 1024 * 1024 + 1]).await.expect(413);
-    assert_eq!(large.json()["type"], "urn:hyperverge:problem:too-large");
+    let too_large = post("application/json", vec![b' '; 1024 * 1024 + 1]).await.expect(413);
+    assert_eq!(too_large.json()["type"], "urn:hyperverge:problem:too-large");
     post("text/plain", b"{}".to_vec()).await.expect(415);
     post("application/json", b"{".to_vec()).await.expect(400);
     post("application/json", b"[]".to_vec()).await.expect(400);
-    let deep = post("application/json", vec![b'['; 100_000]).await.expect(400);
-    assert!(deep.json()["detail"].as_str().unwrap().len() < 500);
+    let too_deep = post("application/json", vec![b'['; 100_000]).await.expect(400);
+    assert!(too_deep.json()["detail"].as_str().unwrap().len() < 500);
 }
 
 #[tokio::test]
-async fn another_sites_page_may_not_write() {
+async fn cross_site_writes_are_forbidden() {
     let app = App::new().await;
     let request = Request::post("/auth/login")
         .header("sec-fetch-site", "cross-site")
@@ -73,10 +73,10 @@ async fn requests_are_counted_by_status() {
 }
 
 #[tokio::test]
-async fn without_a_good_token_nothing_is_answered() {
+async fn invalid_token_returns_unauthorized() {
     let app = App::new().await;
     for token in ["", "abc", "a.b.c"] {
-        let answer = app.post("/auth/logout", token, Value::Null).await.expect(401);
-        assert_eq!(answer.headers["www-authenticate"], "Bearer");
+        let response = app.post("/auth/logout", token, Value::Null).await.expect(401);
+        assert_eq!(response.headers["www-authenticate"], "Bearer");
     }
 }

@@ -8,12 +8,12 @@ use hyperverge_test_fixtures::app::App;
 use hyperverge_test_fixtures::seed::enrolled;
 use serde_json::{Value, json};
 
-fn shop() -> Value {
+fn monitor_body() -> Value {
     json!({ "name": "shop", "target": "https://example.com/?key=tiger-7" })
 }
 
 #[tokio::test]
-async fn a_region_that_cannot_check_says_why() {
+async fn unavailable_region_reports_reason() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     for region in ["away", "old"] {
@@ -21,13 +21,13 @@ async fn a_region_that_cannot_check_says_why() {
     }
     let mut tx = app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
-    let heard =
+    let sql =
         "UPDATE agents SET last_heartbeat_at = $1, capabilities = '[\"burst:1\",\"probe:http\"]'
         WHERE region_id = (SELECT id FROM regions WHERE name = 'old')";
-    tx.execute(heard, params![now]).await.unwrap();
+    tx.execute(sql, params![now]).await.unwrap();
     tx.commit().await.unwrap();
 
-    let seen = app.post("/api/v1/checks", &token, shop()).await.expect(200).json();
+    let result = app.post("/api/v1/checks", &token, monitor_body()).await.expect(200).json();
     let missing_region = |name, reason| json!({ "region": name, "why": reason });
     let missing = [
         missing_region("away", "it has no agent online"),
@@ -36,38 +36,38 @@ async fn a_region_that_cannot_check_says_why() {
             "its agents are too old to check without a saved monitor: upgrade them",
         ),
     ];
-    assert_eq!(seen, json!({ "verdict": "unknown", "items": [], "missing": missing }));
+    assert_eq!(result, json!({ "verdict": "unknown", "items": [], "missing": missing }));
 }
 
 #[tokio::test]
-async fn answers_come_line_by_line() {
+async fn check_results_stream_as_ndjson() {
     let app = App::new().await;
     let (organisation, token) = app.organisation().await;
     enrolled(&app, organisation, "away").await;
-    let whole = app.post("/api/v1/checks", &token, shop()).await.expect(200).json();
+    let full_result = app.post("/api/v1/checks", &token, monitor_body()).await.expect(200).json();
     let request = Request::post("/api/v1/checks")
         .header("authorization", format!("Bearer {token}"))
         .header("accept", "application/x-ndjson")
         .header("content-type", "application/json")
-        .body(Body::from(shop().to_string()));
-    let lines = app.send(request.unwrap()).await.expect(200);
-    assert_eq!(lines.headers["content-type"], "application/x-ndjson");
+        .body(Body::from(monitor_body().to_string()));
+    let response = app.send(request.unwrap()).await.expect(200);
+    assert_eq!(response.headers["content-type"], "application/x-ndjson");
     let lines: Vec<Value> =
-        lines.text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
-    assert_eq!(lines, [whole]);
+        response.text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
+    assert_eq!(lines, [full_result]);
 }
 
 #[tokio::test]
-async fn secrets_come_from_the_monitor_that_is_named() {
+async fn redacted_secrets_require_monitor_id_and_same_host() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
-    let saved = app.post("/monitors", &token, shop()).await.expect(201).json();
+    let saved = app.post("/monitors", &token, monitor_body()).await.expect(201).json();
     assert!(saved["target"].as_str().unwrap().ends_with("__redacted__"), "{saved}");
     app.post("/api/v1/checks", &token, saved.clone()).await.expect(200);
-    let mut elsewhere = saved.clone();
-    elsewhere["target"] = json!("https://example.org/?key=__redacted__");
-    app.post("/api/v1/checks", &token, elsewhere).await.expect(422).names("target");
-    let mut unnamed = saved;
-    unnamed.as_object_mut().unwrap().remove("id");
-    app.post("/api/v1/checks", &token, unnamed).await.expect(422).names("target");
+    let mut other_host = saved.clone();
+    other_host["target"] = json!("https://example.org/?key=__redacted__");
+    app.post("/api/v1/checks", &token, other_host).await.expect(422).names("target");
+    let mut without_id = saved;
+    without_id.as_object_mut().unwrap().remove("id");
+    app.post("/api/v1/checks", &token, without_id).await.expect(422).names("target");
 }

@@ -5,7 +5,7 @@ use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
 
 #[tokio::test]
-async fn monthly_window_applies_twice_and_is_replaced_as_a_whole_or_not_at_all() {
+async fn monthly_window_applies_idempotently_and_replaces_atomically() {
     on_both(async |store| {
         let editor = Editor::new(store).await;
         let file = json!([{ "kind": "MaintenanceWindow", "name": "patches", "matchers": { "monitors": ["*"] },
@@ -25,9 +25,9 @@ async fn monthly_window_applies_twice_and_is_replaced_as_a_whole_or_not_at_all()
         assert_ne!(editor.get(&path).await["state"], "expired");
 
         window["repeats"] = json!({ "monthly": [15], "time_zone": "Europe/Berlin" });
-        let new = replace(window.clone()).await.expect(200).json();
-        assert!(new["starts_at"].as_str().unwrap().contains("-15T"), "{new}");
-        assert_eq!(new["source"], "git");
+        let replacement = replace(window.clone()).await.expect(200).json();
+        assert!(replacement["starts_at"].as_str().unwrap().contains("-15T"), "{replacement}");
+        assert_eq!(replacement["source"], "git");
         assert_eq!(editor.get(&path).await["state"], "expired");
         replace(window).await.expect(412);
     })

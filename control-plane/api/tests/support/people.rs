@@ -3,7 +3,7 @@
 use hyperverge_test_fixtures::app::{Answer, App};
 use serde_json::{Value, json};
 
-pub(crate) const NEXT: &str = "another long pass phrase";
+pub(crate) const NEW_PASSWORD: &str = "another long pass phrase";
 
 pub(crate) async fn sign_in(app: &App, email: &str, password: &str, code: &str) -> Answer {
     let body = json!({ "email": email, "password": password, "code": code });
@@ -11,10 +11,10 @@ pub(crate) async fn sign_in(app: &App, email: &str, password: &str, code: &str) 
 }
 
 /// Extracts the token from a link's URL fragment.
-pub(crate) fn token_of(link: &Value) -> String {
+pub(crate) fn token_from_link(link: &Value) -> String {
     link.as_str().unwrap().split_once('#').unwrap().1.to_owned()
 }
 
-pub(crate) fn stranger(email: &str, verified: Value) -> Value {
+pub(crate) fn unlinked_user_claims(email: &str, verified: Value) -> Value {
     json!({ "sub": "stranger", "email": email, "email_verified": verified, "groups": ["dev"] })
 }

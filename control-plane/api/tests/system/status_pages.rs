@@ -7,42 +7,42 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-const HOSTILE: &str = "<b onclick=x>Shop</b> & ]]> \"pay\"";
+const MALICIOUS_TEXT: &str = "<b onclick=x>Shop</b> & ]]> \"pay\"";
 
 /// A Python script that parses a feed with `feedparser`, and prints its title and first entry.
-const FEED: &str = "
+const PARSE_FEED_SCRIPT: &str = "
 import feedparser, json, sys
 feed = feedparser.parse(sys.stdin.buffer.read())
 assert not feed.bozo, feed.bozo_exception
 print(json.dumps([feed.feed.title, feed.entries[0].title, feed.entries[0].content[0].value]))
 ";
 
-fn read_feed(feed: &str) -> Value {
+fn parse_feed(feed: &str) -> Value {
     let python =
         std::env::var("HYPERVERGE_TEST_PYTHON").expect("run the tests by `make test-system`");
     let mut command = Command::new(python);
-    command.args(["-c", FEED]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    command.args(["-c", PARSE_FEED_SCRIPT]).stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut child = command.spawn().unwrap();
     child.stdin.take().unwrap().write_all(feed.as_bytes()).unwrap();
     serde_json::from_slice(&child.wait_with_output().unwrap().stdout).unwrap()
 }
 
 fn page(name: &str) -> Value {
-    json!({ "name": name, "title": HOSTILE, "published": true, "groups": [{ "name": "All", "parts": [
-        { "name": "Payments", "monitors": ["hidden-name"] }, { "name": HOSTILE },
+    json!({ "name": name, "title": MALICIOUS_TEXT, "published": true, "groups": [{ "name": "All", "parts": [
+        { "name": "Payments", "monitors": ["hidden-name"] }, { "name": MALICIOUS_TEXT },
     ] }] })
 }
 
 #[tokio::test]
-async fn visitors_see_parts_and_posts_and_nothing_of_monitors() {
+async fn public_formats_show_components_and_hide_monitor_details() {
     on_both(async |store| {
         let app = App::over(store);
         let (organisation, owner) = app.organisation().await;
         let (_, monitor) = opened(&app, organisation, "hidden-name").await;
         let name = format!("acme-{}", &monitor[30..]);
         app.post("/api/v1/status-pages", &owner, page(&name)).await.expect(201);
-        let post = json!({ "page": name, "kind": "incident", "title": HOSTILE, "parts": [HOSTILE],
-            "updates": [{ "state": "looking", "text": HOSTILE }] });
+        let post = json!({ "page": name, "kind": "incident", "title": MALICIOUS_TEXT, "parts": [MALICIOUS_TEXT],
+            "updates": [{ "state": "looking", "text": MALICIOUS_TEXT }] });
         app.post("/api/v1/status-posts", &owner, post).await.expect(201);
 
         let path = format!("/status/{name}");
@@ -53,14 +53,14 @@ async fn visitors_see_parts_and_posts_and_nothing_of_monitors() {
         assert_eq!(html.headers["cache-control"], "public, max-age=15");
 
         let json = app.get(&format!("{path}.json"), "").await.expect(200);
-        let parts = &json.json()["groups"][0]["parts"];
-        assert_eq!(parts[0]["state"], "disrupted");
-        assert_eq!(parts[0]["name"], "Payments");
+        let components = &json.json()["groups"][0]["parts"];
+        assert_eq!(components[0]["state"], "disrupted");
+        assert_eq!(components[0]["name"], "Payments");
 
         let feed = app.get(&format!("{path}.atom"), "").await.expect(200);
-        let read = read_feed(&feed.text);
-        assert!(read[1].as_str().unwrap().contains("Shop"), "{read}");
-        assert!(read[2].as_str().unwrap().contains("Looking into it"), "{read}");
+        let parsed = parse_feed(&feed.text);
+        assert!(parsed[1].as_str().unwrap().contains("Shop"), "{parsed}");
+        assert!(parsed[2].as_str().unwrap().contains("Looking into it"), "{parsed}");
 
         let badge = app.get(&format!("{path}.svg"), "").await.expect(200);
         assert!(badge.text.contains(">disrupted</text>"), "{}", badge.text);
@@ -70,9 +70,9 @@ async fn visitors_see_parts_and_posts_and_nothing_of_monitors() {
             (&json!(1), &json!("disrupted"))
         );
 
-        for answer in [&html, &json, &feed, &badge] {
-            for secret in ["hidden-name", "example.com", "refused", "eu-west", &monitor] {
-                assert!(!answer.text.contains(secret), "{secret}: {}", answer.text);
+        for response in [&html, &json, &feed, &badge] {
+            for internal_detail in ["hidden-name", "example.com", "refused", "eu-west", &monitor] {
+                assert!(!response.text.contains(internal_detail), "{internal_detail}: {}", response.text);
             }
         }
     })

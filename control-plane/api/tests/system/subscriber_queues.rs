@@ -17,9 +17,9 @@ use std::time::Duration;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// Maximum wait for a delivery. Well below the 30-second timeout for an unresponsive subscriber.
-const SOON: Duration = Duration::from_secs(12);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(12);
 
-fn run_notifier(app: &App, server: Option<&SmtpServer>) -> DropGuard {
+fn spawn_notifier(app: &App, server: Option<&SmtpServer>) -> DropGuard {
     let mut settings = Settings::clone(&app.shared.settings());
     if let Some(server) = server {
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
@@ -31,7 +31,7 @@ fn run_notifier(app: &App, server: Option<&SmtpServer>) -> DropGuard {
     stop.drop_guard()
 }
 
-async fn make_page(app: &App, owner: &str, name: &str, addresses: &[String]) {
+async fn create_page_with_subscribers(app: &App, owner: &str, name: &str, addresses: &[String]) {
     let page = json!({ "name": name, "title": name, "published": true });
     app.post("/api/v1/status-pages", owner, page).await.expect(201);
     let mut tx = app.shared.store.begin().await.unwrap();
@@ -39,7 +39,7 @@ async fn make_page(app: &App, owner: &str, name: &str, addresses: &[String]) {
     for address in addresses {
         let (kind, address) = SubscriberKind::parse_address(address).unwrap();
         let (id, page_id) = (clock::new_id(), page.id);
-        let new = Subscriber {
+        let subscriber = Subscriber {
             organisation_id,
             id,
             page_id,
@@ -47,130 +47,130 @@ async fn make_page(app: &App, owner: &str, name: &str, addresses: &[String]) {
             address,
             created_at: Timestamp::from_millis(1),
         };
-        status_subscribers::add(&mut tx, &app.shared.keys, &new).await.unwrap();
+        status_subscribers::add(&mut tx, &app.shared.keys, &subscriber).await.unwrap();
     }
     tx.commit().await.unwrap();
 }
 
-async fn post(app: &App, owner: &str, page: &str) {
+async fn publish_post(app: &App, owner: &str, page: &str) {
     let post = json!({ "page": page, "kind": "incident", "title": "Slow",
         "updates": [{ "state": "looking", "text": "We look." }] });
     app.post("/api/v1/status-posts", owner, post).await.expect(201);
 }
 
-async fn until_received(receiver: &Receiver, count: usize) {
-    let arrived = async {
+async fn wait_for_requests(receiver: &Receiver, count: usize) {
+    let all_received = async {
         while receiver.count(|_| true) < count {
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(SOON, arrived).await.expect("a webhook waits for one that hangs");
+    tokio::time::timeout(DELIVERY_TIMEOUT, all_received).await.expect("a webhook waits for one that hangs");
 }
 
-fn urls(receiver: &Receiver, count: usize) -> Vec<String> {
+fn webhook_urls(receiver: &Receiver, count: usize) -> Vec<String> {
     (0..count).map(|number| format!("{}&n={number}", receiver.url())).collect()
 }
 
 #[tokio::test]
-async fn hanging_subscribers_delay_no_other_page() {
+async fn hanging_subscribers_do_not_delay_other_pages() {
     on_both(async |store| {
         let (app, mut server) = (App::over(store), SmtpServer::start().await);
         let mut settings = Settings::clone(&app.shared.settings());
         settings.mail.connections = 100;
         app.shared.set_settings(settings);
-        let _notifier = run_notifier(&app, Some(&server));
+        let _notifier = spawn_notifier(&app, Some(&server));
 
         let hanging = Receiver::start(vec![Answer::Hang; 1_000]).await;
-        let mut addresses = urls(&hanging, 40);
+        let mut addresses = webhook_urls(&hanging, 40);
         addresses.extend((0..40).map(|number| format!("hang-{number}@example.com")));
-        let ((_, owner), (_, neighbour)) = (app.organisation().await, app.organisation().await);
+        let ((_, owner), (_, other_owner)) = (app.organisation().await, app.organisation().await);
         for page in ["a", "b", "c", "d", "e"] {
-            make_page(&app, &owner, page, &addresses).await;
-            post(&app, &owner, page).await;
+            create_page_with_subscribers(&app, &owner, page, &addresses).await;
+            publish_post(&app, &owner, page).await;
         }
-        until_received(&hanging, 32).await;
+        wait_for_requests(&hanging, 32).await;
 
-        for (owner, page) in [(&owner, "own"), (&neighbour, "other")] {
+        for (owner, page) in [(&owner, "own"), (&other_owner, "other")] {
             // Use several subscribers, so that the page has to reuse its delivery slot.
             let healthy = Receiver::start([]).await;
-            let addresses = [urls(&healthy, 3), vec![format!("{page}@example.com")]].concat();
-            make_page(&app, owner, page, &addresses).await;
-            post(&app, owner, page).await;
-            until_received(&healthy, 3).await;
-            let mail = tokio::time::timeout(SOON, server.next()).await.expect("a mail waits");
-            assert_eq!(mail.to, format!("{page}@example.com"));
+            let addresses = [webhook_urls(&healthy, 3), vec![format!("{page}@example.com")]].concat();
+            create_page_with_subscribers(&app, owner, page, &addresses).await;
+            publish_post(&app, owner, page).await;
+            wait_for_requests(&healthy, 3).await;
+            let email = tokio::time::timeout(DELIVERY_TIMEOUT, server.next()).await.expect("a mail waits");
+            assert_eq!(email.to, format!("{page}@example.com"));
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn subscribers_wait_for_their_budget() {
+async fn subscriber_emails_respect_daily_limit() {
     on_both(async |store| {
         let (app, mut server) = (App::over(store), SmtpServer::start().await);
         let mut settings = Settings::clone(&app.shared.settings());
         settings.mail.bulk_per_day = 2;
         app.shared.set_settings(settings);
-        let (_notifier, (_, owner)) = (run_notifier(&app, Some(&server)), app.organisation().await);
+        let (_notifier, (_, owner)) = (spawn_notifier(&app, Some(&server)), app.organisation().await);
         let addresses: Vec<_> =
             (0..3).map(|number| format!("reader-{number}@example.com")).collect();
-        make_page(&app, &owner, "a", &addresses).await;
-        post(&app, &owner, "a").await;
+        create_page_with_subscribers(&app, &owner, "a", &addresses).await;
+        publish_post(&app, &owner, "a").await;
         for _ in 0..2 {
-            tokio::time::timeout(SOON, server.next()).await.expect("a mail within the budget");
+            tokio::time::timeout(DELIVERY_TIMEOUT, server.next()).await.expect("a mail within the budget");
         }
 
         let mut tx = app.shared.store.begin().await.unwrap();
-        let waiting =
+        let pending =
             tx.fetch_all("SELECT * FROM status_letters WHERE attempts = 0", Vec::new()).await;
-        assert_eq!(waiting.unwrap().len(), 1);
+        assert_eq!(pending.unwrap().len(), 1);
         tx.execute("UPDATE bulk_mails SET sent_at = sent_at - 86400000", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
         app.shared.wake.notify_subscriber_queues();
-        tokio::time::timeout(SOON, server.next()).await.expect("the third mail on the next day");
+        tokio::time::timeout(DELIVERY_TIMEOUT, server.next()).await.expect("the third mail on the next day");
     })
     .await;
 }
 
 #[tokio::test]
-async fn hanging_subscribers_leave_a_mail_connection_for_alerts() {
+async fn hanging_subscribers_leave_smtp_connection_for_alerts() {
     let (app, server) = (App::new().await, SmtpServer::start().await);
-    let _notifier = run_notifier(&app, Some(&server));
+    let _notifier = spawn_notifier(&app, Some(&server));
     let (_, owner) = app.organisation().await;
     let hanging = Receiver::start(vec![Answer::Hang; 10]).await;
     let mut addresses: Vec<_> = (0..4).map(|number| format!("hang-{number}@example.com")).collect();
-    addresses.extend(urls(&hanging, 1));
-    make_page(&app, &owner, "a", &addresses).await;
-    post(&app, &owner, "a").await;
-    until_received(&hanging, 1).await;
+    addresses.extend(webhook_urls(&hanging, 1));
+    create_page_with_subscribers(&app, &owner, "a", &addresses).await;
+    publish_post(&app, &owner, "a").await;
+    wait_for_requests(&hanging, 1).await;
 
     let channel =
         json!({ "name": "mail", "kind": "email", "config": { "to": ["ann@example.com"] } });
     let id = app.post("/api/v1/channels", &owner, channel).await.expect(201).json()["id"].clone();
     let path = format!("/api/v1/channels/{}/test", id.as_str().unwrap());
-    let tested = app.post(&path, &owner, json!(null)).await.expect(200).json();
-    assert!(tested.to_string().contains(r#""accepted":true"#), "{tested}");
+    let result = app.post(&path, &owner, json!(null)).await.expect(200).json();
+    assert!(result.to_string().contains(r#""accepted":true"#), "{result}");
 }
 
 #[tokio::test]
-async fn failing_subscribers_delay_nobody_of_their_page() {
+async fn failing_subscribers_do_not_delay_healthy_subscribers() {
     let app = App::new().await;
-    let _notifier = run_notifier(&app, None);
+    let _notifier = spawn_notifier(&app, None);
     let failing =
         Receiver::start([vec![Answer::HangUp; 20], vec![Answer::Hang; 100]].concat()).await;
     let healthy = Receiver::start([]).await;
     let (_, owner) = app.organisation().await;
-    make_page(&app, &owner, "a", &[urls(&failing, 20), urls(&healthy, 1)].concat()).await;
-    post(&app, &owner, "a").await;
+    create_page_with_subscribers(&app, &owner, "a", &[webhook_urls(&failing, 20), webhook_urls(&healthy, 1)].concat()).await;
+    publish_post(&app, &owner, "a").await;
 
-    let failed = async {
+    let all_failed = async {
         let sql = "SELECT id FROM status_subscribers WHERE is_failing";
         while app.shared.store.read().await.unwrap().fetch_all(sql, params![]).await.unwrap().len()
             < 20
         {}
     };
-    tokio::time::timeout(SOON, failed).await.expect("each has failed once");
+    tokio::time::timeout(DELIVERY_TIMEOUT, all_failed).await.expect("each has failed once");
 
-    post(&app, &owner, "a").await;
-    until_received(&healthy, 2).await;
+    publish_post(&app, &owner, "a").await;
+    wait_for_requests(&healthy, 2).await;
 }

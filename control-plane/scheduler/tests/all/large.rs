@@ -2,7 +2,7 @@
 //! them.
 
 use crate::replay::{ApiFixture, json_timestamp};
-use hyperverge_control_api::limits::BOARD_MONITORS;
+use hyperverge_control_api::limits::DASHBOARD_PAGE_SIZE;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator::{self, Correlator, follow_ups};
@@ -192,7 +192,7 @@ async fn large_outage_escalates_on_time() {
 async fn large_dashboard_refresh_shows_new_verdicts_and_silences() {
     on_both(async |store| {
         let api = ApiFixture::new(store, 1).await;
-        let ids = add_monitors_on_host(&api.env, "edge", 2 * BOARD_MONITORS as i64).await;
+        let ids = add_monitors_on_host(&api.env, "edge", 2 * DASHBOARD_PAGE_SIZE as i64).await;
         let initial = api.get("board").await;
         assert_eq!(initial["items"].as_array().unwrap().len(), ids.len());
 

@@ -6,7 +6,7 @@
 use super::span::Span;
 use super::{Exporter, IncidentEvent};
 use crate::limits::MAX_QUEUED_SPAN_CHECKS;
-use hyperverge_api_types::Word;
+use hyperverge_api_types::OpenEnum;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::time::TimestampMicros;
@@ -103,7 +103,7 @@ impl TracedCheck {
             .with_optional_attribute("hyperverge.region", names.get(&origin.region_id.as_uuid()).cloned())
             .with_attribute("hyperverge.agent.id", origin.agent_id.clone())
             .with_attribute("hyperverge.check.confirmation", row.confirmation_index > 0)
-            .with_attribute("hyperverge.check.outcome", Word::from(outcome).to_string())
+            .with_attribute("hyperverge.check.outcome", OpenEnum::from(outcome).to_string())
             .with_optional_attribute("hyperverge.check.reason", row.reason.clone())
             .with_optional_attribute("hyperverge.check.status", row.status)
             .error(row.reason.as_deref().filter(|_| outcome == Outcome::Fail))

@@ -3,8 +3,8 @@
 //! Browsers sign in with a form and receive a cookie. Other clients use HTTP Basic authentication
 //! with any user name. Rejections reveal nothing about the page.
 
-use super::super::page;
-use super::nowhere;
+use super::super::render_page;
+use super::not_found_page;
 use crate::client::{ClientAddress, ClientNetwork};
 use crate::{Api, Problem, credentials};
 use axum::extract::{Form, FromRequestParts, Path, State};
@@ -43,37 +43,37 @@ impl FromRequestParts<Api> for Visitor {
 
 impl Visitor {
     /// Succeeds if the page has no password, or if the request has a valid cookie or password.
-    pub(super) async fn admit(
+    pub(super) async fn authorise(
         &self,
         api: &Api,
-        id: StatusPageId,
+        page_id: StatusPageId,
         page: &StatusPage,
     ) -> Result<(), PageAccessError> {
         let Some(stored) = &page.password else { return Ok(()) };
-        let held = credentials::cookie(&self.headers, &cookie_name(id));
-        if held.is_some_and(|text| is_valid_pass(&api.shared.keys, stored, &text, clock::wall())) {
+        let cookie = credentials::cookie(&self.headers, &cookie_name(page_id));
+        if cookie.is_some_and(|token| is_valid_pass(&api.shared.keys, stored, &token, clock::wall())) {
             return Ok(());
         }
 
-        let (_, entered) = credentials::basic(&self.headers).ok_or(PageAccessError::MissingPassword)?;
-        api.page_guard.verify_password((id, self.network), stored, &entered).await
+        let (_, password) = credentials::basic_auth(&self.headers).ok_or(PageAccessError::MissingPassword)?;
+        api.page_guard.verify_password((page_id, self.network), stored, &password).await
     }
 }
 
-fn cookie_name(page: StatusPageId) -> String {
-    format!("hyperverge_page_{}", page.as_uuid().simple())
+fn cookie_name(page_id: StatusPageId) -> String {
+    format!("hyperverge_page_{}", page_id.as_uuid().simple())
 }
 
 /// Renders the password form for a rejected browser request. `page_path` is the page's relative
 /// URL.
-pub(super) fn form(refusal: PageAccessError, page_path: &str) -> Response {
-    let seconds = if let PageAccessError::RateLimited(wait) = refusal { wait.as_secs() + 1 } else { 1 };
-    let (status, problem) = match refusal {
+pub(super) fn password_form(rejection: PageAccessError, page_path: &str) -> Response {
+    let retry_after_secs = if let PageAccessError::RateLimited(wait) = rejection { wait.as_secs() + 1 } else { 1 };
+    let (status, problem) = match rejection {
         PageAccessError::MissingPassword => (StatusCode::UNAUTHORIZED, None),
         PageAccessError::WrongPassword => (StatusCode::UNAUTHORIZED, Some("This password is wrong.".to_owned())),
         PageAccessError::RateLimited(_) => (
             StatusCode::TOO_MANY_REQUESTS,
-            Some(format!("Too many attempts. Try again in {seconds} s.")),
+            Some(format!("Too many attempts. Try again in {retry_after_secs} s.")),
         ),
         PageAccessError::Busy => {
             (StatusCode::SERVICE_UNAVAILABLE, Some("The server is busy. Try again.".to_owned()))
@@ -93,14 +93,14 @@ pub(super) fn form(refusal: PageAccessError, page_path: &str) -> Response {
     let header = match status {
         // Avoid the `Basic` scheme here, which would make the browser show its own dialog.
         StatusCode::UNAUTHORIZED => (WWW_AUTHENTICATE, "Cookie".to_owned()),
-        _ => (RETRY_AFTER, seconds.to_string()),
+        _ => (RETRY_AFTER, retry_after_secs.to_string()),
     };
-    ([header], page(status, title, &body)).into_response()
+    ([header], render_page(status, title, &body)).into_response()
 }
 
 /// Builds the error response for a rejected non-browser request.
-pub(super) fn challenge(refusal: PageAccessError) -> Response {
-    let detail = match refusal {
+pub(super) fn basic_auth_challenge(rejection: PageAccessError) -> Response {
+    let detail = match rejection {
         PageAccessError::MissingPassword => "this status page needs its password",
         PageAccessError::WrongPassword => "the password of this status page is wrong",
         PageAccessError::RateLimited(wait) => return Problem::too_many_requests(wait).into_response(),
@@ -117,39 +117,39 @@ pub(super) fn challenge(refusal: PageAccessError) -> Response {
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Entered {
+pub(super) struct PasswordForm {
     password: String,
 }
 
 /// Verifies the submitted password, sets the access cookie and redirects to the page.
-pub(super) async fn enter(
+pub(super) async fn submit_password(
     State(api): State<Api>,
     visitor: Visitor,
     Path(name): Path<String>,
-    Form(entered): Form<Entered>,
+    Form(submitted): Form<PasswordForm>,
 ) -> Result<Response, Problem> {
     let (shared, settings) = (&api.shared, api.shared.settings());
-    let found = shared.status_pages.get(&shared.store, &settings.server, &name).await?;
-    let Some(made) = found.filter(|made| made.page.allows_visitor(visitor.address)) else {
-        return Ok(nowhere());
+    let lookup = shared.status_pages.get(&shared.store, &settings.server, &name).await?;
+    let Some(cached) = lookup.filter(|cached| cached.page.allows_visitor(visitor.address)) else {
+        return Ok(not_found_page());
     };
 
-    let onwards = Redirect::to(&made.page.name);
-    let Some(stored) = &made.page.password else { return Ok(onwards.into_response()) };
-    let checked = api.page_guard.verify_password((made.id, visitor.network), stored, &entered.password).await;
-    if let Err(refusal) = checked {
-        return Ok(form(refusal, &name));
+    let redirect = Redirect::to(&cached.page.name);
+    let Some(stored) = &cached.page.password else { return Ok(redirect.into_response()) };
+    let result = api.page_guard.verify_password((cached.id, visitor.network), stored, &submitted.password).await;
+    if let Err(rejection) = result {
+        return Ok(password_form(rejection, &name));
     }
 
-    let life = TimeDelta::from_std(STATUS_PASS_LIFETIME);
-    let text = issue_pass(&shared.keys, stored, clock::wall() + life);
+    let ttl = TimeDelta::from_std(STATUS_PASS_LIFETIME);
+    let token = issue_pass(&shared.keys, stored, clock::wall() + ttl);
     let secure = if api.is_https() { "; Secure" } else { "" };
     // Omit `Path` so that it defaults to this URL's directory, which is different on a custom
     // domain.
     let cookie = format!(
-        "{}={text}; HttpOnly; SameSite=Lax; Max-Age={}{secure}",
-        cookie_name(made.id),
+        "{}={token}; HttpOnly; SameSite=Lax; Max-Age={}{secure}",
+        cookie_name(cached.id),
         STATUS_PASS_LIFETIME.as_secs()
     );
-    Ok(([(SET_COOKIE, cookie)], onwards).into_response())
+    Ok(([(SET_COOKIE, cookie)], redirect).into_response())
 }

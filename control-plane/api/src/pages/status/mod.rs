@@ -4,7 +4,7 @@
 mod gate;
 mod subscribe;
 
-use super::page;
+use super::render_page;
 use crate::{Api, Problem};
 use axum::extract::{Path, State};
 use axum::middleware::map_response;
@@ -18,89 +18,89 @@ use http::{HeaderValue, StatusCode};
 use hyperverge_control_services::status::PageFormat;
 use maud::html;
 
-const STYLE: &str = include_str!("status.css");
+const STYLESHEET: &str = include_str!("status.css");
 const SCRIPT: &str = include_str!("status.js");
 
 pub(super) fn router() -> Router<Api> {
     Router::new()
-        .route("/status/{file}", get(show).post(gate::enter))
+        .route("/status/{file}", get(serve_status_page).post(gate::submit_password))
         .merge(subscribe::router())
-        .layer(map_response(keep_private))
+        .layer(map_response(default_to_no_store))
 }
 
 /// Disables caching by default, because forms, errors and redirects are specific to one request.
-async fn keep_private(mut response: Response) -> Response {
-    let how = HeaderValue::from_static("private, no-store");
-    response.headers_mut().entry(CACHE_CONTROL).or_insert(how);
+async fn default_to_no_store(mut response: Response) -> Response {
+    let no_store = HeaderValue::from_static("private, no-store");
+    response.headers_mut().entry(CACHE_CONTROL).or_insert(no_store);
     response
 }
 
 /// Returns the 404 page, used both when a page does not exist and when the visitor may not see it.
-fn nowhere() -> Response {
+fn not_found_page() -> Response {
     let title = "There is no such page";
-    page(StatusCode::NOT_FOUND, title, &html! { h1 { (title) } })
+    render_page(StatusCode::NOT_FOUND, title, &html! { h1 { (title) } })
 }
 
-async fn show(
+async fn serve_status_page(
     State(api): State<Api>,
     visitor: Visitor,
     Path(file): Path<String>,
 ) -> Result<Response, Problem> {
     // Cache assets for only a minute, because pages need the matching styles after an upgrade.
-    let caching = (CACHE_CONTROL, "public, max-age=60");
+    let asset_caching = (CACHE_CONTROL, "public, max-age=60");
     match file.as_str() {
         "status.css" => {
             return Ok(
-                ([(CONTENT_TYPE, "text/css; charset=utf-8"), caching], STYLE).into_response()
+                ([(CONTENT_TYPE, "text/css; charset=utf-8"), asset_caching], STYLESHEET).into_response()
             );
         }
         "status.js" => {
-            let kind = (CONTENT_TYPE, "text/javascript; charset=utf-8");
-            return Ok(([kind, caching], SCRIPT).into_response());
+            let content_type = (CONTENT_TYPE, "text/javascript; charset=utf-8");
+            return Ok(([content_type, asset_caching], SCRIPT).into_response());
         }
         _ => {}
     }
 
-    let (name, ending) = file.find('.').map_or((&*file, ""), |dot| file.split_at(dot));
-    let nothing = || Problem::not_found("status page");
-    let form = PageFormat::ALL.into_iter().find(|(_, known, _)| *known == ending);
-    let (form, _, kind) = form.ok_or_else(nothing)?;
+    let (name, extension) = file.find('.').map_or((&*file, ""), |dot| file.split_at(dot));
+    let not_found = || Problem::not_found("status page");
+    let format = PageFormat::ALL.into_iter().find(|(_, suffix, _)| *suffix == extension);
+    let (format, _, content_type) = format.ok_or_else(not_found)?;
 
     let (shared, settings) = (&api.shared, api.shared.settings());
-    let found = shared.status_pages.get(&shared.store, &settings.server, name).await?;
-    let Some(page) = found.filter(|found| found.page.allows_visitor(visitor.address)) else {
-        return if form == PageFormat::Html { Ok(nowhere()) } else { Err(nothing()) };
+    let cached = shared.status_pages.get(&shared.store, &settings.server, name).await?;
+    let Some(page) = cached.filter(|entry| entry.page.allows_visitor(visitor.address)) else {
+        return if format == PageFormat::Html { Ok(not_found_page()) } else { Err(not_found()) };
     };
-    if let Err(refusal) = visitor.admit(&api, page.id, &page.page).await {
-        return Ok(if form == PageFormat::Html {
-            gate::form(refusal, name)
+    if let Err(rejection) = visitor.authorise(&api, page.id, &page.page).await {
+        return Ok(if format == PageFormat::Html {
+            gate::password_form(rejection, name)
         } else {
-            gate::challenge(refusal)
+            gate::basic_auth_challenge(rejection)
         });
     }
     if page.page.name != name {
-        return Ok(Redirect::permanent(&format!("{}{ending}", page.page.name)).into_response());
+        return Ok(Redirect::permanent(&format!("{}{extension}", page.page.name)).into_response());
     }
 
-    let accepts = |name, wanted: &str| {
+    let header_contains = |name, needle: &str| {
         let value = visitor.headers.get(name).and_then(|value| value.to_str().ok());
-        value.is_some_and(|value| value.contains(wanted))
+        value.is_some_and(|value| value.contains(needle))
     };
-    let caching = match (&page.page.password, page.page.networks.is_empty()) {
+    let cache_control = match (&page.page.password, page.page.networks.is_empty()) {
         (Some(_), _) => "private, no-cache",
         (None, true) => "public, max-age=15",
         (None, false) => "private, max-age=15",
     };
-    let common = [(ETAG, page.etag.as_str()), (CACHE_CONTROL, caching), (VARY, "accept-encoding")];
-    let common = (common, (form == PageFormat::Html).then(|| Extension(page.policy.clone())));
-    if accepts(IF_NONE_MATCH, &page.etag) {
-        return Ok((StatusCode::NOT_MODIFIED, common, ()).into_response());
+    let cache_headers = [(ETAG, page.etag.as_str()), (CACHE_CONTROL, cache_control), (VARY, "accept-encoding")];
+    let common_parts = (cache_headers, (format == PageFormat::Html).then(|| Extension(page.policy.clone())));
+    if header_contains(IF_NONE_MATCH, &page.etag) {
+        return Ok((StatusCode::NOT_MODIFIED, common_parts, ()).into_response());
     }
 
-    let (plain, packed) = page.body(form);
-    let kind = [(CONTENT_TYPE, kind)];
-    Ok(match accepts(ACCEPT_ENCODING, "gzip") {
-        true => (common, kind, [(CONTENT_ENCODING, "gzip")], packed).into_response(),
-        false => (common, kind, plain).into_response(),
+    let (uncompressed, gzipped) = page.body(format);
+    let content_type = [(CONTENT_TYPE, content_type)];
+    Ok(match header_contains(ACCEPT_ENCODING, "gzip") {
+        true => (common_parts, content_type, [(CONTENT_ENCODING, "gzip")], gzipped).into_response(),
+        false => (common_parts, content_type, uncompressed).into_response(),
     })
 }

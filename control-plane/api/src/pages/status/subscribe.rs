@@ -3,10 +3,10 @@
 //! Email clients and security scanners open every link, so only POST requests have side effects.
 //! Email clients also send the unsubscribe POST directly when their user asks them to (RFC 8058).
 
-use super::super::page;
+use super::super::render_page;
 use super::gate::{self, Visitor};
-use super::nowhere;
-use crate::limits::{STATUS_CONFIRM, STATUS_SUBSCRIBERS};
+use super::not_found_page;
+use crate::limits::{SUBSCRIPTION_LINK_TTL, MAX_STATUS_SUBSCRIBERS};
 use crate::{Api, Problem};
 use axum::extract::{Form, Path, State};
 use axum::response::Response;
@@ -27,20 +27,20 @@ use serde::Deserialize;
 /// The submitted subscription form.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-struct Typed {
+struct SubscribeForm {
     address: String,
 }
 
 pub(super) fn router() -> Router<Api> {
     Router::new()
-        .route("/status/{name}/subscribe", get(form).post(subscribe))
-        .route("/status/{name}/confirm/{token}", get(question).post(confirm))
-        .route("/status/{name}/unsubscribe/{token}", get(leaving).post(leave))
+        .route("/status/{name}/subscribe", get(show_subscribe_form).post(subscribe))
+        .route("/status/{name}/confirm/{token}", get(show_confirmation).post(confirm))
+        .route("/status/{name}/unsubscribe/{token}", get(show_unsubscribe_form).post(unsubscribe))
 }
 
 /// Finds a published page by its current or former name, provided that the visitor's network may
 /// access it.
-async fn find(
+async fn find_page(
     api: &Api,
     visitor: &Visitor,
     name: &str,
@@ -52,30 +52,30 @@ async fn find(
 
 /// Like `find_page`, but also enforces the page's password. The inner error is the response to
 /// send.
-async fn admitted(
+async fn find_authorised_page(
     api: &Api,
     visitor: &Visitor,
     name: &str,
 ) -> Result<Result<StoredPage, Response>, Problem> {
-    let Some((_, stored)) = find(api, visitor, name).await? else { return Ok(Err(nowhere())) };
-    let admission = visitor.admit(api, stored.id, &stored.page).await;
-    Ok(admission.map(|()| stored).map_err(|refusal| gate::form(refusal, &format!("../{name}"))))
+    let Some((_, stored)) = find_page(api, visitor, name).await? else { return Ok(Err(not_found_page())) };
+    let authorisation = visitor.authorise(api, stored.id, &stored.page).await;
+    Ok(authorisation.map(|()| stored).map_err(|rejection| gate::password_form(rejection, &format!("../{name}"))))
 }
 
-fn link_life_ms() -> TimeDelta {
-    TimeDelta::from_std(STATUS_CONFIRM)
+fn link_ttl() -> TimeDelta {
+    TimeDelta::from_std(SUBSCRIPTION_LINK_TTL)
 }
 
-fn said(title: &str, text: &str) -> Response {
-    page(StatusCode::OK, title, &html! { h1 { (title) } p { (text) } })
+fn message_page(title: &str, text: &str) -> Response {
+    render_page(StatusCode::OK, title, &html! { h1 { (title) } p { (text) } })
 }
 
-fn expired() -> Response {
+fn expired_page() -> Response {
     let title = "This link no longer works";
-    page(StatusCode::GONE, title, &html! { h1 { (title) } })
+    render_page(StatusCode::GONE, title, &html! { h1 { (title) } })
 }
 
-fn asking(stored: &StoredPage, typed: &str, problem: Option<&str>) -> Markup {
+fn render_subscribe_form(stored: &StoredPage, address: &str, problem: Option<&str>) -> Markup {
     let title = &stored.page.title;
     html! {
         h1 { "Get updates from " (title) }
@@ -83,7 +83,7 @@ fn asking(stored: &StoredPage, typed: &str, problem: Option<&str>) -> Markup {
         form method="post" {
             label {
                 "Your e-mail address"
-                input name="address" value=(typed) autocomplete="email" required;
+                input name="address" value=(address) autocomplete="email" required;
                 small { "Or the URL of a webhook, which gets the same as JSON." }
             }
             button { "Subscribe" }
@@ -92,54 +92,54 @@ fn asking(stored: &StoredPage, typed: &str, problem: Option<&str>) -> Markup {
     }
 }
 
-async fn form(
+async fn show_subscribe_form(
     State(api): State<Api>,
     visitor: Visitor,
     Path(name): Path<String>,
 ) -> Result<Response, Problem> {
-    let form = |stored| page(StatusCode::OK, "Get updates", &asking(&stored, "", None));
-    Ok(admitted(&api, &visitor, &name).await?.map_or_else(|refusal| refusal, form))
+    let render = |stored| render_page(StatusCode::OK, "Get updates", &render_subscribe_form(&stored, "", None));
+    Ok(find_authorised_page(&api, &visitor, &name).await?.map_or_else(|response| response, render))
 }
 
 async fn subscribe(
     State(api): State<Api>,
     visitor: Visitor,
     Path(name): Path<String>,
-    Form(typed): Form<Typed>,
+    Form(submitted): Form<SubscribeForm>,
 ) -> Result<Response, Problem> {
-    let stored = match admitted(&api, &visitor, &name).await? {
+    let stored = match find_authorised_page(&api, &visitor, &name).await? {
         Ok(stored) => stored,
-        Err(refusal) => return Ok(refusal),
+        Err(response) => return Ok(response),
     };
 
-    let refused = |status, why: &str| {
-        page(status, "Get updates", &asking(&stored, &typed.address, Some(why)))
+    let error_page = |status, message: &str| {
+        render_page(status, "Get updates", &render_subscribe_form(&stored, &submitted.address, Some(message)))
     };
-    let Some((kind, address)) = SubscriberKind::parse_address(&typed.address) else {
-        let why = "This is neither an e-mail address nor a URL.";
-        return Ok(refused(StatusCode::UNPROCESSABLE_ENTITY, why));
+    let Some((kind, address)) = SubscriberKind::parse_address(&submitted.address) else {
+        let message = "This is neither an e-mail address nor a URL.";
+        return Ok(error_page(StatusCode::UNPROCESSABLE_ENTITY, message));
     };
 
     // Throttle by address, so that the form cannot be used to flood someone else's inbox.
     let origin = AttemptOrigin { account: address.clone(), network: visitor.network, is_known: false };
-    if let Err(wait) = api.mails.try_attempt(&origin, clock::monotonic()) {
-        let why = format!("Too many requests. Try again in {} s.", wait.as_secs() + 1);
-        return Ok(refused(StatusCode::TOO_MANY_REQUESTS, &why));
+    if let Err(wait) = api.email_throttle.try_attempt(&origin, clock::monotonic()) {
+        let message = format!("Too many requests. Try again in {} s.", wait.as_secs() + 1);
+        return Ok(error_page(StatusCode::TOO_MANY_REQUESTS, &message));
     }
 
-    let until = clock::wall() + link_life_ms();
-    let asked = PendingSubscription { page: stored.id, address, expires_at: until };
-    if let Err(why) = send_confirmation_request(&api.shared, &stored.page, kind, &asked).await {
-        warn!(page = name, why = why.to_string(), "a visitor's address was not reached");
-        let why = "We could not reach this address. Try again later.";
-        return Ok(refused(StatusCode::BAD_GATEWAY, why));
+    let expires_at = clock::wall() + link_ttl();
+    let pending = PendingSubscription { page: stored.id, address, expires_at };
+    if let Err(error) = send_confirmation_request(&api.shared, &stored.page, kind, &pending).await {
+        warn!(page = name, why = error.to_string(), "a visitor's address was not reached");
+        let message = "We could not reach this address. Try again later.";
+        return Ok(error_page(StatusCode::BAD_GATEWAY, message));
     }
 
     Ok(match kind {
         SubscriberKind::Email => {
-            said("Check your mail", "Open the link in it, and you are subscribed.")
+            message_page("Check your mail", "Open the link in it, and you are subscribed.")
         }
-        SubscriberKind::Webhook => said(
+        SubscriberKind::Webhook => message_page(
             "Look at what your webhook got",
             "Open its confirm_url, and the webhook is subscribed.",
         ),
@@ -148,36 +148,36 @@ async fn subscribe(
 
 /// Resolves a confirmation link, if it is for this page and still valid. Changing the page's
 /// password invalidates earlier links.
-async fn asked(
+async fn resolve_confirmation_link(
     api: &Api,
     visitor: &Visitor,
     (name, token): &(String, String),
 ) -> Result<Option<(OrganisationId, StoredPage, PendingSubscription)>, Problem> {
-    let Some(asked) = PendingSubscription::decrypt(&api.shared.keys, token) else { return Ok(None) };
-    let found = find(api, visitor, name).await?;
+    let Some(pending) = PendingSubscription::decrypt(&api.shared.keys, token) else { return Ok(None) };
+    let found = find_page(api, visitor, name).await?;
     let found = found.filter(|(_, stored)| {
-        let set_at = stored.page.password.as_ref().map(|password| password.set_at);
-        stored.id == asked.page
-            && clock::wall() < asked.expires_at
-            && set_at <= Some(asked.expires_at - link_life_ms())
+        let password_set_at = stored.page.password.as_ref().map(|password| password.set_at);
+        stored.id == pending.page
+            && clock::wall() < pending.expires_at
+            && password_set_at <= Some(pending.expires_at - link_ttl())
     });
-    Ok(found.map(|(organisation, page)| (organisation, page, asked)))
+    Ok(found.map(|(organisation, page)| (organisation, page, pending)))
 }
 
-async fn question(
+async fn show_confirmation(
     State(api): State<Api>,
     visitor: Visitor,
     Path(link): Path<(String, String)>,
 ) -> Result<Response, Problem> {
-    let Some((_, stored, asked)) = asked(&api, &visitor, &link).await? else {
-        return Ok(expired());
+    let Some((_, stored, pending)) = resolve_confirmation_link(&api, &visitor, &link).await? else {
+        return Ok(expired_page());
     };
     let body = html! {
         h1 { "Get updates from " (stored.page.title) }
-        p { "To " b { (asked.address) } }
+        p { "To " b { (pending.address) } }
         form method="post" { button { "Confirm" } }
     };
-    Ok(page(StatusCode::OK, "Get updates", &body))
+    Ok(render_page(StatusCode::OK, "Get updates", &body))
 }
 
 async fn confirm(
@@ -185,43 +185,43 @@ async fn confirm(
     visitor: Visitor,
     Path(link): Path<(String, String)>,
 ) -> Result<Response, Problem> {
-    let found = asked(&api, &visitor, &link).await?;
-    let read = found.and_then(|(organisation, stored, asked)| {
-        SubscriberKind::parse_address(&asked.address).map(|read| (organisation, stored, read))
+    let resolved = resolve_confirmation_link(&api, &visitor, &link).await?;
+    let parsed = resolved.and_then(|(organisation, stored, pending)| {
+        SubscriberKind::parse_address(&pending.address).map(|recipient| (organisation, stored, recipient))
     });
-    let Some((organisation_id, stored, (kind, address))) = read else { return Ok(expired()) };
+    let Some((organisation_id, stored, (kind, address))) = parsed else { return Ok(expired_page()) };
 
     let mut tx = api.shared.store.begin().await?;
-    if status_subscribers::count(&mut tx, organisation_id, stored.id).await? >= STATUS_SUBSCRIBERS {
+    if status_subscribers::count(&mut tx, organisation_id, stored.id).await? >= MAX_STATUS_SUBSCRIBERS {
         let title = "This page has too many subscribers";
-        return Ok(page(StatusCode::CONFLICT, title, &html! { h1 { (title) } }));
+        return Ok(render_page(StatusCode::CONFLICT, title, &html! { h1 { (title) } }));
     }
 
     let created_at = tx.now().await?;
     let (id, page_id) = (clock::new_id(), stored.id);
-    let new = Subscriber { organisation_id, id, page_id, kind, address, created_at };
-    status_subscribers::add(&mut tx, &api.shared.keys, &new).await?;
+    let subscriber = Subscriber { organisation_id, id, page_id, kind, address, created_at };
+    status_subscribers::add(&mut tx, &api.shared.keys, &subscriber).await?;
     tx.commit().await?;
-    Ok(said("You are subscribed", &format!("You hear of what {} writes.", stored.page.title)))
+    Ok(message_page("You are subscribed", &format!("You hear of what {} writes.", stored.page.title)))
 }
 
-async fn leaving(State(api): State<Api>, Path((_, token)): Path<(String, String)>) -> Response {
+async fn show_unsubscribe_form(State(api): State<Api>, Path((_, token)): Path<(String, String)>) -> Response {
     if UnsubscribeTicket::decrypt(&api.shared.keys, &token).is_none() {
-        return expired();
+        return expired_page();
     }
     let title = "Stop these messages?";
     let body = html! { h1 { (title) } form method="post" { button { "Unsubscribe" } } };
-    page(StatusCode::OK, title, &body)
+    render_page(StatusCode::OK, title, &body)
 }
 
-async fn leave(
+async fn unsubscribe(
     State(api): State<Api>,
     Path((_, token)): Path<(String, String)>,
 ) -> Result<Response, Problem> {
-    let Some(leaving) = UnsubscribeTicket::decrypt(&api.shared.keys, &token) else { return Ok(expired()) };
+    let Some(ticket) = UnsubscribeTicket::decrypt(&api.shared.keys, &token) else { return Ok(expired_page()) };
     let mut tx = api.shared.store.begin().await?;
     // Unsubscribing is idempotent.
-    status_subscribers::remove(&mut tx, leaving.organisation, leaving.subscriber).await?;
+    status_subscribers::remove(&mut tx, ticket.organisation, ticket.subscriber).await?;
     tx.commit().await?;
-    Ok(said("You are unsubscribed", "No more messages follow."))
+    Ok(message_page("You are unsubscribed", "No more messages follow."))
 }

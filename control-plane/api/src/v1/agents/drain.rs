@@ -42,9 +42,9 @@ async fn set_draining(
     is_draining: bool,
 ) -> Result<Json<types::Agent>, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let known = agents::find(&mut tx, id).await?;
-    let known = known.filter(|agent| agent.organisation_id == caller.organisation);
-    let mut agent = known.ok_or_else(|| Problem::not_found("agent"))?;
+    let agent = agents::find(&mut tx, id).await?;
+    let agent = agent.filter(|agent| agent.organisation_id == caller.organisation);
+    let mut agent = agent.ok_or_else(|| Problem::not_found("agent"))?;
     if agent.state != AgentState::Enrolled {
         return Err(Problem::conflict(format!("the agent is {}", agent.state.as_str())));
     }
@@ -55,7 +55,7 @@ async fn set_draining(
         audit::record_action(&mut tx, caller, action, ("agent", id, &agent.host_name)).await?;
     }
 
-    let agent = super::view(&mut tx, agent).await?;
+    let agent = super::to_response(&mut tx, agent).await?;
     tx.commit().await?;
     api.shared.wake.planner.notify_one();
     Ok(Json(agent))

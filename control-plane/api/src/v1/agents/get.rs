@@ -21,5 +21,5 @@ pub(super) async fn get(
         .await?
         .filter(|agent| agent.organisation_id == caller.organisation)
         .ok_or_else(|| Problem::not_found("agent"))?;
-    Ok(Json(super::view(&mut tx, agent).await?))
+    Ok(Json(super::to_response(&mut tx, agent).await?))
 }

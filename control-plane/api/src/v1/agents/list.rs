@@ -37,22 +37,22 @@ pub(super) async fn list(
     Params(AgentQuery { limit, cursor, state, region }): Params<AgentQuery>,
 ) -> Result<Paged<types::Agent>, Problem> {
     let query = PageQuery { limit, cursor };
-    let after = query.after()?;
+    let after = query.decode_cursor()?;
     let mut tx = api.shared.store.read().await?;
-    let (organisation, limit) = (caller.organisation, query.rows()?);
-    let region = named::region(&mut tx, organisation, region.as_deref()).await?;
+    let (organisation, limit) = (caller.organisation, query.fetch_limit()?);
+    let region = named::resolve_region(&mut tx, organisation, region.as_deref()).await?;
     let filter =
-        AgentFilter { states: states(state.as_deref())?, region: region.map(|it| it.name) };
+        AgentFilter { states: parse_states(state.as_deref())?, region: region.map(|region| region.name) };
 
     let mut items = Vec::new();
     for agent in agents::list(&mut tx, organisation, &filter, after.as_deref(), limit).await? {
-        items.push(super::view(&mut tx, agent).await?);
+        items.push(super::to_response(&mut tx, agent).await?);
     }
     Paged::new(items, &query, |agent| agent.id.clone())
 }
 
-fn states(text: Option<&str>) -> Result<Vec<AgentState>, Problem> {
+fn parse_states(text: Option<&str>) -> Result<Vec<AgentState>, Problem> {
     let Some(text) = text else { return Ok(AgentState::VARIANTS.to_vec()) };
-    let states: Result<_, _> = text.split(',').map(|it| it.trim().to_lowercase().parse()).collect();
-    states.map_err(|_| Problem::field("state", "must be enrolled, quarantined or revoked"))
+    let states: Result<_, _> = text.split(',').map(|name| name.trim().to_lowercase().parse()).collect();
+    states.map_err(|_| Problem::invalid_field("state", "must be enrolled, quarantined or revoked"))
 }

@@ -24,7 +24,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(revoke::revoke))
 }
 
-async fn view(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreError> {
+async fn to_response(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreError> {
     let keys = key_fingerprints::list(tx).await?;
     let has_old_keys = agent.trusted_keys.missing_kinds(&keys).next().is_some();
     Ok(types::Agent {
@@ -35,7 +35,7 @@ async fn view(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreError> {
         ephemeral: agent.is_ephemeral,
         id: agent.id,
         region: agent.region,
-        state: types::Word::Known(match agent.state {
+        state: types::OpenEnum::Known(match agent.state {
             AgentState::Enrolled => types::AgentState::Enrolled,
             AgentState::Quarantined => types::AgentState::Quarantined,
             AgentState::Revoked => types::AgentState::Revoked,

@@ -21,16 +21,16 @@ pub(super) async fn revoke(
     Path(id): Path<String>,
 ) -> Result<Json<types::Agent>, Problem> {
     let organisation = caller.organisation;
-    let missing = || Problem::not_found("agent");
+    let not_found = || Problem::not_found("agent");
     let mut tx = api.shared.store.begin().await?;
     let reason = "revoked by an administrator";
-    let known = agents::find(&mut tx, &id).await?;
-    known.filter(|agent| agent.organisation_id == organisation).ok_or_else(missing)?;
+    let existing = agents::find(&mut tx, &id).await?;
+    existing.filter(|agent| agent.organisation_id == organisation).ok_or_else(not_found)?;
 
     agents::set_state(&mut tx, organisation, &id, AgentState::Revoked, reason).await?;
-    let agent = agents::find(&mut tx, &id).await?.ok_or_else(missing)?;
+    let agent = agents::find(&mut tx, &id).await?.ok_or_else(not_found)?;
     audit::record_action(&mut tx, &caller, "revoked", ("agent", &id, &agent.host_name)).await?;
-    let agent = super::view(&mut tx, agent).await?;
+    let agent = super::to_response(&mut tx, agent).await?;
     tx.commit().await?;
 
     api.shared.wake.gateway.notify_one();

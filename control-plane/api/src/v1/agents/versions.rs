@@ -1,7 +1,7 @@
 //! `GET /agents/versions`.
 
 use crate::caller::Viewer;
-use crate::limits::{VERSION_FAILURES, VERSION_MONITORS};
+use crate::limits::{MAX_VERSION_REPORT_FAILURES, MAX_VERSION_REPORT_MONITORS};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -24,12 +24,12 @@ pub(super) async fn versions(
     let now = tx.now().await?;
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
     let specs = monitors::load_all_enabled(&mut tx, organisation).await?;
-    let results = assignments::list_for_failing_monitors(&mut tx, organisation, VERSION_FAILURES).await?;
+    let results = assignments::list_for_failing_monitors(&mut tx, organisation, MAX_VERSION_REPORT_FAILURES).await?;
     drop(tx);
 
-    let connected = fleet.agents.iter().filter(|it| it.is_enrolled() && !it.capabilities.is_empty());
-    let agents: Vec<_> = connected.map(|it| (it.version.clone(), it.to_planner_agent(now))).collect();
-    let monitors: Vec<_> = specs.iter().map(|(id, it)| Monitor::from_spec(*id, 0, &it.spec)).collect();
+    let connected = fleet.agents.iter().filter(|agent| agent.is_enrolled() && !agent.capabilities.is_empty());
+    let agents: Vec<_> = connected.map(|agent| (agent.version.clone(), agent.to_planner_agent(now))).collect();
+    let monitors: Vec<_> = specs.iter().map(|(id, stored)| Monitor::from_spec(*id, 0, &stored.spec)).collect();
     let input = VersionInput {
         agents: &agents,
         regions: &fleet.regions,
@@ -38,16 +38,16 @@ pub(super) async fn versions(
     };
 
     let names: BTreeMap<MonitorId, &str> =
-        specs.iter().map(|(id, it)| (*id, &*it.spec.name)).collect();
-    let named = |ids: &BTreeSet<MonitorId>| {
-        let all: BTreeSet<&str> = ids.iter().filter_map(|id| names.get(id).copied()).collect();
-        let monitors = all.iter().take(VERSION_MONITORS).map(|name| (*name).to_owned()).collect();
-        types::SomeMonitors { count: all.len(), monitors }
+        specs.iter().map(|(id, stored)| (*id, &*stored.spec.name)).collect();
+    let sample_names = |ids: &BTreeSet<MonitorId>| {
+        let sorted_names: BTreeSet<&str> = ids.iter().filter_map(|id| names.get(id).copied()).collect();
+        let monitors = sorted_names.iter().take(MAX_VERSION_REPORT_MONITORS).map(|name| (*name).to_owned()).collect();
+        types::MonitorSample { count: sorted_names.len(), monitors }
     };
 
     let items = compare_versions(&input).into_iter().map(|group| types::AgentVersion {
-        cannot_run: named(&group.unsupported_monitors),
-        fails_alone: named(&group.exclusive_failures),
+        cannot_run: sample_names(&group.unsupported_monitors),
+        fails_alone: sample_names(&group.exclusive_failures),
         lacks: group.missing_capabilities.into_iter().map(str::to_owned).collect(),
         version: group.version,
         agents: group.agents,

@@ -1,10 +1,10 @@
 //! `POST /api-tokens`.
 
 use crate::caller::Admin;
-use crate::create::{Begun, Create, CreateRequest};
+use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::input::JsonBody;
-use crate::limits::API_TOKENS;
-use crate::v1::people::Grantor;
+use crate::limits::MAX_API_TOKENS;
+use crate::v1::people::VerifiedAdmin;
 use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
@@ -15,7 +15,7 @@ use hyperverge_control_store::api_tokens::{self, ApiToken};
 
 /// Number of leading characters of a token shown in lists, to help identify a leaked token.
 const PREFIX_CHARS: usize = 11;
-const NAME_CHARS: usize = 100;
+const MAX_NAME_CHARS: usize = 100;
 
 /// Creates an API token. Its permissions are limited by both its own role and yours.
 #[utoipa::path(post, path = "/api-tokens", tag = "people", operation_id = "create_api_token",
@@ -27,37 +27,37 @@ pub(super) async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let types::NewApiToken { name, role, expires_at } = body.read()?;
+    let types::NewApiToken { name, role, expires_at } = body.parse()?;
     let name = name.trim().to_owned();
-    if name.is_empty() || name.chars().count() > NAME_CHARS || name.chars().any(char::is_control) {
-        let rule = format!("must be 1 to {NAME_CHARS} characters of one line");
-        return Err(Problem::field("name", rule));
+    if name.is_empty() || name.chars().count() > MAX_NAME_CHARS || name.chars().any(char::is_control) {
+        let message = format!("must be 1 to {MAX_NAME_CHARS} characters of one line");
+        return Err(Problem::invalid_field("name", message));
     }
 
-    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
-        Begun::Fresh(create) => create,
-        Begun::Replayed(response) => return Ok(response),
+    let mut operation = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(operation) => operation,
+        BeginOutcome::Replayed(response) => return Ok(response),
     };
-    let (tx, now) = (&mut create.tx, create.now);
+    let (tx, now) = (&mut operation.tx, operation.now);
 
-    let grantor = Grantor::lock(tx, &caller).await?;
-    grantor.require_at_most(role)?;
-    if expires_at.is_some_and(|at| Timestamp::from(at) <= now) {
-        return Err(Problem::field("expires_at", "must be in the future"));
+    let grantor = VerifiedAdmin::lock(tx, &caller).await?;
+    grantor.ensure_can_grant(role)?;
+    if expires_at.is_some_and(|expiry| Timestamp::from(expiry) <= now) {
+        return Err(Problem::invalid_field("expires_at", "must be in the future"));
     }
-    if api_tokens::list(tx, caller.organisation).await?.len() >= API_TOKENS {
-        let detail = format!("an organisation may have at most {API_TOKENS} API tokens");
+    if api_tokens::list(tx, caller.organisation).await?.len() >= MAX_API_TOKENS {
+        let detail = format!("an organisation may have at most {MAX_API_TOKENS} API tokens");
         return Err(Problem::conflict(detail));
     }
 
-    let (text, hash) = opaque::API.generate(&mut hyperverge_control_base::clock::rng());
+    let (secret, hash) = opaque::API.generate(&mut hyperverge_control_base::clock::rng());
     let token = ApiToken {
         id: hyperverge_control_base::clock::new_id(),
         name: name.clone(),
         role,
-        prefix: text.chars().take(PREFIX_CHARS).collect(),
+        prefix: secret.chars().take(PREFIX_CHARS).collect(),
         created_by: caller.user,
-        person_id: grantor.person,
+        person_id: grantor.user_id,
         person_role: None,
         created_at: now,
         expires_at: expires_at.map(Timestamp::from),
@@ -65,12 +65,12 @@ pub(super) async fn create(
     };
     api_tokens::insert(tx, caller.organisation, &token, hash).await?;
 
-    let made = types::CreatedApiToken {
+    let response = types::CreatedApiToken {
         id: token.id.as_uuid(),
         name,
         role: role.into(),
-        token: text,
+        token: secret,
         expires_at,
     };
-    create.finish(&api, &made).await
+    operation.finish(&api, &response).await
 }

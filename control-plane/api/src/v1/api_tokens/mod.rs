@@ -33,33 +33,33 @@ async fn list(
 ) -> Result<Json<types::ApiTokens>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let tokens = api_tokens::list(&mut tx, caller.organisation).await?;
-    Ok(Json(types::ApiTokens { items: views(&mut tx, caller.organisation, tokens).await? }))
+    Ok(Json(types::ApiTokens { items: to_responses(&mut tx, caller.organisation, tokens).await? }))
 }
 
 /// Converts stored tokens to responses, looking up the email addresses of their creators and
 /// owners.
-pub(super) async fn views(
+pub(super) async fn to_responses(
     tx: &mut Tx,
     organisation: OrganisationId,
     tokens: Vec<ApiToken>,
 ) -> Result<Vec<types::ApiToken>, Problem> {
-    let ids = tokens.iter().flat_map(|token| [token.created_by, token.person_id]).collect();
-    let names: BTreeMap<UserId, String> =
-        users::display_names(tx, organisation, ids).await?.into_iter().collect();
+    let user_ids = tokens.iter().flat_map(|token| [token.created_by, token.person_id]).collect();
+    let emails: BTreeMap<UserId, String> =
+        users::display_names(tx, organisation, user_ids).await?.into_iter().collect();
 
-    let view = |token: ApiToken| types::ApiToken {
+    let to_response = |token: ApiToken| types::ApiToken {
         id: token.id.as_uuid(),
         role: token.effective_role().unwrap_or(token.role).into(),
         created_at: ApiTimestamp::from(token.created_at),
-        created_by: names.get(&token.created_by).cloned(),
-        person: names.get(&token.person_id).cloned(),
+        created_by: emails.get(&token.created_by).cloned(),
+        person: emails.get(&token.person_id).cloned(),
         paused: token.person_role.is_none(),
         expires_at: token.expires_at.map(ApiTimestamp::from),
         used_at: token.used_at.map(ApiTimestamp::from),
         name: token.name,
         prefix: token.prefix,
     };
-    Ok(tokens.into_iter().map(view).collect())
+    Ok(tokens.into_iter().map(to_response).collect())
 }
 
 /// Revokes an API token with immediate effect.

@@ -2,7 +2,7 @@
 
 use crate::caller::Admin;
 use crate::input::Id;
-use crate::v1::people::Grantor;
+use crate::v1::people::VerifiedAdmin;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
@@ -22,23 +22,23 @@ pub(super) async fn take_over(
 ) -> Result<StatusCode, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
-    let grantor = Grantor::lock(&mut tx, &caller).await?;
+    let grantor = VerifiedAdmin::lock(&mut tx, &caller).await?;
     let token = api_tokens::get(&mut tx, organisation, id).await?;
     let token = token.ok_or_else(|| Problem::not_found("API token"))?;
 
     // Cap the role at the previous owner's, because a demoted owner may still have a copy of the
     // token.
-    let before = users::get(&mut tx, organisation, token.person_id).await?;
-    let role = before.as_ref().map_or(token.role, |person| person.role.min(token.role));
-    grantor.require_to_govern(role)?;
-    api_tokens::transfer(&mut tx, organisation, &token, grantor.person, role).await?;
+    let previous_owner = users::get(&mut tx, organisation, token.person_id).await?;
+    let role = previous_owner.as_ref().map_or(token.role, |owner| owner.role.min(token.role));
+    grantor.ensure_can_manage(role)?;
+    api_tokens::transfer(&mut tx, organisation, &token, grantor.user_id, role).await?;
 
-    let after = users::get(&mut tx, organisation, grantor.person).await?;
+    let new_owner = users::get(&mut tx, organisation, grantor.user_id).await?;
     let [before, after] =
-        [&before, &after].map(|user| Field::Person(user.as_ref().map(|user| user.email.as_str())));
+        [&previous_owner, &new_owner].map(|user| Field::Person(user.as_ref().map(|user| user.email.as_str())));
     let (id, changes) = (id.to_string(), Diff::between(&before, &after));
-    let act = AuditEvent { action: "took over", kind: "api-token", id, name: &token.name, changes };
-    audit::record(&mut tx, &caller, act).await?;
+    let entry = AuditEvent { action: "took over", kind: "api-token", id, name: &token.name, changes };
+    audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

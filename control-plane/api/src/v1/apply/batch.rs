@@ -4,12 +4,12 @@
 //! Most monitors in a large request are new or unchanged, and these are handled with a few bulk
 //! statements. All other resources are applied individually by `one.rs`.
 
-use super::one::{self, Work};
-use super::request::Resource;
-use super::{Kind, Put, unchanged};
+use super::one::{self, ApplyContext};
+use super::request::RawResource;
+use super::{ResourceKind, UpsertOutcome, unchanged};
 use crate::Problem;
-use crate::limits::BULK_BATCH_BYTES;
-use crate::v1::monitors::{Monitors, NewMonitors};
+use crate::limits::MAX_APPLY_BATCH_BYTES;
+use crate::v1::monitors::{Monitors, MonitorBatch};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::audit::Changes;
 use hyperverge_control_store::sources::{self, Owner};
@@ -18,68 +18,68 @@ use hyperverge_protocol::names::to_slug;
 use std::collections::BTreeMap;
 
 pub(super) struct Batch<'a> {
-    work: Work<'a>,
+    ctx: ApplyContext<'a>,
     /// Maps a name to the ID and revision of the monitor last applied from the same files, or to
     /// `None` if the name is unused.
-    known: BTreeMap<String, Option<(MonitorId, i64)>>,
-    new: NewMonitors,
+    prefetched: BTreeMap<String, Option<(MonitorId, i64)>>,
+    pending: MonitorBatch,
     /// Total size of the pending monitors in the request body.
-    bytes: usize,
+    pending_bytes: usize,
 }
 
 impl<'a> Batch<'a> {
-    pub(super) fn new(work: Work<'a>) -> Self {
-        Self { work, known: BTreeMap::new(), new: NewMonitors::default(), bytes: 0 }
+    pub(super) fn new(ctx: ApplyContext<'a>) -> Self {
+        Self { ctx, prefetched: BTreeMap::new(), pending: MonitorBatch::default(), pending_bytes: 0 }
     }
 
     /// Prefetches the stored monitors with the same names as the `upcoming` resources.
-    pub(super) async fn read(
+    pub(super) async fn prefetch(
         &mut self,
         tx: &mut Tx,
-        kind: Kind,
-        next: Vec<&Resource>,
+        kind: ResourceKind,
+        upcoming: Vec<&RawResource>,
     ) -> Result<(), Problem> {
-        self.known.clear();
+        self.prefetched.clear();
         // Skip prefetching if there is a rename, because it can modify other monitors too.
-        if kind != Kind::Monitor || next.iter().any(|one| one.renamed_from.is_some()) {
+        if kind != ResourceKind::Monitor || upcoming.iter().any(|resource| resource.renamed_from.is_some()) {
             return Ok(());
         }
 
-        let Work { caller, wanted, .. } = self.work;
-        let names = unchanged::names(next.into_iter());
+        let ApplyContext { caller, options, .. } = self.ctx;
+        let names = unchanged::valid_slugs(upcoming.into_iter());
         let ids = monitors::ids_by_name(tx, caller.organisation, names.clone()).await?;
-        let free = names.into_iter().filter(|name| !ids.contains_key(name));
-        self.known.extend(free.map(|name| (name, None)));
+        let unused_names = names.into_iter().filter(|name| !ids.contains_key(name));
+        self.prefetched.extend(unused_names.map(|name| (name, None)));
 
         let (resources, owner) = ((kind.as_ref(), ids.into_values().collect()), self.owner());
-        let own =
-            sources::find_unchanged(tx, caller.organisation, resources, (&owner, &wanted.paths)).await?;
-        let own = monitors::revisions_by_name(tx, caller.organisation, own).await?;
-        self.known.extend(own.into_iter().map(|(name, revision)| (name, Some(revision))));
+        let owned_ids =
+            sources::find_unchanged(tx, caller.organisation, resources, (&owner, &options.paths)).await?;
+        let revisions = monitors::revisions_by_name(tx, caller.organisation, owned_ids).await?;
+        self.prefetched.extend(revisions.into_iter().map(|(name, revision)| (name, Some(revision))));
         Ok(())
     }
 
     /// Creates or updates a resource. New monitors are buffered until [`Self::flush`].
-    pub(super) async fn put(
+    pub(super) async fn upsert(
         &mut self,
         tx: &mut Tx,
-        kind: Kind,
+        kind: ResourceKind,
         index: usize,
-        resource: &Resource,
-    ) -> Result<Put, Problem> {
-        let Work { api, caller, unchanged, .. } = self.work;
+        resource: &RawResource,
+    ) -> Result<UpsertOutcome, Problem> {
+        let ApplyContext { api, caller, unchanged, .. } = self.ctx;
         let name = to_slug(resource.name.clone());
-        match self.known.remove(&name) {
+        match self.prefetched.remove(&name) {
             Some(None) => {
-                let draft = Monitors::draft(&resource.body()?)?;
-                if self.bytes > BULK_BATCH_BYTES || self.new.has_parent_of(&draft.value) {
-                    self.write(tx).await?;
+                let draft = Monitors::parse_draft(&resource.to_request_body()?)?;
+                if self.pending_bytes > MAX_APPLY_BATCH_BYTES || self.pending.contains_dependency_of(&draft.value) {
+                    self.flush(tx).await?;
                 }
-                self.bytes += resource.size();
-                return self.new.add(tx, api, caller, draft).await;
+                self.pending_bytes += resource.json_len();
+                return self.pending.add(tx, api, caller, draft).await;
             }
             Some(Some(stored @ (id, _))) if unchanged.get(&index) == Some(&stored) => {
-                return Ok(Put {
+                return Ok(UpsertOutcome {
                     id: Some(id.as_uuid()),
                     name,
                     is_new: false,
@@ -89,27 +89,27 @@ impl<'a> Batch<'a> {
             _ => {}
         }
 
-        self.write(tx).await?;
-        let put = one::put(tx, self.work, kind, resource).await?;
-        if put.is_new {
+        self.flush(tx).await?;
+        let outcome = one::upsert(tx, self.ctx, kind, resource).await?;
+        if outcome.is_new {
             // Reset the buffer, because its cached monitor count does not include the monitor just
             // created.
-            self.new = NewMonitors::default();
+            self.pending = MonitorBatch::default();
         }
-        Ok(put)
+        Ok(outcome)
     }
 
     /// Inserts the buffered monitors.
-    pub(super) async fn write(&mut self, tx: &mut Tx) -> Result<(), Problem> {
-        let Work { api, caller, wanted, .. } = self.work;
-        let ids = self.new.write(tx, api, caller).await?;
-        self.bytes = 0;
-        let (resources, owner) = ((Kind::Monitor.as_ref(), &*ids), self.owner());
-        Ok(sources::set_owner(tx, caller.organisation, resources, (&owner, &wanted.paths)).await?)
+    pub(super) async fn flush(&mut self, tx: &mut Tx) -> Result<(), Problem> {
+        let ApplyContext { api, caller, options, .. } = self.ctx;
+        let ids = self.pending.flush(tx, api, caller).await?;
+        self.pending_bytes = 0;
+        let (resources, owner) = ((ResourceKind::Monitor.as_ref(), &*ids), self.owner());
+        Ok(sources::set_owner(tx, caller.organisation, resources, (&owner, &options.paths)).await?)
     }
 
     fn owner(&self) -> Owner {
-        let wanted = self.work.wanted;
-        Owner { source: wanted.source.clone(), repository: wanted.repository.clone() }
+        let options = self.ctx.options;
+        Owner { source: options.source.clone(), repository: options.repository.clone() }
     }
 }

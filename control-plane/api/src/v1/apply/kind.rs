@@ -1,11 +1,11 @@
 //! The kinds of resources that can be managed as code.
 
-use super::one::Work;
-use super::{Applied, Put};
+use super::one::ApplyContext;
+use super::{ManagedResource, UpsertOutcome};
 use crate::Problem;
 use crate::input::JsonBody;
 use crate::limits::{
-    MAX_CHANNELS, MAX_MAINTENANCE_WINDOWS, OBJECTIVES, REPORT_SCHEDULES, MAX_ROUTES, MAX_SECRETS, MAX_STATUS_PAGES,
+    MAX_CHANNELS, MAX_MAINTENANCE_WINDOWS, MAX_OBJECTIVES, MAX_REPORT_SCHEDULES, MAX_ROUTES, MAX_SECRETS, MAX_STATUS_PAGES,
 };
 use crate::v1::channels::Channels;
 use crate::v1::definitions;
@@ -27,7 +27,7 @@ use uuid::Uuid;
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, AsRefStr, EnumString, VariantArray,
 )]
-pub(super) enum Kind {
+pub(super) enum ResourceKind {
     Secret,
     Channel,
     Monitor,
@@ -38,11 +38,11 @@ pub(super) enum Kind {
     ReportSchedule,
 }
 
-impl Kind {
+impl ResourceKind {
     /// Returns the maximum number of resources of this kind per request, which is the
     /// per-organisation limit.
-    pub(super) fn most(self, limits: &LimitsSettings) -> usize {
-        let most = match self {
+    pub(super) fn max_per_request(self, limits: &LimitsSettings) -> usize {
+        let max = match self {
             Self::Secret => MAX_SECRETS,
             Self::Channel => MAX_CHANNELS,
             // Allow at least the default, because organisations keep their existing monitors if the
@@ -51,19 +51,19 @@ impl Kind {
             Self::Route => MAX_ROUTES,
             Self::MaintenanceWindow => MAX_MAINTENANCE_WINDOWS,
             Self::StatusPage => MAX_STATUS_PAGES,
-            Self::Objective => OBJECTIVES,
-            Self::ReportSchedule => REPORT_SCHEDULES,
+            Self::Objective => MAX_OBJECTIVES,
+            Self::ReportSchedule => MAX_REPORT_SCHEDULES,
         };
-        usize::try_from(most).unwrap_or(0)
+        usize::try_from(max).unwrap_or(0)
     }
 
     /// Parses a kind, ignoring case and separators.
-    pub(super) fn written(text: &str) -> Option<Self> {
-        let word = text.replace(['-', '_', ' '], "");
-        Self::VARIANTS.iter().copied().find(|kind| kind.as_ref().eq_ignore_ascii_case(&word))
+    pub(super) fn parse_lenient(text: &str) -> Option<Self> {
+        let normalised = text.replace(['-', '_', ' '], "");
+        Self::VARIANTS.iter().copied().find(|kind| kind.as_ref().eq_ignore_ascii_case(&normalised))
     }
 
-    pub(super) fn in_audit_log(self) -> &'static str {
+    pub(super) fn audit_name(self) -> &'static str {
         match self {
             Self::Secret => "secret",
             Self::Channel => "channel",
@@ -76,7 +76,7 @@ impl Kind {
         }
     }
 
-    pub(super) fn names(self) -> &'static Names {
+    pub(super) fn name_index(self) -> &'static Names {
         match self {
             Self::Secret => &names::SECRETS,
             Self::Channel => &names::CHANNELS,
@@ -91,13 +91,13 @@ impl Kind {
 
     /// Returns the ID of the resource with this name. Maintenance windows that have ended are
     /// ignored, so their names can be reused.
-    pub(super) async fn find(
+    pub(super) async fn find_by_name(
         self,
         tx: &mut Tx,
         organisation: OrganisationId,
         name: &str,
     ) -> Result<Option<Uuid>, Problem> {
-        let id = self.names().find_id(tx, organisation, name).await?;
+        let id = self.name_index().find_id(tx, organisation, name).await?;
         if self != Self::MaintenanceWindow {
             return Ok(id);
         }
@@ -110,61 +110,61 @@ impl Kind {
         Ok(if is_current { id } else { None })
     }
 
-    pub(super) async fn put(
+    pub(super) async fn upsert(
         self,
         tx: &mut Tx,
-        work: Work<'_>,
+        ctx: ApplyContext<'_>,
         body: JsonBody,
-        present: Option<Uuid>,
-    ) -> Result<Put, Problem> {
-        let Work { api, caller, values, .. } = work;
+        existing: Option<Uuid>,
+    ) -> Result<UpsertOutcome, Problem> {
+        let ApplyContext { api, caller, secret_values, .. } = ctx;
         match self {
             Self::Secret => {
-                Secrets::put(tx, api, caller, body, (present.map(Id::from_uuid), values)).await
+                Secrets::upsert(tx, api, caller, body, (existing.map(Id::from_uuid), secret_values)).await
             }
-            Self::Channel => Channels::put(tx, api, caller, body, present.map(Id::from_uuid)).await,
-            Self::Monitor => Monitors::put(tx, api, caller, body, present.map(Id::from_uuid)).await,
-            Self::Route => Routes::put(tx, api, caller, body, present.map(Id::from_uuid)).await,
+            Self::Channel => Channels::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await,
+            Self::Monitor => Monitors::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await,
+            Self::Route => Routes::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await,
             Self::MaintenanceWindow => {
-                MaintenanceWindows::put(tx, api, caller, body, present.map(Id::from_uuid)).await
+                MaintenanceWindows::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await
             }
             Self::Objective => {
-                definitions::put::<_, Objective>((tx, caller), body, present.map(Id::from_uuid))
+                definitions::put::<_, Objective>((tx, caller), body, existing.map(Id::from_uuid))
                     .await
             }
             Self::ReportSchedule => {
                 definitions::put::<_, ReportSchedule>(
                     (tx, caller),
                     body,
-                    present.map(Id::from_uuid),
+                    existing.map(Id::from_uuid),
                 )
                 .await
             }
             Self::StatusPage => {
-                StatusPages::put(tx, api, caller, body, present.map(Id::from_uuid)).await
+                StatusPages::upsert(tx, api, caller, body, existing.map(Id::from_uuid)).await
             }
         }
     }
 
-    pub(super) async fn end(
+    pub(super) async fn delete(
         self,
         tx: &mut Tx,
         caller: Caller,
         id: Uuid,
     ) -> Result<Option<String>, Problem> {
         match self {
-            Self::Secret => Secrets::end(tx, caller, Id::from_uuid(id)).await,
-            Self::Channel => Channels::end(tx, caller, Id::from_uuid(id)).await,
-            Self::Monitor => Monitors::end(tx, caller, Id::from_uuid(id)).await,
-            Self::Route => Routes::end(tx, caller, Id::from_uuid(id)).await,
-            Self::MaintenanceWindow => MaintenanceWindows::end(tx, caller, Id::from_uuid(id)).await,
+            Self::Secret => Secrets::delete(tx, caller, Id::from_uuid(id)).await,
+            Self::Channel => Channels::delete(tx, caller, Id::from_uuid(id)).await,
+            Self::Monitor => Monitors::delete(tx, caller, Id::from_uuid(id)).await,
+            Self::Route => Routes::delete(tx, caller, Id::from_uuid(id)).await,
+            Self::MaintenanceWindow => MaintenanceWindows::delete(tx, caller, Id::from_uuid(id)).await,
             Self::Objective => {
-                definitions::end::<_, Objective>(tx, caller, Id::from_uuid(id)).await
+                definitions::delete_by_id::<_, Objective>(tx, caller, Id::from_uuid(id)).await
             }
             Self::ReportSchedule => {
-                definitions::end::<_, ReportSchedule>(tx, caller, Id::from_uuid(id)).await
+                definitions::delete_by_id::<_, ReportSchedule>(tx, caller, Id::from_uuid(id)).await
             }
-            Self::StatusPage => StatusPages::end(tx, caller, Id::from_uuid(id)).await,
+            Self::StatusPage => StatusPages::delete(tx, caller, Id::from_uuid(id)).await,
         }
     }
 }

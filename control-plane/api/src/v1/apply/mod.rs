@@ -12,19 +12,19 @@ mod request;
 mod unchanged;
 mod work;
 
-use crate::admission::Memory;
+use crate::admission::RequestMemory;
 use crate::caller::Viewer;
 use crate::input::JsonBody;
-use crate::limits::{APPLY_BYTES, SOURCE_PATHS};
+use crate::limits::{MAX_APPLY_BYTES, SOURCE_PATH_LIMITS};
 use crate::{Api, Problem, body};
-use answer::Answer;
+use answer::ResponseBuilder;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use hyperverge_api_types as types;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::audit::Changes;
-use kind::Kind;
+use kind::ResourceKind;
 use serde::de::IgnoredAny;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -38,7 +38,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 type ApplyOptions = types::ApplyRequest<IgnoredAny>;
 
 /// The result of applying one resource, which was created, updated or left unchanged.
-pub(crate) struct Put {
+pub(crate) struct UpsertOutcome {
     /// The resource's ID, or `None` for a maintenance window that has already ended and so was not
     /// stored.
     pub(crate) id: Option<Uuid>,
@@ -49,20 +49,20 @@ pub(crate) struct Put {
 }
 
 /// A kind of resource that can be managed as code, and is identified by name.
-pub(super) trait Applied {
+pub(super) trait ManagedResource {
     type Id;
 
     /// Updates the `existing` resource, or creates it if there is none.
-    async fn put(
+    async fn upsert(
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<Self::Id>,
-    ) -> Result<Put, Problem>;
+        existing: Option<Self::Id>,
+    ) -> Result<UpsertOutcome, Problem>;
 
     /// Deletes a resource. Returns its name, or `None` if it does not exist.
-    async fn end(tx: &mut Tx, caller: Caller, id: Self::Id) -> Result<Option<String>, Problem>;
+    async fn delete(tx: &mut Tx, caller: Caller, id: Self::Id) -> Result<Option<String>, Problem>;
 }
 
 /// Creates and updates resources to match your configuration files. Either all changes are applied
@@ -74,45 +74,45 @@ async fn apply(
     Viewer(caller): Viewer,
     request: Request,
 ) -> Result<Response, Problem> {
-    let memory = Memory::of(&request, &api);
-    let body = body::read(request, APPLY_BYTES, |bytes| memory.reserve(bytes)).await?;
-    let (settings, reserved) = (api.shared.settings(), memory.clone());
-    let read = body::scan(body, move |body| request::read(body, &settings.limits, &reserved));
-    let (wanted, resources) = read.await??;
+    let memory = RequestMemory::for_request(&request, &api);
+    let body = body::read(request, MAX_APPLY_BYTES, |bytes| memory.reserve(bytes)).await?;
+    let (settings, parse_memory) = (api.shared.settings(), memory.clone());
+    let parsing = body::process(body, move |body| request::parse(body, &settings.limits, &parse_memory));
+    let (options, resources) = parsing.await??;
 
-    if caller.role < Role::Editor && !wanted.dry_run {
+    if caller.role < Role::Editor && !options.dry_run {
         return Err(Problem::forbidden(
             "this needs the role editor; a viewer can only compare, with `dry_run`",
         ));
     }
 
-    let source = super::sources::name("source", &wanted.source)?;
-    let repository = wanted.repository.as_ref().map(|it| super::sources::name("repository", it));
+    let source = super::sources::parse_name("source", &options.source)?;
+    let repository = options.repository.as_ref().map(|name| super::sources::parse_name("repository", name));
     let repository = repository.transpose()?;
-    let (paths, bytes) = SOURCE_PATHS;
-    if wanted.paths.len() > paths || wanted.paths.iter().map(String::len).sum::<usize>() > bytes {
-        return Err(Problem::field(
+    let (max_paths, max_bytes) = SOURCE_PATH_LIMITS;
+    if options.paths.len() > max_paths || options.paths.iter().map(String::len).sum::<usize>() > max_bytes {
+        return Err(Problem::invalid_field(
             "paths",
-            format!("must be at most {paths}, with {bytes} bytes together"),
+            format!("must be at most {max_paths}, with {max_bytes} bytes together"),
         ));
     }
-    if resources.is_empty() && wanted.prune {
-        let rule = "must not be empty with `prune`: that would delete everything of this source";
-        return Err(Problem::field("resources", rule));
+    if resources.is_empty() && options.prune {
+        let message = "must not be empty with `prune`: that would delete everything of this source";
+        return Err(Problem::invalid_field("resources", message));
     }
-    let wanted = ApplyOptions { source, repository, ..wanted };
+    let options = ApplyOptions { source, repository, ..options };
 
-    let mut answer = Answer::new(memory);
-    let sources = resources.iter().filter_map(|one| one.secret_source.clone()).collect();
-    let values = super::secrets::fetch(&api, caller, sources).await;
+    let mut response = ResponseBuilder::new(memory);
+    let secret_sources = resources.iter().filter_map(|resource| resource.secret_source.clone()).collect();
+    let secret_values = super::secrets::fetch_external_values(&api, caller, secret_sources).await;
     let unchanged = &unchanged::find(&api, caller, &resources).await?;
 
-    let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-    let work = one::Work { api: &api, caller, wanted: &wanted, values: &values, unchanged };
-    work::all(&mut tx, work, &resources, &mut answer).await?;
+    let (_bulk_guard, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
+    let ctx = one::ApplyContext { api: &api, caller, options: &options, secret_values: &secret_values, unchanged };
+    work::apply_all(&mut tx, ctx, &resources, &mut response).await?;
 
-    let applies = !wanted.dry_run && !answer.is_refused();
-    if applies {
+    let should_commit = !options.dry_run && !response.has_errors();
+    if should_commit {
         tx.commit().await?;
         api.shared.status_pages.invalidate();
         api.shared.wake.objectives.notify_one();
@@ -122,5 +122,5 @@ async fn apply(
             wake.notify_one();
         }
     }
-    answer.finish(applies)
+    response.finish(should_commit)
 }

@@ -1,8 +1,8 @@
 //! Applies a single resource, checking whether another source manages it.
 
-use super::request::Resource;
+use super::request::RawResource;
 use super::unchanged::UnchangedMonitors;
-use super::{ApplyOptions, Kind, Put};
+use super::{ApplyOptions, ResourceKind, UpsertOutcome};
 use crate::{Api, Problem};
 use hyperverge_control_core::audit::secret_change;
 use hyperverge_control_core::people::{Caller, Role};
@@ -13,84 +13,84 @@ use hyperverge_control_store::sources::{self, Owner};
 
 /// State shared by all resources in an apply request.
 #[derive(Clone, Copy)]
-pub(super) struct Work<'a> {
+pub(super) struct ApplyContext<'a> {
     pub(super) api: &'a Api,
     pub(super) caller: Caller,
-    pub(super) wanted: &'a ApplyOptions,
+    pub(super) options: &'a ApplyOptions,
     /// Secret values fetched from secret managers.
-    pub(super) values: &'a SourceValues,
+    pub(super) secret_values: &'a SourceValues,
     pub(super) unchanged: &'a UnchangedMonitors,
 }
 
 /// Creates or updates a resource, and assigns it to the request's source.
-pub(super) async fn put(
+pub(super) async fn upsert(
     tx: &mut Tx,
-    work: Work<'_>,
-    kind: Kind,
-    resource: &Resource,
-) -> Result<Put, Problem> {
-    let (Work { caller, wanted, .. }, body) = (work, resource.body()?);
-    let mut present = kind.find(tx, caller.organisation, &resource.name).await?;
-    if let (None, Some(former)) = (present, &resource.renamed_from) {
-        present = kind.find(tx, caller.organisation, former).await?;
+    ctx: ApplyContext<'_>,
+    kind: ResourceKind,
+    resource: &RawResource,
+) -> Result<UpsertOutcome, Problem> {
+    let (ApplyContext { caller, options, .. }, body) = (ctx, resource.to_request_body()?);
+    let mut existing = kind.find_by_name(tx, caller.organisation, &resource.name).await?;
+    if let (None, Some(old_name)) = (existing, &resource.renamed_from) {
+        existing = kind.find_by_name(tx, caller.organisation, old_name).await?;
     }
 
-    let owner = match present {
+    let owner = match existing {
         Some(id) => sources::find_owner(tx, caller.organisation, kind.as_ref(), id).await?,
         None => None,
     };
-    let rival = owner.as_ref().and_then(|owner| rival(owner, wanted));
-    if let Some((noun, other, _)) = rival
-        && wanted.take_over == Some(false)
+    let conflict = owner.as_ref().and_then(|owner| ownership_conflict(owner, options));
+    if let Some((noun, other, _)) = conflict
+        && options.take_over == Some(false)
     {
-        let rule = format!(
+        let message = format!(
             "belongs to the {noun} {other}; choose another name, or take it with --take-over"
         );
-        return Err(Problem::field("name", rule));
+        return Err(Problem::invalid_field("name", message));
     }
 
-    let mut put = kind.put(tx, work, body, present).await?;
+    let mut outcome = kind.upsert(tx, ctx, body, existing).await?;
     if caller.role < Role::Editor {
-        put.changes.retain(|_, change| *change != secret_change());
+        outcome.changes.retain(|_, change| *change != secret_change());
     }
-    let Some(id) = put.id else { return Ok(put) };
+    let Some(id) = outcome.id else { return Ok(outcome) };
 
     // If the request does not specify a repository, keep the resource's existing one.
-    let kept = owner.as_ref().filter(|_| rival.is_none()).and_then(|it| it.repository.clone());
-    let new =
-        Owner { source: wanted.source.clone(), repository: wanted.repository.clone().or(kept) };
-    sources::set_owner(tx, caller.organisation, (kind.as_ref(), &[id]), (&new, &wanted.paths)).await?;
+    let existing_repository = owner.as_ref().filter(|_| conflict.is_none()).and_then(|owner| owner.repository.clone());
+    let new_owner =
+        Owner { source: options.source.clone(), repository: options.repository.clone().or(existing_repository) };
+    sources::set_owner(tx, caller.organisation, (kind.as_ref(), &[id]), (&new_owner, &options.paths)).await?;
 
-    if present.is_some() && (owner.is_none() || rival.is_some()) {
-        let changes = match rival {
+    if existing.is_some() && (owner.is_none() || conflict.is_some()) {
+        let changes = match conflict {
             Some((_, from, to)) => Diff::between(&Field::AppliedBy(from), &Field::AppliedBy(to)),
-            None => Diff::added(&Field::AppliedBy(&wanted.source)),
+            None => Diff::added(&Field::AppliedBy(&options.source)),
         };
-        put.changes.extend(Changes::from(changes.clone()));
-        let (kind, id) = (kind.in_audit_log(), id.to_string());
-        audit::record(tx, &caller, AuditEvent { action: "changed", kind, id, name: &put.name, changes })
+        outcome.changes.extend(Changes::from(changes.clone()));
+        let (kind, id) = (kind.audit_name(), id.to_string());
+        audit::record(tx, &caller, AuditEvent { action: "changed", kind, id, name: &outcome.name, changes })
             .await?;
     }
-    Ok(put)
+    Ok(outcome)
 }
 
 /// Checks whether `owner` differs from the request's source or repository. If so, returns the name
 /// of the field, its stored value and its requested value.
-fn rival<'a>(
+fn ownership_conflict<'a>(
     owner: &'a Owner,
-    wanted: &'a ApplyOptions,
+    options: &'a ApplyOptions,
 ) -> Option<(&'static str, &'a str, &'a str)> {
-    if owner.source != wanted.source {
-        return Some(("source", &owner.source, &wanted.source));
+    if owner.source != options.source {
+        return Some(("source", &owner.source, &options.source));
     }
-    let (other, own) = other_repository(owner.repository.as_deref(), wanted)?;
-    Some(("repository", other, own))
+    let (stored, requested) = repository_conflict(owner.repository.as_deref(), options)?;
+    Some(("repository", stored, requested))
 }
 
 /// Returns the stored and requested repositories if both are set and they differ.
-pub(super) fn other_repository<'a>(
+pub(super) fn repository_conflict<'a>(
     stored: Option<&'a str>,
-    wanted: &'a ApplyOptions,
+    options: &'a ApplyOptions,
 ) -> Option<(&'a str, &'a str)> {
-    stored.zip(wanted.repository.as_deref()).filter(|(other, own)| other != own)
+    stored.zip(options.repository.as_deref()).filter(|(current, requested)| current != requested)
 }

@@ -1,10 +1,10 @@
 //! Deletes resources that are no longer defined by their source.
 
-use super::answer::Answer;
-use super::one::other_repository;
-use super::{ApplyOptions, Kind};
+use super::answer::ResponseBuilder;
+use super::one::repository_conflict;
+use super::{ApplyOptions, ResourceKind};
 use crate::Problem;
-use crate::v1::monitors::{self, Pruned, Referrers};
+use crate::v1::monitors::{self, PruneOutcome, Referrers};
 use hyperverge_api_types::MonitorReference;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
@@ -18,58 +18,58 @@ use uuid::Uuid;
 pub(super) async fn prune(
     tx: &mut Tx,
     caller: Caller,
-    wanted: &ApplyOptions,
-    seen: &BTreeSet<(Kind, Uuid)>,
-    answer: &mut Answer,
+    options: &ApplyOptions,
+    applied: &BTreeSet<(ResourceKind, Uuid)>,
+    response: &mut ResponseBuilder,
 ) -> Result<(), Problem> {
     let organisation = caller.organisation;
-    let known = sources::list_resources(tx, organisation, &wanted.source).await?.into_iter();
-    let known = known.filter(|one| other_repository(one.repository.as_deref(), wanted).is_none());
-    let known = known.filter_map(|one| Some((one.kind.parse().ok()?, one.resource_id, one.paths)));
-    let mut rest: VecDeque<(Kind, Uuid, _)> =
-        known.filter(|(kind, id, _)| !seen.contains(&(*kind, *id))).collect();
+    let managed = sources::list_resources(tx, organisation, &options.source).await?.into_iter();
+    let managed = managed.filter(|entry| repository_conflict(entry.repository.as_deref(), options).is_none());
+    let managed = managed.filter_map(|entry| Some((entry.kind.parse().ok()?, entry.resource_id, entry.paths)));
+    let mut queue: VecDeque<(ResourceKind, Uuid, _)> =
+        managed.filter(|(kind, id, _)| !applied.contains(&(*kind, *id))).collect();
 
     // Delete referrers first: the first group references monitors, and monitors and routes
     // reference channels.
-    rest.make_contiguous().sort_by_key(|(kind, ..)| match kind {
-        Kind::MaintenanceWindow | Kind::StatusPage | Kind::Objective | Kind::ReportSchedule => 0,
-        Kind::Monitor | Kind::Route => 1,
-        Kind::Channel => 2,
-        Kind::Secret => 3,
+    queue.make_contiguous().sort_by_key(|(kind, ..)| match kind {
+        ResourceKind::MaintenanceWindow | ResourceKind::StatusPage | ResourceKind::Objective | ResourceKind::ReportSchedule => 0,
+        ResourceKind::Monitor | ResourceKind::Route => 1,
+        ResourceKind::Channel => 2,
+        ResourceKind::Secret => 3,
     });
 
-    let mut waited = 0;
-    while let Some((kind, id, paths)) = rest.pop_front() {
-        if kind == Kind::Monitor {
+    let mut consecutive_failures = 0;
+    while let Some((kind, id, paths)) = queue.pop_front() {
+        if kind == ResourceKind::Monitor {
             let monitors: VecDeque<_>;
-            (monitors, rest) = rest.into_iter().partition(|(kind, ..)| *kind == Kind::Monitor);
-            let all = monitors
+            (monitors, queue) = queue.into_iter().partition(|(kind, ..)| *kind == ResourceKind::Monitor);
+            let paths_by_monitor = monitors
                 .into_iter()
                 .map(|(_, id, paths)| (id, paths))
                 .chain([(id, paths)])
                 .map(|(id, paths)| (MonitorId::from_uuid(id), paths))
                 .collect();
-            prune_monitors(tx, caller, wanted, all, answer).await?;
-            waited = 0;
+            prune_monitors(tx, caller, options, paths_by_monitor, response).await?;
+            consecutive_failures = 0;
             continue;
         }
 
-        match kind.end(tx, caller, id).await {
+        match kind.delete(tx, caller, id).await {
             Ok(name) => {
                 sources::delete(tx, organisation, (kind.as_ref(), vec![id])).await?;
                 if let Some(name) = name {
-                    let warnings = Vec::from_iter(from_elsewhere(&paths, &wanted.paths));
-                    answer.prune(kind, name, warnings)?;
+                    let warnings = Vec::from_iter(unread_path_warning(&paths, &options.paths));
+                    response.add_pruned(kind, name, warnings)?;
                 }
-                waited = 0;
+                consecutive_failures = 0;
             }
-            Err(problem) if waited > rest.len() => {
-                let name = kind.names().find_name(tx, organisation, id).await?;
-                answer.refuse_prune(kind, name.unwrap_or_default(), problem.into_errors()?)?;
+            Err(problem) if consecutive_failures > queue.len() => {
+                let name = kind.name_index().find_name(tx, organisation, id).await?;
+                response.add_prune_failure(kind, name.unwrap_or_default(), problem.into_field_errors()?)?;
             }
             Err(_) => {
-                waited += 1;
-                rest.push_back((kind, id, paths));
+                consecutive_failures += 1;
+                queue.push_back((kind, id, paths));
             }
         }
     }
@@ -80,32 +80,32 @@ pub(super) async fn prune(
 async fn prune_monitors(
     tx: &mut Tx,
     caller: Caller,
-    wanted: &ApplyOptions,
+    options: &ApplyOptions,
     paths: BTreeMap<MonitorId, Vec<String>>,
-    answer: &mut Answer,
+    response: &mut ResponseBuilder,
 ) -> Result<(), Problem> {
-    let (kind, ids) = (Kind::Monitor, Vec::from_iter(paths.keys().copied()));
-    let referrers = Referrers::read(tx, caller.organisation, None).await?;
-    for Pruned { id, name, refusal } in monitors::prune(tx, caller, ids.clone()).await? {
-        if let Some(problem) = refusal {
-            answer.refuse_prune(kind, name, problem.into_errors()?)?;
+    let (kind, ids) = (ResourceKind::Monitor, Vec::from_iter(paths.keys().copied()));
+    let referrers = Referrers::load(tx, caller.organisation, None).await?;
+    for PruneOutcome { id, name, error } in monitors::prune(tx, caller, ids.clone()).await? {
+        if let Some(problem) = error {
+            response.add_prune_failure(kind, name, problem.into_field_errors()?)?;
             continue;
         }
 
-        let warnings = referrers.of(&name).map(MonitorReference::warning);
-        let warnings = warnings.chain(from_elsewhere(&paths[&id], &wanted.paths)).collect();
-        answer.prune(kind, name, warnings)?;
+        let warnings = referrers.for_monitor(&name).map(MonitorReference::warning);
+        let warnings = warnings.chain(unread_path_warning(&paths[&id], &options.paths)).collect();
+        response.add_pruned(kind, name, warnings)?;
     }
     Ok(sources::delete(tx, caller.organisation, (kind.as_ref(), ids)).await?)
 }
 
 /// Returns a warning if a resource was applied from a path that this request did not read.
-fn from_elsewhere(before: &[String], read: &[String]) -> Option<String> {
-    let is_read =
-        |path: &String| read.iter().any(|it| it == "." || Path::new(path).starts_with(it));
+fn unread_path_warning(stored_paths: &[String], request_paths: &[String]) -> Option<String> {
+    let was_read =
+        |path: &String| request_paths.iter().any(|prefix| prefix == "." || Path::new(path).starts_with(prefix));
     let unread: Vec<&str> =
-        before.iter().filter(|path| !is_read(path)).map(String::as_str).collect();
-    (!read.is_empty() && !unread.is_empty()).then(|| {
+        stored_paths.iter().filter(|path| !was_read(path)).map(String::as_str).collect();
+    (!request_paths.is_empty() && !unread.is_empty()).then(|| {
         let unread = unread.join(", ");
         format!("it may come from {unread}, which was not read; give each folder its own --source")
     })

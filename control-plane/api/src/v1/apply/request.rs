@@ -4,12 +4,12 @@
 //! Each resource is kept as raw JSON until it is applied, because parsing them all at once could
 //! take gigabytes.
 
-use super::{ApplyOptions, Kind};
+use super::{ApplyOptions, ResourceKind};
 use crate::Problem;
-use crate::admission::Memory;
+use crate::admission::RequestMemory;
 use crate::input::JsonBody;
-use crate::limits::APPLY_RESOURCE_BYTES;
-use crate::problem::shortened;
+use crate::limits::MAX_APPLY_RESOURCE_BYTES;
+use crate::problem::truncate_name;
 use crate::weight::{self, BYTE_ORDER_MARK};
 use bytes::Bytes;
 use hyperverge_control_base::settings::LimitsSettings;
@@ -24,7 +24,7 @@ use std::fmt;
 use strum::VariantArray;
 
 /// A resource as raw JSON, plus the fields needed to determine the order in which to apply it.
-pub(super) struct Resource {
+pub(super) struct RawResource {
     pub(super) kind: String,
     pub(super) name: String,
     pub(super) renamed_from: Option<String>,
@@ -36,88 +36,88 @@ pub(super) struct Resource {
 
 /// Locates the `resources` list in a request body without parsing its contents.
 #[derive(Deserialize)]
-struct Outline<'a> {
+struct ResourcesField<'a> {
     #[serde(borrow)]
     resources: Option<&'a RawValue>,
 }
 
 /// Parses a request body, and reserves enough memory to process its largest resource.
-pub(super) fn read(
+pub(super) fn parse(
     body: &Bytes,
     limits: &LimitsSettings,
-    memory: &Memory,
-) -> Result<(ApplyOptions, Vec<Resource>), Problem> {
+    memory: &RequestMemory,
+) -> Result<(ApplyOptions, Vec<RawResource>), Problem> {
     let json = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
-    let list = match serde_json::from_slice::<Outline>(json) {
-        Ok(outline) => outline.resources.map(RawValue::get).filter(|list| list.starts_with('[')),
+    let list = match serde_json::from_slice::<ResourcesField>(json) {
+        Ok(parsed) => parsed.resources.map(RawValue::get).filter(|list| list.starts_with('[')),
         // Fall through to the regular parser, which gives better error messages.
-        Err(_) if weigh(json).is_ok() => None,
+        Err(_) if estimate_resource_memory(json).is_ok() => None,
         Err(error) if error.is_data() => None,
-        Err(error) => return Err(not_json(&error)),
+        Err(error) => return Err(invalid_json_error(&error)),
     };
-    let wanted = settings(body, list, memory)?;
+    let options = parse_options(body, list, memory)?;
 
     // Require an actual array. The regular parser accepts a single string as a list, and treating
     // that as empty would prune everything.
-    let list = list.ok_or_else(|| Problem::field("resources", "must be a list"))?;
-    let most = Kind::VARIANTS.iter().map(|kind| kind.most(limits)).sum();
-    let mut list = serde_json::Deserializer::from_str(list);
+    let list = list.ok_or_else(|| Problem::invalid_field("resources", "must be a list"))?;
+    let max_resources = ResourceKind::VARIANTS.iter().map(|kind| kind.max_per_request(limits)).sum();
+    let mut deserializer = serde_json::Deserializer::from_str(list);
     // The list is known to be valid JSON, so this can only fail if it is too long.
-    let items = list.deserialize_seq(Items(most)).map_err(|_| too_many(most, "resources"))?;
+    let items = deserializer.deserialize_seq(BoundedListVisitor(max_resources)).map_err(|_| too_many_error(max_resources, "resources"))?;
 
-    let (mut resources, mut heaviest) = (Vec::new(), 0);
+    let (mut resources, mut peak_memory) = (Vec::new(), 0);
     for (index, item) in items.into_iter().enumerate() {
-        let refused = |rule: String| Problem::field(format!("resources[{index}]"), rule);
+        let invalid_resource = |rule: String| Problem::invalid_field(format!("resources[{index}]"), rule);
         let json = body.slice_ref(item.get().as_bytes());
-        heaviest = heaviest.max(weigh(&json).map_err(refused)?);
-        let resource = Resource::new(json).map_err(|rule| refused(rule.to_owned()))?;
-        memory.reserve(resource.bytes())?;
+        peak_memory = peak_memory.max(estimate_resource_memory(&json).map_err(invalid_resource)?);
+        let resource = RawResource::new(json).map_err(|rule| invalid_resource(rule.to_owned()))?;
+        memory.reserve(resource.memory_overhead())?;
         resources.push(resource);
     }
 
-    for kind in Kind::VARIANTS {
-        if resources.iter().filter(|one| one.kind == kind.as_ref()).count() > kind.most(limits) {
-            return Err(too_many(kind.most(limits), &format!("of the kind {}", kind.as_ref())));
+    for kind in ResourceKind::VARIANTS {
+        if resources.iter().filter(|resource| resource.kind == kind.as_ref()).count() > kind.max_per_request(limits) {
+            return Err(too_many_error(kind.max_per_request(limits), &format!("of the kind {}", kind.as_ref())));
         }
     }
-    memory.reserve(heaviest)?;
-    Ok((wanted, resources))
+    memory.reserve(peak_memory)?;
+    Ok((options, resources))
 }
 
 /// Parses the request's options by substituting `[]` for `list`, which must be a subslice of
 /// `body`.
-fn settings(body: &[u8], list: Option<&str>, memory: &Memory) -> Result<ApplyOptions, Problem> {
+fn parse_options(body: &[u8], list: Option<&str>, memory: &RequestMemory) -> Result<ApplyOptions, Problem> {
     let parts = list.map_or([body, &[], &[]], |list| {
         let start = list.as_ptr().addr() - body.as_ptr().addr();
         [&body[..start], b"[]", &body[start + list.len()..]]
     });
-    let refused = |rule| Problem::too_large(format!("the body without `resources` {rule}"));
-    check_size(parts.iter().map(|part| part.len()).sum()).map_err(refused)?;
-    let rest = JsonBody(parts.concat().into());
-    memory.reserve(weight::of(&rest.0).map_err(refused)?)?;
-    rest.read()
+    let too_large = |rule| Problem::too_large(format!("the body without `resources` {rule}"));
+    check_size(parts.iter().map(|part| part.len()).sum()).map_err(too_large)?;
+    let options_body = JsonBody(parts.concat().into());
+    memory.reserve(weight::estimate_memory(&options_body.0).map_err(too_large)?)?;
+    options_body.parse()
 }
 
-fn weigh(json: &[u8]) -> Result<usize, String> {
-    check_size(json.len()).and_then(|()| weight::of(json))
+fn estimate_resource_memory(json: &[u8]) -> Result<usize, String> {
+    check_size(json.len()).and_then(|()| weight::estimate_memory(json))
 }
 
 fn check_size(bytes: usize) -> Result<(), String> {
-    match bytes <= APPLY_RESOURCE_BYTES {
+    match bytes <= MAX_APPLY_RESOURCE_BYTES {
         true => Ok(()),
-        false => Err(format!("must be at most {APPLY_RESOURCE_BYTES} bytes")),
+        false => Err(format!("must be at most {MAX_APPLY_RESOURCE_BYTES} bytes")),
     }
 }
 
-fn too_many(most: usize, what: &str) -> Problem {
-    Problem::field("resources", format!("must have at most {most} {what}"))
+fn too_many_error(max: usize, noun: &str) -> Problem {
+    Problem::invalid_field("resources", format!("must have at most {max} {noun}"))
 }
 
-fn not_json(error: &serde_json::Error) -> Problem {
+fn invalid_json_error(error: &serde_json::Error) -> Problem {
     Problem::malformed(format!("the body must be JSON: {error}"))
 }
 
-impl Resource {
+impl RawResource {
     /// Extracts the ordering fields from a resource's JSON, or returns a validation message.
     fn new(json: Bytes) -> Result<Self, &'static str> {
         let fields: BTreeMap<String, &RawValue> =
@@ -126,7 +126,7 @@ impl Resource {
             return Err("must have a kind and a name");
         }
         let parse_truncated = |value: &RawValue| {
-            serde_json::from_str::<String>(value.get()).ok().map(|text| shortened(&text))
+            serde_json::from_str::<String>(value.get()).ok().map(|text| truncate_name(&text))
         };
         let truncated_field =
             |name| fields.get(name).and_then(|value| parse_truncated(value)).unwrap_or_default();
@@ -134,53 +134,53 @@ impl Resource {
         let parents = fields.get("depends_on").map(|list| serde_json::from_str(list.get()));
         let parents: Vec<&RawValue> = parents.and_then(Result::ok).unwrap_or_default();
         let depends_on = parents.into_iter().filter_map(parse_truncated).take(MAX_DEPENDENCIES).collect();
-        let kind = Kind::written(&truncated_field("kind"))
+        let kind = ResourceKind::parse_lenient(&truncated_field("kind"))
             .map_or_else(|| truncated_field("kind"), |kind| kind.as_ref().to_owned());
 
-        let whole =
-            |name| fields.get(name).and_then(|it| serde_json::from_str::<String>(it.get()).ok());
-        let bounded =
+        let string_field =
+            |name| fields.get(name).and_then(|value| serde_json::from_str::<String>(value.get()).ok());
+        let cap_length =
             |name: String| name.chars().take(MAX_SUPPRESSION_TEXT_CHARS + 1).collect::<String>();
         let (name, renamed_from) =
-            (whole("name").map(bounded).unwrap_or_default(), whole("renamed_from").map(bounded));
-        let source = if kind == Kind::Secret.as_ref() { fields.get("source") } else { None };
+            (string_field("name").map(cap_length).unwrap_or_default(), string_field("renamed_from").map(cap_length));
+        let source = if kind == ResourceKind::Secret.as_ref() { fields.get("source") } else { None };
         let secret_source = source.and_then(|source| serde_json::from_str(source.get()).ok());
         Ok(Self { kind, name, renamed_from, depends_on, secret_source, json: json.clone() })
     }
 
     /// Returns the length of the resource's JSON in bytes.
-    pub(super) fn size(&self) -> usize {
+    pub(super) fn json_len(&self) -> usize {
         self.json.len()
     }
 
     /// Returns the memory used in addition to the shared request body.
-    fn bytes(&self) -> usize {
-        let texts = [&self.kind, &self.name]
+    fn memory_overhead(&self) -> usize {
+        let strings = [&self.kind, &self.name]
             .into_iter()
             .chain(&self.depends_on)
             .chain(&self.secret_source)
             .chain(&self.renamed_from);
-        size_of::<Self>() + texts.map(|text| size_of::<String>() + text.len()).sum::<usize>()
+        size_of::<Self>() + strings.map(|text| size_of::<String>() + text.len()).sum::<usize>()
     }
 
     /// Converts the resource into the body of its kind's `POST` request, in which `type` is called
     /// `kind`.
-    pub(super) fn body(&self) -> Result<JsonBody, Problem> {
+    pub(super) fn to_request_body(&self) -> Result<JsonBody, Problem> {
         let mut body: Map<String, Value> =
-            serde_json::from_slice(&self.json).map_err(|error| not_json(&error))?;
+            serde_json::from_slice(&self.json).map_err(|error| invalid_json_error(&error))?;
         body.remove("kind");
-        if let Some(inner) = body.remove("type") {
-            body.insert("kind".to_owned(), inner);
+        if let Some(resource_type) = body.remove("type") {
+            body.insert("kind".to_owned(), resource_type);
         }
-        if body.remove("renamed_from").is_some_and(|it| !it.is_string() && !it.is_null()) {
-            return Err(Problem::field("renamed_from", "must be the former name"));
+        if body.remove("renamed_from").is_some_and(|value| !value.is_string() && !value.is_null()) {
+            return Err(Problem::invalid_field("renamed_from", "must be the former name"));
         }
 
         let mut body = Value::Object(body);
         // Convert label values to strings, because YAML parses `tier: 1` as a number.
-        for place in ["/labels", "/match/labels", "/matchers/labels"] {
+        for pointer in ["/labels", "/match/labels", "/matchers/labels"] {
             let labels =
-                body.pointer_mut(place).and_then(Value::as_object_mut).into_iter().flatten();
+                body.pointer_mut(pointer).and_then(Value::as_object_mut).into_iter().flatten();
             for (_, value) in labels.filter(|(_, value)| value.is_number() || value.is_boolean()) {
                 *value = value.to_string().into();
             }
@@ -190,9 +190,9 @@ impl Resource {
 }
 
 /// Collects a list's elements as raw JSON, failing if there are more than the given number.
-struct Items(usize);
+struct BoundedListVisitor(usize);
 
-impl<'de> Visitor<'de> for Items {
+impl<'de> Visitor<'de> for BoundedListVisitor {
     type Value = Vec<&'de RawValue>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

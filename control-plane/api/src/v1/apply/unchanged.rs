@@ -3,9 +3,9 @@
 //! Most monitors in a large request are unchanged. Comparing them inside the transaction would
 //! block check results and heartbeat pings on SQLite.
 
-use super::Kind;
-use super::request::Resource;
-use crate::limits::BULK_BATCH;
+use super::ResourceKind;
+use super::request::RawResource;
+use crate::limits::APPLY_BATCH_SIZE;
 use crate::v1::monitors::Monitors;
 use crate::{Api, Problem};
 use hyperverge_control_core::ids::MonitorId;
@@ -20,22 +20,22 @@ pub(super) type UnchangedMonitors = BTreeMap<usize, (MonitorId, i64)>;
 pub(super) async fn find(
     api: &Api,
     caller: Caller,
-    resources: &[Resource],
+    resources: &[RawResource],
 ) -> Result<UnchangedMonitors, Problem> {
-    let wanted = resources.iter().enumerate().filter(|(_, it)| it.kind == Kind::Monitor.as_ref());
+    let requested = resources.iter().enumerate().filter(|(_, resource)| resource.kind == ResourceKind::Monitor.as_ref());
     let mut unchanged = UnchangedMonitors::new();
-    for batch in wanted.collect::<Vec<_>>().chunks(BULK_BATCH) {
-        let names = names(batch.iter().map(|(_, resource)| *resource));
+    for batch in requested.collect::<Vec<_>>().chunks(APPLY_BATCH_SIZE) {
+        let names = valid_slugs(batch.iter().map(|(_, resource)| *resource));
         let mut tx = api.shared.store.read().await?;
         let ids = monitors::ids_by_name(&mut tx, caller.organisation, names).await?;
         let stored = monitors::get_many(&mut tx, caller.organisation, ids.into_values().collect());
         let mut stored: BTreeMap<String, Monitor> =
-            stored.await?.into_iter().map(|it| (it.spec.name.clone(), it)).collect();
+            stored.await?.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)).collect();
         drop(tx);
 
         for (index, resource) in batch {
             let Some(monitor) = stored.remove(&to_slug(resource.name.clone())) else { continue };
-            let draft = resource.body().and_then(|body| Monitors::draft(&body));
+            let draft = resource.to_request_body().and_then(|body| Monitors::parse_draft(&body));
             if draft.is_ok_and(|draft| Monitors::is_unchanged(api, caller, &monitor, draft)) {
                 unchanged.insert(*index, (monitor.id, monitor.revision));
             }
@@ -47,6 +47,6 @@ pub(super) async fn find(
 }
 
 /// Returns the resources' names as slugs, skipping any that are invalid.
-pub(super) fn names<'a>(resources: impl Iterator<Item = &'a Resource>) -> Vec<String> {
-    resources.map(|it| to_slug(it.name.clone())).filter(|name| is_slug(name)).collect()
+pub(super) fn valid_slugs<'a>(resources: impl Iterator<Item = &'a RawResource>) -> Vec<String> {
+    resources.map(|resource| to_slug(resource.name.clone())).filter(|name| is_slug(name)).collect()
 }

@@ -1,16 +1,16 @@
 //! Applies resources in dependency order, so that every reference can be resolved.
 
-use super::Kind;
-use super::answer::Answer;
+use super::ResourceKind;
+use super::answer::ResponseBuilder;
 use super::batch::Batch;
-use super::one::Work;
-use super::order::parents_first;
+use super::one::ApplyContext;
+use super::order::dependency_order;
 use super::prune::prune;
-use super::request::Resource;
+use super::request::RawResource;
 use crate::Problem;
-use crate::limits::BULK_BATCH;
-use crate::v1::monitors::unknown_parent;
-use crate::v1::secrets::pass_on;
+use crate::limits::APPLY_BATCH_SIZE;
+use crate::v1::monitors::unknown_dependency_error;
+use crate::v1::secrets::propagate_changes;
 use hyperverge_control_core::ids::SecretId;
 use hyperverge_control_store::Tx;
 use hyperverge_protocol::limits::MAX_DEPENDENCIES;
@@ -18,75 +18,75 @@ use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
 use strum::VariantArray;
 
-pub(super) async fn all(
+pub(super) async fn apply_all(
     tx: &mut Tx,
-    work: Work<'_>,
-    resources: &[Resource],
-    answer: &mut Answer,
+    ctx: ApplyContext<'_>,
+    resources: &[RawResource],
+    response: &mut ResponseBuilder,
 ) -> Result<(), Problem> {
-    let kinds: Vec<&str> = Kind::VARIANTS.iter().map(Kind::as_ref).collect();
+    let kinds: Vec<&str> = ResourceKind::VARIANTS.iter().map(ResourceKind::as_ref).collect();
     for (index, resource) in resources.iter().enumerate() {
         if !kinds.contains(&resource.kind.as_str()) {
-            let rule = format!("must be one of {}", kinds.join(", "));
-            answer.refuse(index, resource, vec![FieldProblem::new("kind", rule)])?;
+            let message = format!("must be one of {}", kinds.join(", "));
+            response.add_rejected(index, resource, vec![FieldProblem::new("kind", message)])?;
         }
     }
 
-    let (mut seen, mut secrets) = (BTreeSet::new(), Vec::new());
-    let mut batch = Batch::new(work);
-    for (kind, indices) in batches(resources) {
-        batch.read(tx, kind, indices.iter().map(|index| &resources[*index]).collect()).await?;
+    let (mut applied, mut updated_secrets) = (BTreeSet::new(), Vec::new());
+    let mut batch = Batch::new(ctx);
+    for (kind, indices) in plan_batches(resources) {
+        batch.prefetch(tx, kind, indices.iter().map(|index| &resources[*index]).collect()).await?;
         for index in indices {
-            if answer.is_full() {
+            if response.is_at_error_limit() {
                 return Ok(());
             }
             let resource = &resources[index];
-            match batch.put(tx, kind, index, resource).await {
-                Ok(put) if put.id.is_none_or(|id| seen.insert((kind, id))) => {
-                    if kind == Kind::Secret && !put.is_new {
-                        secrets.extend(put.id.map(|id| (index, id, put.changes.clone())));
+            match batch.upsert(tx, kind, index, resource).await {
+                Ok(outcome) if outcome.id.is_none_or(|id| applied.insert((kind, id))) => {
+                    if kind == ResourceKind::Secret && !outcome.is_new {
+                        updated_secrets.extend(outcome.id.map(|id| (index, id, outcome.changes.clone())));
                     }
-                    answer.put(index, kind, put)?;
+                    response.add_upserted(index, kind, outcome)?;
                 }
                 Ok(_) => {
-                    let rule = "is the name of another resource of this kind in these files";
-                    answer.refuse(index, resource, vec![FieldProblem::new("name", rule)])?;
+                    let message = "is the name of another resource of this kind in these files";
+                    response.add_rejected(index, resource, vec![FieldProblem::new("name", message)])?;
                 }
                 Err(problem) => {
-                    let mut errors = problem.into_errors()?;
-                    explain_parents(&mut errors, resource, resources);
-                    answer.refuse(index, resource, errors)?;
+                    let mut errors = problem.into_field_errors()?;
+                    clarify_parent_errors(&mut errors, resource, resources);
+                    response.add_rejected(index, resource, errors)?;
                 }
             }
             // Yield explicitly, because applying a resource does not always await a query.
             tokio::task::yield_now().await;
         }
-        batch.write(tx).await?;
+        batch.flush(tx).await?;
     }
 
-    if work.wanted.prune && !answer.is_refused() {
-        prune(tx, work.caller, work.wanted, &seen, answer).await?;
+    if ctx.options.prune && !response.has_errors() {
+        prune(tx, ctx.caller, ctx.options, &applied, response).await?;
     }
 
     // Propagate secret changes last, so that a secret and its monitors can move to a new host in
     // the same request.
-    for (index, id, changes) in secrets {
+    for (index, id, changes) in updated_secrets {
         if let Err(problem) =
-            pass_on(tx, work.api, (work.caller.organisation, SecretId::from_uuid(id)), &changes)
+            propagate_changes(tx, ctx.api, (ctx.caller.organisation, SecretId::from_uuid(id)), &changes)
                 .await
         {
-            answer.refuse(index, &resources[index], problem.into_errors()?)?;
+            response.add_rejected(index, &resources[index], problem.into_field_errors()?)?;
         }
     }
     Ok(())
 }
 
 /// Rewrites "unknown parent" errors where the parent is in the request but could not be created.
-fn explain_parents(errors: &mut [FieldProblem], resource: &Resource, all: &[Resource]) {
+fn clarify_parent_errors(errors: &mut [FieldProblem], resource: &RawResource, resources: &[RawResource]) {
     for (index, parent) in resource.depends_on.iter().enumerate().take(MAX_DEPENDENCIES) {
-        let unknown = unknown_parent(index);
+        let unknown = unknown_dependency_error(index);
         if let Some(error) = errors.iter_mut().find(|error| **error == unknown)
-            && all.iter().any(|other| other.name == *parent && other.kind == resource.kind)
+            && resources.iter().any(|other| other.name == *parent && other.kind == resource.kind)
         {
             error.rule =
                 "names a new monitor that has an error, or that depends on this one".into();
@@ -95,21 +95,21 @@ fn explain_parents(errors: &mut [FieldProblem], resource: &Resource, all: &[Reso
 }
 
 /// Returns the indices of all resources in apply order, split into batches of a single kind.
-fn batches(resources: &[Resource]) -> Vec<(Kind, Vec<usize>)> {
+fn plan_batches(resources: &[RawResource]) -> Vec<(ResourceKind, Vec<usize>)> {
     let mut batches = Vec::new();
-    for &kind in Kind::VARIANTS {
-        batches.extend(in_order(resources, kind).chunks(BULK_BATCH).map(|it| (kind, it.to_vec())));
+    for &kind in ResourceKind::VARIANTS {
+        batches.extend(apply_order(resources, kind).chunks(APPLY_BATCH_SIZE).map(|chunk| (kind, chunk.to_vec())));
     }
     batches
 }
 
 /// Returns the indices of the resources of `kind`, in apply order. Renames come first, so that a
 /// new resource can reuse a name that has been freed.
-fn in_order(resources: &[Resource], kind: Kind) -> Vec<usize> {
-    let mut these: Vec<_> =
-        resources.iter().enumerate().filter(|(_, one)| one.kind == kind.as_ref()).collect();
-    these.sort_by_key(|(_, one)| one.renamed_from.is_none());
-    let names: Vec<_> =
-        these.iter().map(|(_, one)| (one.name.as_str(), one.depends_on.as_slice())).collect();
-    parents_first(&names).into_iter().map(|index| these[index].0).collect()
+fn apply_order(resources: &[RawResource], kind: ResourceKind) -> Vec<usize> {
+    let mut matching: Vec<_> =
+        resources.iter().enumerate().filter(|(_, resource)| resource.kind == kind.as_ref()).collect();
+    matching.sort_by_key(|(_, resource)| resource.renamed_from.is_none());
+    let dependencies: Vec<_> =
+        matching.iter().map(|(_, resource)| (resource.name.as_str(), resource.depends_on.as_slice())).collect();
+    dependency_order(&dependencies).into_iter().map(|index| matching[index].0).collect()
 }

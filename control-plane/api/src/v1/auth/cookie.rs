@@ -2,54 +2,54 @@
 //! `auth` paths.
 
 use crate::credentials::cookie;
-use crate::limits::REFRESH_LIFETIME;
+use crate::limits::REFRESH_TOKEN_TTL;
 use http::header::SET_COOKIE;
 use http::{HeaderMap, HeaderValue};
 use std::time::Duration;
 
-const NAME: &str = "hyperverge_session";
+const SESSION_COOKIE: &str = "hyperverge_session";
 
 /// Returns a `Set-Cookie` header that stores the refresh token.
-pub(super) fn keep(token: &str, is_https: bool) -> HeaderMap {
-    set(token, REFRESH_LIFETIME.as_secs(), is_https)
+pub(super) fn set_session(token: &str, is_https: bool) -> HeaderMap {
+    session_header(token, REFRESH_TOKEN_TTL.as_secs(), is_https)
 }
 
 /// Returns a `Set-Cookie` header that deletes the session cookie.
-pub(super) fn forget(is_https: bool) -> HeaderMap {
-    set("", 0, is_https)
+pub(super) fn clear_session(is_https: bool) -> HeaderMap {
+    session_header("", 0, is_https)
 }
 
-fn set(token: &str, seconds: u64, is_https: bool) -> HeaderMap {
+fn session_header(token: &str, max_age_secs: u64, is_https: bool) -> HeaderMap {
     // Only set `Secure` with HTTPS, because browsers ignore secure cookies received over plain
     // HTTP.
     let secure = if is_https { "; Secure" } else { "" };
     let cookie = format!(
-        "{NAME}={token}; Path=/api/v1/auth; HttpOnly; SameSite=Strict; Max-Age={seconds}{secure}"
+        "{SESSION_COOKIE}={token}; Path=/api/v1/auth; HttpOnly; SameSite=Strict; Max-Age={max_age_secs}{secure}"
     );
     let value = HeaderValue::from_str(&cookie);
     value.map(|value| HeaderMap::from_iter([(SET_COOKIE, value)])).unwrap_or_default()
 }
 
 /// Returns the refresh token from the session cookie.
-pub(super) fn read(headers: &HeaderMap) -> Option<String> {
-    cookie(headers, NAME)
+pub(super) fn read_session(headers: &HeaderMap) -> Option<String> {
+    cookie(headers, SESSION_COOKIE)
 }
 
-const JOURNEY: &str = "hyperverge_oidc";
+const OIDC_STATE_COOKIE: &str = "hyperverge_oidc";
 
 /// Returns a `Set-Cookie` header that stores the OIDC sign-in state until the provider redirects
 /// back.
-pub(super) fn journey(sealed: &str, life: Duration, is_https: bool) -> HeaderMap {
+pub(super) fn set_oidc_state(encrypted_state: &str, ttl: Duration, is_https: bool) -> HeaderMap {
     let secure = if is_https { "; Secure" } else { "" };
-    let seconds = life.as_secs();
+    let seconds = ttl.as_secs();
     let cookie = format!(
-        "{JOURNEY}={sealed}; Path=/api/v1/auth/oidc; HttpOnly; SameSite=Lax; Max-Age={seconds}{secure}"
+        "{OIDC_STATE_COOKIE}={encrypted_state}; Path=/api/v1/auth/oidc; HttpOnly; SameSite=Lax; Max-Age={seconds}{secure}"
     );
     let value = HeaderValue::from_str(&cookie);
     value.map(|value| HeaderMap::from_iter([(SET_COOKIE, value)])).unwrap_or_default()
 }
 
 /// Returns the encrypted OIDC sign-in state from its cookie.
-pub(super) fn read_journey(headers: &HeaderMap) -> Option<String> {
-    cookie(headers, JOURNEY)
+pub(super) fn read_oidc_state(headers: &HeaderMap) -> Option<String> {
+    cookie(headers, OIDC_STATE_COOKIE)
 }

@@ -9,59 +9,59 @@ use std::net::{IpAddr, Ipv4Addr};
 
 /// The result of verifying a 2FA code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::v1) enum Code {
+pub(in crate::v1) enum CodeOutcome {
     /// The code is correct, or the account does not use 2FA.
-    Good,
+    Accepted,
     Missing,
-    Wrong,
+    Invalid,
 }
 
 /// Verifies an authenticator code or recovery code. Each code can be used only once.
-pub(in crate::v1) async fn require(
+pub(in crate::v1) async fn verify_code(
     api: &Api,
     user: &User,
     code: Option<&str>,
-) -> Result<Code, Problem> {
-    let whose = (user.organisation, user.id);
+) -> Result<CodeOutcome, Problem> {
+    let user_key = (user.organisation, user.id);
     let mut tx = api.shared.store.read().await?;
-    let factor = second_factors::get(&mut tx, &api.shared.keys, whose).await?;
+    let factor = second_factors::get(&mut tx, &api.shared.keys, user_key).await?;
     drop(tx);
-    let Some((factor, Some(_))) = factor else { return Ok(Code::Good) };
-    let Some(code) = code.filter(|code| !code.trim().is_empty()) else { return Ok(Code::Missing) };
+    let Some((factor, Some(_))) = factor else { return Ok(CodeOutcome::Accepted) };
+    let Some(code) = code.filter(|code| !code.trim().is_empty()) else { return Ok(CodeOutcome::Missing) };
 
-    let attempt = count_code(api, user)?;
+    let attempt = record_code_attempt(api, user)?;
     let mut tx = api.shared.store.begin().await?;
-    let is_good = match factor.verify(code, hyperverge_control_base::clock::wall()) {
-        Some(step) => second_factors::mark_step_used(&mut tx, whose, step).await?,
-        None => second_factors::redeem_recovery_code(&mut tx, whose, hash_recovery_code(code)).await?,
+    let is_valid = match factor.verify(code, hyperverge_control_base::clock::wall()) {
+        Some(step) => second_factors::mark_step_used(&mut tx, user_key, step).await?,
+        None => second_factors::redeem_recovery_code(&mut tx, user_key, hash_recovery_code(code)).await?,
     };
     tx.commit().await?;
 
-    if !is_good {
-        return Ok(Code::Wrong);
+    if !is_valid {
+        return Ok(CodeOutcome::Invalid);
     }
-    api.throttle.record_success(&attempt);
-    Ok(Code::Good)
+    api.sign_in_throttle.record_success(&attempt);
+    Ok(CodeOutcome::Accepted)
 }
 
 /// Records a 2FA attempt, which counts as a failure until the caller reports success.
 ///
 /// The resulting backoff is shared by all networks and endpoints, and is not reset by a correct
 /// password.
-pub(in crate::v1) fn count_code(api: &Api, user: &User) -> Result<AttemptOrigin, Problem> {
+pub(in crate::v1) fn record_code_attempt(api: &Api, user: &User) -> Result<AttemptOrigin, Problem> {
     let network = IpAddr::from(Ipv4Addr::UNSPECIFIED).into();
     let origin = AttemptOrigin { account: format!("code of {}", user.id), network, is_known: true };
-    api.throttle
+    api.sign_in_throttle
         .try_attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;
     Ok(origin)
 }
 
-pub(super) fn missing() -> Problem {
-    let rule = "is needed: the six digits of your authenticator, or a recovery code";
-    Problem::unauthenticated_field("code", rule)
+pub(super) fn missing_code_error() -> Problem {
+    let message = "is needed: the six digits of your authenticator, or a recovery code";
+    Problem::unauthenticated_field("code", message)
 }
 
-pub(super) fn wrong() -> Problem {
+pub(super) fn invalid_code_error() -> Problem {
     Problem::unauthenticated_field("code", "is wrong, or was used before")
 }

@@ -2,7 +2,7 @@
 
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
-use crate::limits::RESET_LIFE_MS;
+use crate::limits::PASSWORD_RESET_TTL;
 use crate::{Api, Problem};
 use axum::extract::State;
 use http::StatusCode;
@@ -17,7 +17,8 @@ use serde::Deserialize;
 /// A request for a password reset link.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Forgotten {
+#[schema(as = Forgotten)]
+pub(super) struct ForgotPasswordRequest {
     #[schema(format = "email", max_length = 254, example = "ann@example.com")]
     email: String,
 }
@@ -25,19 +26,19 @@ pub(super) struct Forgotten {
 /// Emails a password reset link. The response is the same if the account does not exist, but no
 /// email is sent. SSO accounts do not receive a reset link.
 #[utoipa::path(post, path = "/auth/forgot", tag = "auth", operation_id = "forgot_password", security(()),
-    request_body = Forgotten, responses((status = 202, description = "A mail is sent if there is such an account")))]
-pub(super) async fn forgot(
+    request_body = ForgotPasswordRequest, responses((status = 202, description = "A mail is sent if there is such an account")))]
+pub(super) async fn forgot_password(
     State(api): State<Api>,
     ClientNetwork(network): ClientNetwork,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
-    let Forgotten { email } = body.read()?;
+    let ForgotPasswordRequest { email } = body.parse()?;
     let account = email::normalise(&email).map_err(|problem| Problem::invalid(vec![problem]))?;
 
     // Apply the same limits as for failed sign-ins, but with a separate counter.
     let origin = AttemptOrigin { account, network, is_known: false };
     let now = hyperverge_control_base::clock::monotonic();
-    api.mails.try_attempt(&origin, now).map_err(Problem::too_many_requests)?;
+    api.email_throttle.try_attempt(&origin, now).map_err(Problem::too_many_requests)?;
 
     let mut tx = api.shared.store.begin().await?;
     let Some((user, _)) = users::find_by_email(&mut tx, &origin.account).await? else {
@@ -48,7 +49,7 @@ pub(super) async fn forgot(
     // account exists.
     let settings = &api.shared.settings().oidc;
     if !methods::may_reset_password(&mut tx, settings, &user).await? {
-        let lead = format!(
+        let intro = format!(
             "Somebody, probably you, asked for a new password. Your account signs in through the \
              sign-in provider: open HyperVerge and choose \"{}\". Nothing has changed.",
             settings.name
@@ -56,7 +57,7 @@ pub(super) async fn forgot(
         let subject = "How to sign in to HyperVerge";
         spawn_account_email(
             &api.shared,
-            AccountEmail { to: user.email, subject, body: lead, path: "/ui/".into() },
+            AccountEmail { to: user.email, subject, body: intro, path: "/ui/".into() },
         );
         return Ok(StatusCode::ACCEPTED);
     }
@@ -69,7 +70,7 @@ pub(super) async fn forgot(
         role: user.role,
         created_by: user.id,
         created_at: now,
-        expires_at: now + RESET_LIFE_MS,
+        expires_at: now + PASSWORD_RESET_TTL,
     };
     links::replace(&mut tx, PASSWORD_RESET, &link, hash).await?;
     tx.commit().await?;

@@ -33,7 +33,7 @@ pub(super) struct InvitationDetails {
     invited_by: Option<String>,
 }
 
-pub(super) fn gone() -> Problem {
+pub(super) fn invitation_gone() -> Problem {
     Problem::gone("this invitation is used, withdrawn or expired; ask for another one")
 }
 
@@ -45,12 +45,12 @@ pub(super) async fn read(
     State(api): State<Api>,
     body: JsonBody,
 ) -> Result<Json<InvitationDetails>, Problem> {
-    let InvitationToken { token } = body.read()?;
-    let hash = opaque::LINK.hash_token(&token).ok_or_else(gone)?;
+    let InvitationToken { token } = body.parse()?;
+    let hash = opaque::LINK.hash_token(&token).ok_or_else(invitation_gone)?;
 
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let link = links::find(&mut tx, INVITATION, hash, now).await?.ok_or_else(gone)?;
+    let link = links::find(&mut tx, INVITATION, hash, now).await?.ok_or_else(invitation_gone)?;
     let invited_by = links::creator_email(&mut tx, &link).await?;
     let organisation =
         organisations::name(&mut tx, link.organisation_id).await?.unwrap_or_default();

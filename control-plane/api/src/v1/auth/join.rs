@@ -1,7 +1,7 @@
 //! `POST /auth/join`: accepts an invitation.
 
-use super::invitation::gone;
-use super::{client_of, issue};
+use super::invitation::invitation_gone;
+use super::{user_agent, issue_tokens};
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
 use crate::{Api, Problem};
@@ -19,7 +19,8 @@ use serde::Deserialize;
 /// A request to accept an invitation and set the new account's password.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Joining {
+#[schema(as = Joining)]
+pub(super) struct JoinRequest {
     /// The token from the invitation link.
     token: String,
     #[schema(format = Password, min_length = 8, max_length = 1024)]
@@ -31,7 +32,7 @@ pub(super) struct Joining {
 
 /// Accepts an invitation, creating the account and signing in.
 #[utoipa::path(post, path = "/auth/join", tag = "auth", operation_id = "join", security(()),
-    request_body = Joining,
+    request_body = JoinRequest,
     responses((status = 200, body = types::TokenPair), (status = 410, description = "The invitation is used, withdrawn or expired")))]
 pub(super) async fn join(
     State(api): State<Api>,
@@ -39,23 +40,23 @@ pub(super) async fn join(
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let joining: Joining = body.read()?;
-    password::validate(&joining.password).map_err(|problem| Problem::invalid(vec![problem]))?;
-    let hash = opaque::LINK.hash_token(&joining.token).ok_or_else(gone)?;
+    let request: JoinRequest = body.parse()?;
+    password::validate(&request.password).map_err(|problem| Problem::invalid(vec![problem]))?;
+    let hash = opaque::LINK.hash_token(&request.token).ok_or_else(invitation_gone)?;
 
     // Validate the link before hashing the password, which is slow. This transaction is rolled
     // back, so the link is not consumed yet.
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let link = links::redeem(&mut tx, INVITATION, hash.clone(), now).await?.ok_or_else(gone)?;
+    let link = links::redeem(&mut tx, INVITATION, hash.clone(), now).await?.ok_or_else(invitation_gone)?;
     if !methods::allows_passwords(&mut tx, &api.shared.settings().oidc, link.organisation_id)
         .await?
     {
-        return Err(Problem::forbidden(super::PASSWORDS_OFF));
+        return Err(Problem::forbidden(super::PASSWORDS_DISABLED_MESSAGE));
     }
     drop(tx);
 
-    let password_hash = api.passwords.hash(joining.password).await?;
+    let password_hash = api.passwords.hash(request.password).await?;
     let user = User {
         organisation: link.organisation_id,
         id: hyperverge_control_base::clock::new_id(),
@@ -66,16 +67,16 @@ pub(super) async fn join(
     };
 
     let mut tx = api.shared.store.begin().await?;
-    links::redeem(&mut tx, INVITATION, hash, now).await?.ok_or_else(gone)?;
+    links::redeem(&mut tx, INVITATION, hash, now).await?.ok_or_else(invitation_gone)?;
     users::insert(&mut tx, &user, &password_hash).await.map_err(|error| match error {
-        StoreError::Conflict => Problem::taken("email", "already has an account; sign in"),
+        StoreError::Conflict => Problem::field_conflict("email", "already has an account; sign in"),
         other => other.into(),
     })?;
     let changes = Diff::added(&Field::Role(user.role));
     audit::record_user_action(&mut tx, &Author::from_user(&user, network), "joined", &user, changes).await?;
 
-    let family = hyperverge_control_base::clock::new_id();
-    let pair = issue(&mut tx, &api, &user, family, client_of(&headers)).await?;
+    let session_id = hyperverge_control_base::clock::new_id();
+    let pair = issue_tokens(&mut tx, &api, &user, session_id, user_agent(&headers)).await?;
     tx.commit().await?;
-    Ok(super::answer(pair, &api, joining.cookie))
+    Ok(super::token_response(pair, &api, request.cookie))
 }

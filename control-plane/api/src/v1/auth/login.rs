@@ -1,6 +1,6 @@
 //! `POST /auth/login`, which signs in with an email address and password.
 
-use super::{client_of, issue, recognise};
+use super::{user_agent, issue_tokens, authenticate_user};
 use crate::client::ClientNetwork;
 use crate::input::JsonBody;
 use crate::{Api, Problem};
@@ -22,15 +22,15 @@ pub(super) async fn login(
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let credentials: types::Credentials = body.read()?;
-    let in_cookie = credentials.cookie;
-    let user = recognise(&api, &api.throttle, network, credentials).await?;
+    let credentials: types::Credentials = body.parse()?;
+    let use_cookie = credentials.cookie;
+    let user = authenticate_user(&api, &api.sign_in_throttle, network, credentials).await?;
 
     let mut tx = api.shared.store.begin().await?;
     audit::record_sign_in(&mut tx, &user, network, "password").await?;
     let pair =
-        issue(&mut tx, &api, &user, hyperverge_control_base::clock::new_id(), client_of(&headers))
+        issue_tokens(&mut tx, &api, &user, hyperverge_control_base::clock::new_id(), user_agent(&headers))
             .await?;
     tx.commit().await?;
-    Ok(super::answer(pair, &api, in_cookie))
+    Ok(super::token_response(pair, &api, use_cookie))
 }

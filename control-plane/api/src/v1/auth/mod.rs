@@ -14,9 +14,9 @@ mod register;
 mod reset;
 mod setup;
 
-pub(super) use factor::{Code, count_code, require as require_code};
-pub(super) use oidc::begin_journey;
-pub(super) use recognise::{password_barrier, recognise};
+pub(super) use factor::{CodeOutcome, record_code_attempt, verify_code as require_code};
+pub(super) use oidc::start_sign_in;
+pub(super) use recognise::{password_block_reason, authenticate_user};
 
 use crate::limits;
 use crate::{Api, Problem};
@@ -35,7 +35,7 @@ use hyperverge_control_store::users::User;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-const PASSWORDS_OFF: &str = "passwords are turned off; sign in through the sign-in provider";
+const PASSWORDS_DISABLED_MESSAGE: &str = "passwords are turned off; sign in through the sign-in provider";
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -50,7 +50,7 @@ pub(super) fn account_router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
         .routes(routes!(invitation::read))
         .routes(routes!(join::join))
-        .routes(routes!(forgot::forgot))
+        .routes(routes!(forgot::forgot_password))
         .routes(routes!(reset::reset))
         .routes(routes!(oidc::methods))
         .routes(routes!(oidc::begin))
@@ -59,11 +59,11 @@ pub(super) fn account_router() -> OpenApiRouter<Api> {
 
 /// Builds the response for a token pair, moving the refresh token into a cookie if `use_cookie` is
 /// set.
-fn answer(mut pair: types::TokenPair, api: &Api, in_cookie: bool) -> Response {
-    match in_cookie {
+fn token_response(mut pair: types::TokenPair, api: &Api, use_cookie: bool) -> Response {
+    match use_cookie {
         true => {
             let token = std::mem::take(&mut pair.refresh_token);
-            (cookie::keep(&token, api.is_https()), Json(pair)).into_response()
+            (cookie::set_session(&token, api.is_https()), Json(pair)).into_response()
         }
         false => Json(pair).into_response(),
     }
@@ -72,48 +72,48 @@ fn answer(mut pair: types::TokenPair, api: &Api, in_cookie: bool) -> Response {
 /// Stores a new refresh token for the session, and signs an access token.
 ///
 /// `client` is the user agent, which is only given for a new session.
-async fn issue(
+async fn issue_tokens(
     tx: &mut Tx,
     api: &Api,
     user: &User,
-    family: SessionId,
+    session_id: SessionId,
     client: Option<String>,
 ) -> Result<types::TokenPair, Problem> {
-    let (text, hash) = opaque::REFRESH.generate(&mut hyperverge_control_base::clock::rng());
+    let (refresh_token, hash) = opaque::REFRESH.generate(&mut hyperverge_control_base::clock::rng());
     let now = tx.now().await?;
-    let lifetime_ms = TimeDelta::from_std(limits::REFRESH_LIFETIME);
+    let lifetime = TimeDelta::from_std(limits::REFRESH_TOKEN_TTL);
     let session = LoginSession {
         organisation: user.organisation,
         id: hyperverge_control_base::clock::new_id(),
-        family,
+        family: session_id,
         user: user.id,
         generation: user.generation,
         created_at: now,
-        expires_at: now.saturating_add(lifetime_ms),
+        expires_at: now.saturating_add(lifetime),
         used_at: None,
         revoked_at: None,
         client,
     };
     login_sessions::insert(tx, &session, hash).await?;
 
-    let wall = hyperverge_control_base::clock::wall();
+    let wall_time = hyperverge_control_base::clock::wall();
     let access_token = api
-        .access
-        .issue(user.organisation, user.id, user.role, user.generation, family, wall)
+        .access_tokens
+        .issue(user.organisation, user.id, user.role, user.generation, session_id, wall_time)
         .map_err(Problem::internal)?;
     Ok(types::TokenPair {
         token: access_token.clone(),
         access_token,
-        refresh_token: text,
+        refresh_token,
         token_type: "Bearer".to_owned(),
         expires_in: access::LIFETIME.as_secs(),
     })
 }
 
 /// Returns the truncated `User-Agent` header.
-fn client_of(headers: &HeaderMap) -> Option<String> {
+fn user_agent(headers: &HeaderMap) -> Option<String> {
     let text = headers.get(USER_AGENT)?.to_str().ok()?;
-    Some(text.chars().take(limits::CLIENT_CHARS).collect())
+    Some(text.chars().take(limits::MAX_CLIENT_NAME_CHARS).collect())
 }
 
 impl From<PasswordError> for Problem {

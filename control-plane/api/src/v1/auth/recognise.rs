@@ -1,6 +1,6 @@
 //! Password authentication, with backoff after failed attempts.
 
-use super::factor::{self, Code};
+use super::factor::{self, CodeOutcome};
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_control_core::client_address::Network;
@@ -13,7 +13,7 @@ use hyperverge_control_store::{Tx, known_addresses};
 
 /// Verifies the credentials and returns the user, recording `network` as known for their account.
 /// Failed attempts are counted by `throttle`.
-pub(in crate::v1) async fn recognise(
+pub(in crate::v1) async fn authenticate_user(
     api: &Api,
     throttle: &Throttle,
     network: Network,
@@ -23,42 +23,42 @@ pub(in crate::v1) async fn recognise(
     // identical.
     let account = email::normalise(&credentials.email).unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
-    let is_known = known_addresses::contains(&mut tx, &account, network).await?;
-    let (user, stored) = users::find_by_email(&mut tx, &account).await?.unzip();
-    let barrier = match &user {
-        Some(user) => password_barrier(api, &mut tx, user).await?,
+    let is_known_network = known_addresses::contains(&mut tx, &account, network).await?;
+    let (user, password_hash) = users::find_by_email(&mut tx, &account).await?.unzip();
+    let block_reason = match &user {
+        Some(user) => password_block_reason(api, &mut tx, user).await?,
         None => None,
     };
     drop(tx);
 
-    let origin = AttemptOrigin { account, network, is_known };
+    let origin = AttemptOrigin { account, network, is_known: is_known_network };
     throttle
         .try_attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;
-    let matches = api.passwords.verify(credentials.password, stored, is_known).await;
-    let matches = matches.inspect_err(|_| throttle.cancel_attempt(&origin))?;
+    let verification = api.passwords.verify(credentials.password, password_hash, is_known_network).await;
+    let is_password_correct = verification.inspect_err(|_| throttle.cancel_attempt(&origin))?;
 
-    let wrong = Problem::unauthenticated("e-mail or password is wrong");
-    let failed = |problem| {
+    let invalid_credentials = Problem::unauthenticated("e-mail or password is wrong");
+    let record_failure = |problem| {
         throttle.record_failure(&origin, hyperverge_control_base::clock::monotonic());
         Err(problem)
     };
-    let Some(user) = user else { return failed(wrong) };
-    let (reason, problem) = match barrier {
-        _ if !matches => ("wrong password", wrong),
-        Some(why) => (why, Problem::forbidden(why)),
+    let Some(user) = user else { return record_failure(invalid_credentials) };
+    let (reason, problem) = match block_reason {
+        _ if !is_password_correct => ("wrong password", invalid_credentials),
+        Some(message) => (message, Problem::forbidden(message)),
         None => {
-            let code = factor::require(api, &user, credentials.code.as_deref()).await;
+            let code = factor::verify_code(api, &user, credentials.code.as_deref()).await;
             match code.inspect_err(|_| throttle.cancel_attempt(&origin))? {
-                Code::Good => {
+                CodeOutcome::Accepted => {
                     throttle.record_success(&origin);
-                    return remember(api, user, network).await;
+                    return remember_network(api, user, network).await;
                 }
-                Code::Missing => {
+                CodeOutcome::Missing => {
                     throttle.cancel_attempt(&origin);
-                    return Err(factor::missing());
+                    return Err(factor::missing_code_error());
                 }
-                Code::Wrong => ("wrong code", factor::wrong()),
+                CodeOutcome::Invalid => ("wrong code", factor::invalid_code_error()),
             }
         }
     };
@@ -67,24 +67,24 @@ pub(in crate::v1) async fn recognise(
     let changes = Diff::added(&[Field::Method("password"), Field::Reason(reason)]);
     audit::record_rejected_sign_in(&mut tx, &Author::from_user(&user, network), changes).await?;
     tx.commit().await?;
-    failed(problem)
+    record_failure(problem)
 }
 
 /// Returns the reason, if any, that the user cannot sign in even with the correct password.
-pub(in crate::v1) async fn password_barrier(
+pub(in crate::v1) async fn password_block_reason(
     api: &Api,
     tx: &mut Tx,
     user: &User,
 ) -> Result<Option<&'static str>, Problem> {
     if !methods::allows_passwords(tx, &api.shared.settings().oidc, user.organisation).await? {
-        return Ok(Some(super::PASSWORDS_OFF));
+        return Ok(Some(super::PASSWORDS_DISABLED_MESSAGE));
     }
-    let why =
+    let suspended_message =
         "the sign-in provider has suspended this account; sign in through it, or ask an admin";
-    Ok(users::active_role(tx, user.organisation, user.id).await?.is_none().then_some(why))
+    Ok(users::active_role(tx, user.organisation, user.id).await?.is_none().then_some(suspended_message))
 }
 
-async fn remember(api: &Api, user: User, network: Network) -> Result<User, Problem> {
+async fn remember_network(api: &Api, user: User, network: Network) -> Result<User, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     known_addresses::record_sign_in(&mut tx, user.organisation, user.id, network, now).await?;

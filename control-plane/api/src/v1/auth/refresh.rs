@@ -1,6 +1,6 @@
 //! `POST /auth/refresh`: exchanges a refresh token for new tokens.
 
-use super::{cookie, issue};
+use super::{cookie, issue_tokens};
 use crate::input::JsonBody;
 use crate::{Api, Problem};
 use axum::extract::State;
@@ -15,7 +15,7 @@ use hyperverge_logging::warn;
 
 /// How long a refresh token in a cookie can be reused. Browser tabs share the cookie, and may
 /// refresh at almost the same time.
-const SAME_MOMENT_MS: TimeDelta = TimeDelta::from_secs(30);
+const REUSE_GRACE_PERIOD: TimeDelta = TimeDelta::from_secs(30);
 
 /// Exchanges a refresh token for new tokens. Each refresh token can be used only once. Reusing one
 /// ends the session, because the token may have been stolen.
@@ -27,21 +27,21 @@ pub(super) async fn refresh(
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let request: types::RefreshRequest = body.read()?;
-    let in_cookie = request.refresh_token.is_none();
-    let token = request.refresh_token.or_else(|| cookie::read(&headers));
-    let ended =
+    let request: types::RefreshRequest = body.parse()?;
+    let use_cookie = request.refresh_token.is_none();
+    let token = request.refresh_token.or_else(|| cookie::read_session(&headers));
+    let invalid_token =
         || Problem::unauthenticated("the refresh token is not valid any more; sign in again");
-    let hash = token.and_then(|token| opaque::REFRESH.hash_token(&token)).ok_or_else(ended)?;
+    let hash = token.and_then(|token| opaque::REFRESH.hash_token(&token)).ok_or_else(invalid_token)?;
 
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let session = match login_sessions::redeem(&mut tx, hash, now).await? {
         Redemption::Accepted(session) => session,
         Redemption::Reused(session)
-            if in_cookie
+            if use_cookie
                 && session.revoked_at.is_none()
-                && session.used_at.is_some_and(|at| now - at < SAME_MOMENT_MS) =>
+                && session.used_at.is_some_and(|used_at| now - used_at < REUSE_GRACE_PERIOD) =>
         {
             session
         }
@@ -50,14 +50,14 @@ pub(super) async fn refresh(
             tx.commit().await?;
             warn!(user = %session.user, family = %session.family,
                 "a refresh token was used twice, so its session was ended");
-            return Err(ended());
+            return Err(invalid_token());
         }
-        Redemption::Rejected => return Err(ended()),
+        Redemption::Rejected => return Err(invalid_token()),
     };
 
     let user = users::get(&mut tx, session.organisation, session.user).await?;
     let Some(user) = user.filter(|user| user.generation == session.generation) else {
-        return Err(ended());
+        return Err(invalid_token());
     };
 
     // If passwords are disabled, only accounts linked to the SSO provider can refresh their
@@ -66,10 +66,10 @@ pub(super) async fn refresh(
     if !methods::allows_passwords(&mut tx, settings, user.organisation).await?
         && !methods::is_linked(&mut tx, settings, &user).await?
     {
-        return Err(ended());
+        return Err(invalid_token());
     }
 
-    let pair = issue(&mut tx, &api, &user, session.family, None).await?;
+    let pair = issue_tokens(&mut tx, &api, &user, session.family, None).await?;
     tx.commit().await?;
-    Ok(super::answer(pair, &api, in_cookie))
+    Ok(super::token_response(pair, &api, use_cookie))
 }

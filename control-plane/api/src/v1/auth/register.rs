@@ -19,7 +19,8 @@ use uuid::Uuid;
 
 /// The newly registered account.
 #[derive(Serialize, utoipa::ToSchema)]
-pub(super) struct Registered {
+#[schema(as = Registered)]
+pub(super) struct RegisteredAccount {
     id: Uuid,
     email: String,
     role: Role,
@@ -30,30 +31,30 @@ pub(super) struct Registered {
 /// Registers the owner of a new installation. Registration is closed afterwards.
 #[utoipa::path(post, path = "/auth/register", tag = "auth", security(()),
     request_body = types::Credentials,
-    responses((status = 201, body = Registered), (status = 403, description = "Registration is closed, or the setup code is wrong")))]
+    responses((status = 201, body = RegisteredAccount), (status = 403, description = "Registration is closed, or the setup code is wrong")))]
 pub(super) async fn register(
     State(api): State<Api>,
     ClientNetwork(network): ClientNetwork,
     headers: HeaderMap,
     body: JsonBody,
-) -> Result<(StatusCode, Json<Registered>), Problem> {
-    let credentials: types::Credentials = body.read()?;
-    let email = judge(&credentials)?;
-    require_open(&api).await?;
+) -> Result<(StatusCode, Json<RegisteredAccount>), Problem> {
+    let credentials: types::Credentials = body.parse()?;
+    let email = validate_credentials(&credentials)?;
+    require_registration_open(&api).await?;
     setup::require_code(&api, credentials.setup_code.as_deref())?;
 
     let origin = AttemptOrigin { account: email, network, is_known: false };
-    api.throttle
+    api.sign_in_throttle
         .try_attempt(&origin, hyperverge_control_base::clock::monotonic())
         .map_err(Problem::too_many_requests)?;
 
     let password_hash = api.passwords.hash(credentials.password).await?;
-    let owner = become_owner(&api, &origin.account, &password_hash).await?;
-    api.throttle.record_success(&origin);
-    setup::keep_address(&api, &headers);
+    let owner = create_owner(&api, &origin.account, &password_hash).await?;
+    api.sign_in_throttle.record_success(&origin);
+    setup::adopt_origin_as_public_url(&api, &headers);
     info!(user = %owner.id, "the first owner registered");
 
-    let registered = Registered {
+    let registered = RegisteredAccount {
         id: owner.id.as_uuid(),
         email: origin.account,
         role: owner.role,
@@ -63,7 +64,7 @@ pub(super) async fn register(
     Ok((StatusCode::CREATED, Json(registered)))
 }
 
-fn judge(credentials: &types::Credentials) -> Result<String, Problem> {
+fn validate_credentials(credentials: &types::Credentials) -> Result<String, Problem> {
     let email = email::normalise(&credentials.email);
     let password = password::validate(&credentials.password);
     match (email, password) {
@@ -74,18 +75,18 @@ fn judge(credentials: &types::Credentials) -> Result<String, Problem> {
     }
 }
 
-async fn require_open(api: &Api) -> Result<(), Problem> {
+async fn require_registration_open(api: &Api) -> Result<(), Problem> {
     let mut tx = api.shared.store.read().await?;
-    if organisations::is_installed(&mut tx).await? { Err(closed()) } else { Ok(()) }
+    if organisations::is_installed(&mut tx).await? { Err(registration_closed()) } else { Ok(()) }
 }
 
-fn closed() -> Problem {
+fn registration_closed() -> Problem {
     Problem::forbidden("registration is closed, because there is an owner; sign in instead")
 }
 
 /// Creates the organisation and its owner. If several users register concurrently, the first to
 /// commit wins.
-async fn become_owner(api: &Api, email: &str, password_hash: &str) -> Result<User, Problem> {
+async fn create_owner(api: &Api, email: &str, password_hash: &str) -> Result<User, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let owner = User {
@@ -99,11 +100,11 @@ async fn become_owner(api: &Api, email: &str, password_hash: &str) -> Result<Use
 
     let organisation = owner.organisation;
     if !organisations::claim_installation(&mut tx, organisation, owner.id, now).await? {
-        return Err(closed());
+        return Err(registration_closed());
     }
     organisations::insert(&mut tx, organisation, organisations::DEFAULT_NAME, now).await?;
     users::insert(&mut tx, &owner, password_hash).await.map_err(|error| match error {
-        StoreError::Conflict => Problem::taken("email", "is taken"),
+        StoreError::Conflict => Problem::field_conflict("email", "is taken"),
         other => other.into(),
     })?;
     tx.commit().await?;

@@ -15,7 +15,8 @@ use serde::Deserialize;
 /// A request to reset a password using the token from a reset link.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Reset {
+#[schema(as = Reset)]
+pub(super) struct ResetPasswordRequest {
     token: String,
     #[schema(format = Password, min_length = 8, max_length = 1024)]
     password: String,
@@ -24,31 +25,31 @@ pub(super) struct Reset {
 /// Sets a new password and ends all of the account's sessions. Two-factor authentication remains
 /// enabled.
 #[utoipa::path(post, path = "/auth/reset", tag = "auth", operation_id = "reset_password", security(()),
-    request_body = Reset,
+    request_body = ResetPasswordRequest,
     responses((status = 204), (status = 410, description = "The link was used or has expired")))]
 pub(super) async fn reset(
     State(api): State<Api>,
     ClientNetwork(network): ClientNetwork,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
-    let Reset { token, password } = body.read()?;
+    let ResetPasswordRequest { token, password } = body.parse()?;
     password::validate(&password).map_err(|problem| Problem::invalid(vec![problem]))?;
-    let gone = || Problem::gone("this link was used or has expired; ask for another");
-    let hash = opaque::LINK.hash_token(&token).ok_or_else(gone)?;
+    let link_gone = || Problem::gone("this link was used or has expired; ask for another");
+    let hash = opaque::LINK.hash_token(&token).ok_or_else(link_gone)?;
 
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    links::redeem(&mut tx, PASSWORD_RESET, hash.clone(), now).await?.ok_or_else(gone)?;
+    links::redeem(&mut tx, PASSWORD_RESET, hash.clone(), now).await?.ok_or_else(link_gone)?;
     drop(tx);
 
     let password_hash = api.passwords.hash(password).await?;
     let mut tx = api.shared.store.begin().await?;
-    let link = links::redeem(&mut tx, PASSWORD_RESET, hash, now).await?.ok_or_else(gone)?;
+    let link = links::redeem(&mut tx, PASSWORD_RESET, hash, now).await?.ok_or_else(link_gone)?;
     // Look up the user by ID, because the email address may since have moved to another account.
     let user =
-        users::get(&mut tx, link.organisation_id, link.created_by).await?.ok_or_else(gone)?;
+        users::get(&mut tx, link.organisation_id, link.created_by).await?.ok_or_else(link_gone)?;
     if !methods::may_reset_password(&mut tx, &api.shared.settings().oidc, &user).await? {
-        return Err(gone());
+        return Err(link_gone());
     }
 
     access::change_password(&mut tx, &user, &password_hash, None).await?;

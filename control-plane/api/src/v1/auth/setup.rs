@@ -9,9 +9,9 @@ use hyperverge_logging::warn;
 
 /// Requires the setup code on a single-host installation, which may be publicly reachable before it
 /// has an owner.
-pub(super) fn require_code(api: &Api, typed: Option<&str>) -> Result<(), Problem> {
+pub(super) fn require_code(api: &Api, code: Option<&str>) -> Result<(), Problem> {
     match SingleHostSetup::detect(&api.shared.settings()) {
-        Some(host) if !typed.is_some_and(|typed| host.verify_setup_code(typed)) => Err(Problem::forbidden(
+        Some(host) if !code.is_some_and(|code| host.verify_setup_code(code)) => Err(Problem::forbidden(
             "the setup code is missing or wrong; open the whole address that the installation \
                  printed, which is also in the file one-host/address of its data folder",
         )),
@@ -21,7 +21,7 @@ pub(super) fn require_code(api: &Api, typed: Option<&str>) -> Result<(), Problem
 
 /// Uses the origin of the owner's browser as the default `public_url`. The server cannot determine
 /// this URL itself when it is behind NAT or in a container.
-pub(super) fn keep_address(api: &Api, headers: &HeaderMap) {
+pub(super) fn adopt_origin_as_public_url(api: &Api, headers: &HeaderMap) {
     let settings = api.shared.settings();
     let host = SingleHostSetup::detect(&settings).filter(|_| settings.server.is_url_guessed);
     let url = headers.get(ORIGIN).and_then(|value| parse_origin(value.to_str().ok()?).ok());

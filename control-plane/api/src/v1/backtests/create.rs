@@ -1,10 +1,10 @@
 //! `POST /backtests`.
 
-use super::views::view;
+use super::views::to_response;
 use crate::caller::Viewer;
 use crate::input::JsonBody;
 use crate::limits;
-use crate::v1::monitors::merge;
+use crate::v1::monitors::merge_patch;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -20,7 +20,7 @@ use hyperverge_protocol::names::to_slug;
 use hyperverge_protocol::problem::FieldProblem;
 use serde_json::json;
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 
 /// Replays stored results against a proposed policy, and compares the resulting notifications with
 /// those actually sent. Nothing is changed, and no notifications are sent.
@@ -31,58 +31,58 @@ pub(super) async fn create(
     Viewer(caller): Viewer,
     body: JsonBody,
 ) -> Result<Json<types::Backtest>, Problem> {
-    let Draft { value: wanted, problems } = body.draft::<types::NewBacktest>()?;
+    let Draft { value: request, problems } = body.parse_draft::<types::NewBacktest>()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
 
-    let until = wanted.to.map_or(now, Timestamp::from);
-    let from = wanted.from.map_or(until.saturating_sub(DAY_MS), Timestamp::from);
-    let mut broken = Vec::from_iter(span_problem(from, until, now));
-    let Some((monitor_id, present)) = find(&mut tx, organisation, &wanted.monitor, now).await?
+    let until = request.to.map_or(now, Timestamp::from);
+    let from = request.from.map_or(until.saturating_sub(DAY), Timestamp::from);
+    let mut errors = Vec::from_iter(validate_time_range(from, until, now));
+    let Some((monitor_id, current)) = find_monitor(&mut tx, organisation, &request.monitor, now).await?
     else {
-        broken.push(FieldProblem::new("monitor", "must be the id or the name of a monitor"));
-        return Err(Problem::invalid(merge_problems(problems, broken)));
+        errors.push(FieldProblem::new("monitor", "must be the id or the name of a monitor"));
+        return Err(Problem::invalid(merge_problems(problems, errors)));
     };
-    if present.kind == Kind::Heartbeat {
-        return Err(Problem::field("monitor", "must not be a job, because no region checks it"));
+    if current.kind == Kind::Heartbeat {
+        return Err(Problem::invalid_field("monitor", "must not be a job, because no region checks it"));
     }
 
-    let proposed = propose(&present, wanted)?;
-    broken.extend(proposed.problems);
-    broken.extend(unknown_regions(&mut tx, organisation, &proposed.value).await?);
-    let problems = merge_problems(problems, broken);
+    let proposed = build_proposed_spec(&current, request)?;
+    errors.extend(proposed.problems);
+    errors.extend(validate_regions(&mut tx, organisation, &proposed.value).await?);
+    let problems = merge_problems(problems, errors);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
 
     let proposed = proposed.value;
     let group_wait = api.shared.settings().correlator.group_wait.as_millis();
-    let group_wait_ms = TimeDelta::from_millis(i64::try_from(group_wait).unwrap_or(i64::MAX));
-    let question = BacktestParams { proposed, current: present, from, until, group_wait: group_wait_ms };
+    let group_wait = TimeDelta::from_millis(i64::try_from(group_wait).unwrap_or(i64::MAX));
+    let params = BacktestParams { proposed, current, from, until, group_wait };
 
     let Ok(_permit) = api.shared.backtest_permits.try_acquire() else {
         return Err(Problem::unavailable("too many backtests are running; try again"));
     };
-    let answer = backtest(tx, organisation, monitor_id, question.clone()).await;
-    let report = answer.map_err(|error| match error {
+    let result = backtest(tx, organisation, monitor_id, params.clone()).await;
+    let report = result.map_err(|error| match error {
         BacktestError::TooManyResults => {
-            let most = limits::MAX_BACKTEST_RESULTS;
-            Problem::field("from", format!("must leave at most {most} results until to"))
+            let max_results = limits::MAX_BACKTEST_RESULTS;
+            Problem::invalid_field("from", format!("must leave at most {max_results} results until to"))
         }
         BacktestError::Store(error) => error.into(),
         BacktestError::Interrupted(error) => Problem::internal(error),
     })?;
-    Ok(Json(view(monitor_id, &question, report)))
+    Ok(Json(to_response(monitor_id, &params, report)))
 }
 
-fn span_problem(from: Timestamp, until: Timestamp, now: Timestamp) -> Option<FieldProblem> {
-    let longest = TimeDelta::from_std(limits::BACKTEST_RANGE);
+fn validate_time_range(from: Timestamp, until: Timestamp, now: Timestamp) -> Option<FieldProblem> {
+    let max_range = TimeDelta::from_std(limits::MAX_BACKTEST_RANGE);
     let (field, rule) = if until > now {
         ("to", "must not be in the future")
     } else if from >= until {
         ("from", "must be before to")
-    } else if until.saturating_since(from) > longest {
+    } else if until.saturating_since(from) > max_range {
         ("from", "must be at most 31 days before to")
     } else {
         return None;
@@ -91,42 +91,42 @@ fn span_problem(from: Timestamp, until: Timestamp, now: Timestamp) -> Option<Fie
 }
 
 /// Finds a monitor by ID or name. For a deleted monitor, returns its last revision.
-async fn find(
+async fn find_monitor(
     tx: &mut Tx,
     organisation: OrganisationId,
-    monitor: &str,
+    id_or_name: &str,
     now: Timestamp,
 ) -> Result<Option<(MonitorId, MonitorSpec)>, Problem> {
-    let (id, found) = match monitor.parse() {
+    let (id, stored) = match id_or_name.parse() {
         Ok(id) => (id, monitors::get(tx, organisation, id).await?),
         Err(_) => {
-            let name = to_slug(monitor.to_owned());
-            let Some(found) = monitors::find_by_name(tx, organisation, &name).await? else {
+            let name = to_slug(id_or_name.to_owned());
+            let Some(stored) = monitors::find_by_name(tx, organisation, &name).await? else {
                 return Ok(None);
             };
-            (found.id, Some(found))
+            (stored.id, Some(stored))
         }
     };
-    if let Some(found) = found {
-        return Ok(Some((id, found.spec)));
+    if let Some(stored) = stored {
+        return Ok(Some((id, stored.spec)));
     }
 
-    let last = history::load_revisions(tx, organisation, id, now).await?.pop();
-    Ok(last.map(|last| (id, last.spec)))
+    let last_revision = history::load_revisions(tx, organisation, id, now).await?.pop();
+    Ok(last_revision.map(|revision| (id, revision.spec)))
 }
 
 /// Returns the current specification with the proposed policy and regions applied.
-fn propose(
-    present: &MonitorSpec,
-    wanted: types::NewBacktest,
+fn build_proposed_spec(
+    current: &MonitorSpec,
+    request: types::NewBacktest,
 ) -> Result<Draft<MonitorSpec>, Problem> {
-    let mut target = serde_json::to_value(present).map_err(Problem::internal)?;
-    merge(&mut target, json!({ "policy": wanted.policy }));
-    if let Some(regions) = wanted.regions {
-        merge(&mut target, json!({ "regions": regions }));
+    let mut merged = serde_json::to_value(current).map_err(Problem::internal)?;
+    merge_patch(&mut merged, json!({ "policy": request.policy }));
+    if let Some(regions) = request.regions {
+        merge_patch(&mut merged, json!({ "regions": regions }));
     }
 
-    let mut proposed: Draft<MonitorSpec> = JsonBody(target.to_string().into()).draft()?;
+    let mut proposed: Draft<MonitorSpec> = JsonBody(merged.to_string().into()).parse_draft()?;
     proposed.problems = hyperverge_control_core::secrets::named::validate_monitor(
         &proposed.value,
         Some(&proposed.value),
@@ -142,13 +142,13 @@ fn propose(
 
 /// Returns an error for each unknown region. Retired regions are allowed, because their results are
 /// still stored.
-async fn unknown_regions(
+async fn validate_regions(
     tx: &mut Tx,
     organisation: OrganisationId,
     proposed: &MonitorSpec,
 ) -> Result<Vec<FieldProblem>, Problem> {
-    let places = history::load_regions(tx, organisation).await?;
-    let is_known = |name: &str| name == "*" || places.iter().any(|place| place.name == name);
+    let all_regions = history::load_regions(tx, organisation).await?;
+    let is_known = |name: &str| name == "*" || all_regions.iter().any(|region| region.name == name);
     let unknown = proposed.regions.iter().enumerate().filter(|(_, name)| !is_known(name));
     Ok(unknown
         .map(|(index, _)| {

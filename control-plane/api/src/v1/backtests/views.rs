@@ -9,55 +9,55 @@ use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-pub(super) fn view(id: MonitorId, question: &BacktestParams, report: Report) -> types::Backtest {
-    let Report { summary, proposed, current: present, actual: sent, input_stats: read, caveats: unknown, .. } = report;
+pub(super) fn to_response(id: MonitorId, params: &BacktestParams, report: Report) -> types::Backtest {
+    let Report { summary, proposed, current, actual, input_stats, caveats, .. } = report;
     types::Backtest {
-        monitor: types::BacktestMonitor { id: id.as_uuid(), name: question.current.name.clone() },
-        from: ApiTimestamp::from(question.from),
-        to: ApiTimestamp::from(question.until),
+        monitor: types::BacktestMonitor { id: id.as_uuid(), name: params.current.name.clone() },
+        from: ApiTimestamp::from(params.from),
+        to: ApiTimestamp::from(params.until),
         summary,
-        proposed: line(&question.proposed, proposed),
-        present: line(&question.current, present),
+        proposed: convert_policy_outages(&params.proposed, proposed),
+        present: convert_policy_outages(&params.current, current),
         sent: types::RealOutages {
-            paged: paged(&sent),
-            outages: sent.into_iter().map(outage).collect(),
+            paged: count_notified(&actual),
+            outages: actual.into_iter().map(convert_outage).collect(),
         },
-        against_sent: comparison(report.compared_to_actual),
-        against_present: comparison(report.compared_to_current),
+        against_sent: convert_comparison(report.compared_to_actual),
+        against_present: convert_comparison(report.compared_to_current),
         read: types::BacktestInput {
-            results: read.results,
-            bursts: read.confirmations,
-            missed_ranges: read.missed_ranges,
-            undated: read.undated,
+            results: input_stats.results,
+            bursts: input_stats.confirmations,
+            missed_ranges: input_stats.missed_ranges,
+            undated: input_stats.undated,
         },
-        unknown,
+        unknown: caveats,
     }
 }
 
-fn line(spec: &MonitorSpec, outages: Vec<Outage>) -> types::PolicyOutages {
+fn convert_policy_outages(spec: &MonitorSpec, outages: Vec<Outage>) -> types::PolicyOutages {
     types::PolicyOutages {
         policy: spec.policy.clone().into(),
         regions: spec.regions.clone(),
-        paged: paged(&outages),
-        outages: outages.into_iter().map(outage).collect(),
+        paged: count_notified(&outages),
+        outages: outages.into_iter().map(convert_outage).collect(),
     }
 }
 
-fn paged(outages: &[Outage]) -> usize {
+fn count_notified(outages: &[Outage]) -> usize {
     outages.iter().filter(|outage| outage.first_notified_at().is_some()).count()
 }
 
-fn comparison(items: Vec<OutageComparison>) -> types::BacktestComparison {
+fn convert_comparison(items: Vec<OutageComparison>) -> types::BacktestComparison {
     types::BacktestComparison {
         same: count_differences(&items, Difference::Same),
         saved: count_differences(&items, Difference::Saved),
         new: count_differences(&items, Difference::New),
         missed: count_differences(&items, Difference::Missed),
-        items: items.into_iter().map(difference).collect(),
+        items: items.into_iter().map(convert_difference).collect(),
     }
 }
 
-fn outage(outage: Outage) -> types::Outage {
+fn convert_outage(outage: Outage) -> types::Outage {
     types::Outage {
         opened_at: ApiTimestamp::from(outage.opened_at),
         resolved_at: outage.resolved_at.map(ApiTimestamp::from),
@@ -67,12 +67,12 @@ fn outage(outage: Outage) -> types::Outage {
         cause: outage.cause,
         regions: outage.regions,
         summary: outage.summary,
-        pages: outage.notifications.into_iter().map(notification).collect(),
+        pages: outage.notifications.into_iter().map(convert_notification).collect(),
         acknowledged: outage.acknowledged,
     }
 }
 
-fn notification(page: NotificationRecord) -> types::OutageNotification {
+fn convert_notification(page: NotificationRecord) -> types::OutageNotification {
     types::OutageNotification {
         at: ApiTimestamp::from(page.at),
         kind: page.kind.as_str().to_owned(),
@@ -82,14 +82,14 @@ fn notification(page: NotificationRecord) -> types::OutageNotification {
     }
 }
 
-fn difference(line: OutageComparison) -> types::BacktestDifference {
+fn convert_difference(item: OutageComparison) -> types::BacktestDifference {
     types::BacktestDifference {
-        difference: line.difference.into(),
-        proposed: line.proposed,
-        other: line.baseline,
-        first_failed_at: ApiTimestamp::from(line.first_failed_at),
-        proposed_delay_ms: line.proposed_delay.map(TimeDelta::as_millis),
-        other_delay_ms: line.baseline_delay.map(TimeDelta::as_millis),
-        why: line.reason,
+        difference: item.difference.into(),
+        proposed: item.proposed,
+        other: item.baseline,
+        first_failed_at: ApiTimestamp::from(item.first_failed_at),
+        proposed_delay_ms: item.proposed_delay.map(TimeDelta::as_millis),
+        other_delay_ms: item.baseline_delay.map(TimeDelta::as_millis),
+        why: item.reason,
     }
 }

@@ -2,8 +2,8 @@
 
 use crate::caller::Viewer;
 use crate::input::Params;
-use crate::limits::BOARD_CHECKS;
-use crate::v1::history::monitor_ids;
+use crate::limits::DASHBOARD_RECENT_CHECKS;
+use crate::v1::history::parse_monitor_ids;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
@@ -58,13 +58,13 @@ pub(super) async fn checks(
     Viewer(caller): Viewer,
     Params(query): Params<ChecksQuery>,
 ) -> Result<Json<BoardChecks>, Problem> {
-    let ids = monitor_ids(&query.monitor)?;
+    let ids = parse_monitor_ids(&query.monitor)?;
     let mut tx = api.shared.store.read().await?;
 
-    let mut found: BTreeMap<MonitorId, Vec<BoardCheck>> = BTreeMap::new();
+    let mut checks_by_monitor: BTreeMap<MonitorId, Vec<BoardCheck>> = BTreeMap::new();
     for series in series::list_for_monitors(&mut tx, caller.organisation, ids).await? {
-        let latest = results::load_latest(&mut tx, &series, BOARD_CHECKS).await?;
-        let checks = found.entry(series.monitor_id).or_default();
+        let latest = results::load_latest(&mut tx, &series, DASHBOARD_RECENT_CHECKS).await?;
+        let checks = checks_by_monitor.entry(series.monitor_id).or_default();
         checks.extend(latest.iter().map(|check| BoardCheck {
             region: series.region.clone(),
             due_at: ApiTimestamp::from(check.row.due.to_millis()),
@@ -72,10 +72,10 @@ pub(super) async fn checks(
             duration: duration(&check.row).as_micros() as f64 / 1e3,
         }));
         checks.sort_by_key(|check| Reverse(check.due_at.0));
-        checks.truncate(BOARD_CHECKS);
+        checks.truncate(DASHBOARD_RECENT_CHECKS);
     }
 
-    let items = found
+    let items = checks_by_monitor
         .into_iter()
         .map(|(monitor, checks)| MonitorChecks { monitor: monitor.as_uuid(), checks });
     Ok(Json(BoardChecks { items: items.collect() }))

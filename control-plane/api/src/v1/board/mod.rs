@@ -9,7 +9,7 @@ mod page;
 mod read;
 mod refresh;
 
-pub(crate) use refresh::Boards;
+pub(crate) use refresh::BoardCache;
 
 use crate::caller::Viewer;
 use crate::input::Params;
@@ -40,9 +40,9 @@ struct BoardQuery {
 }
 
 /// A cached item that can be serialised without being copied.
-struct Shown(Arc<types::BoardItem>);
+struct CachedItem(Arc<types::BoardItem>);
 
-impl Serialize for Shown {
+impl Serialize for CachedItem {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.0.serialize(serializer)
     }
@@ -56,7 +56,7 @@ async fn board(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<BoardQuery>,
-) -> Result<Json<types::Board<Shown>>, Problem> {
-    let board = api.boards.of(&api.shared.store, caller.organisation).await?;
-    board.answer(query.since.map(Timestamp::from_millis)).map(Json)
+) -> Result<Json<types::Board<CachedItem>>, Problem> {
+    let board = api.boards.get_or_refresh(&api.shared.store, caller.organisation).await?;
+    board.changes_since(query.since.map(Timestamp::from_millis)).map(Json)
 }

@@ -1,7 +1,7 @@
 //! `GET /board/page`, which lists monitors with the least healthy first. Region states are loaded
 //! only for the monitors on the page.
 
-use super::items::Surroundings;
+use super::items::DashboardContext;
 use crate::caller::Viewer;
 use crate::input::Params;
 use crate::page::{PageQuery, Paged};
@@ -12,9 +12,9 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::states::{Position, Rank, Ranking};
 
-fn counts(ranks: Vec<(Rank, i64)>) -> types::BoardCounts {
+fn sum_counts(ranks: Vec<(Rank, i64)>) -> types::BoardCounts {
     let mut counts = types::BoardCounts::default();
-    for (rank, monitors) in ranks {
+    for (rank, monitor_count) in ranks {
         let count = match rank {
             Rank::Down => &mut counts.down,
             Rank::Degraded => &mut counts.degraded,
@@ -22,7 +22,7 @@ fn counts(ranks: Vec<(Rank, i64)>) -> types::BoardCounts {
             Rank::BelowQuorum | Rank::Up => &mut counts.up,
             Rank::Paused => &mut counts.disabled,
         };
-        *count += u32::try_from(monitors).unwrap_or(u32::MAX);
+        *count += u32::try_from(monitor_count).unwrap_or(u32::MAX);
     }
     counts
 }
@@ -43,21 +43,21 @@ pub(super) async fn page(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Response, Problem> {
-    let (after, rows) = (query.after_key(parse_position)?, query.rows()?);
+    let (after, limit) = (query.parse_cursor(parse_position)?, query.fetch_limit()?);
     let mut tx = api.shared.store.read().await?;
-    let around = Surroundings::read(&mut tx, caller.organisation).await?;
+    let ctx = DashboardContext::load(&mut tx, caller.organisation).await?;
     let ranking = Ranking::load(&mut tx, caller.organisation).await?;
-    let counts = counts(ranking.counts(&mut tx).await?);
+    let counts = sum_counts(ranking.counts(&mut tx).await?);
 
-    let positions = ranking.page(&mut tx, after, rows).await?;
+    let positions = ranking.page(&mut tx, after, limit).await?;
     let page = Paged::new(positions, &query, |(state, time, id)| format!("{state} {time} {id}"))?;
     let ids: Vec<MonitorId> = page.0.items.iter().map(|(.., id)| *id).collect();
-    let mut items = around.items(&mut tx, &ids).await?;
+    let mut items = ctx.load_items(&mut tx, &ids).await?;
     items.sort_by_cached_key(|item| ids.iter().position(|id| *id == MonitorId::from_uuid(item.id)));
-    items.iter_mut().for_each(|item| item.held_until = around.held_until(item));
+    items.iter_mut().for_each(|item| item.held_until = ctx.suppressed_until(item));
 
-    let (regions, behind_seconds) = (around.regions, around.behind_seconds);
-    Ok(page.respond(|types::Page { next_cursor, .. }| types::BoardPage {
+    let (regions, behind_seconds) = (ctx.regions, ctx.lag_seconds);
+    Ok(page.into_response_with(|types::Page { next_cursor, .. }| types::BoardPage {
         regions,
         counts,
         behind_seconds,

@@ -3,8 +3,8 @@
 //! Each update includes every monitor whose verdict or specification has changed. Unchanged
 //! monitors are reloaded in round-robin order to pick up their regions' latest checks.
 
-use super::items::Surroundings;
-use crate::limits::{BOARD_CYCLE, BOARD_FULL_SPEED, BOARD_MONITORS, BOARD_READERS};
+use super::items::DashboardContext;
+use crate::limits::{DASHBOARD_FULL_REFRESH_PERIOD, DASHBOARD_SCALING_THRESHOLD, DASHBOARD_PAGE_SIZE, MAX_DASHBOARD_READERS};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -15,76 +15,76 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The changes to apply to a dashboard after a refresh.
-pub(super) struct Reading {
-    pub(super) around: Surroundings,
+pub(super) struct BoardUpdate {
+    pub(super) context: DashboardContext,
     pub(super) items: Vec<types::BoardItem>,
-    pub(super) gone: Vec<MonitorId>,
+    pub(super) removed_ids: Vec<MonitorId>,
 }
 
 /// Loads incremental dashboard updates by tracking the state seen in the previous refresh.
 #[derive(Debug, Default)]
-pub(super) struct Reader {
-    at: Timestamp,
+pub(super) struct BoardReader {
+    last_read_at: Timestamp,
     regions: Vec<String>,
     stamps: BTreeMap<MonitorId, MonitorFingerprint>,
     /// Index of the next unchanged monitor to reload.
-    next: usize,
+    next_index: usize,
 }
 
-impl Reader {
+impl BoardReader {
     pub(super) async fn read(
         &mut self,
         store: &Store,
         organisation: OrganisationId,
-    ) -> Result<Reading, StoreError> {
+    ) -> Result<BoardUpdate, StoreError> {
         let mut tx = store.read().await?;
-        let around = Surroundings::read(&mut tx, organisation).await?;
-        let (now, regions) = (around.now, around.regions.clone());
+        let context = DashboardContext::load(&mut tx, organisation).await?;
+        let (now, regions) = (context.now, context.regions.clone());
         let stamps = states::load_fingerprints(&mut tx, organisation).await?;
 
-        let (count, age) = (stamps.len().max(1), now.abs_diff(self.at).to_std());
-        let leaves_time = count > BOARD_FULL_SPEED && states::is_catching_up(&mut tx, now).await?;
-        let turn = match (regions == self.regions, leaves_time) {
+        let (count, age) = (stamps.len().max(1), now.abs_diff(self.last_read_at).to_std());
+        let yield_to_ingest = count > DASHBOARD_SCALING_THRESHOLD && states::is_catching_up(&mut tx, now).await?;
+        let batch_size = match (regions == self.regions, yield_to_ingest) {
             (false, _) => count,
             (true, true) => 0,
-            (true, false) => unchanged_to_read(count, age),
+            (true, false) => refresh_batch_size(count, age),
         };
 
-        let is_next = |place: usize| (place + count - self.next % count) % count < turn;
+        let is_in_batch = |index: usize| (index + count - self.next_index % count) % count < batch_size;
         let due = stamps.iter().enumerate();
         let due = due
-            .filter(|(place, (id, stamp))| is_next(*place) || self.stamps.get(id) != Some(stamp));
+            .filter(|(index, (id, stamp))| is_in_batch(*index) || self.stamps.get(id) != Some(stamp));
         let due: Vec<MonitorId> = due.map(|(_, (id, _))| *id).collect();
         drop(tx);
 
         // If a monitor changes during this load, its stamp changes too, so the next refresh reloads
         // it.
-        let page = |ids| items(store, &around, ids);
-        let pages: Vec<_> = due.chunks(BOARD_MONITORS).map(page).collect();
-        let items = stream::iter(pages).buffer_unordered(BOARD_READERS).try_concat().await?;
+        let load_page = |ids| load_items(store, &context, ids);
+        let pages: Vec<_> = due.chunks(DASHBOARD_PAGE_SIZE).map(load_page).collect();
+        let items = stream::iter(pages).buffer_unordered(MAX_DASHBOARD_READERS).try_concat().await?;
 
-        let gone = self.stamps.keys().filter(|id| !stamps.contains_key(id)).copied().collect();
-        *self = Self { at: now, regions, stamps, next: (self.next + turn) % count };
-        Ok(Reading { around, items, gone })
+        let removed_ids = self.stamps.keys().filter(|id| !stamps.contains_key(id)).copied().collect();
+        *self = Self { last_read_at: now, regions, stamps, next_index: (self.next_index + batch_size) % count };
+        Ok(BoardUpdate { context, items, removed_ids })
     }
 }
 
 /// Scales `duration` with the number of monitors, to bound the database load of a large dashboard.
-pub(super) fn for_size(time: Duration, count: usize) -> Duration {
-    time.mul_f64(count.max(BOARD_FULL_SPEED) as f64 / BOARD_FULL_SPEED as f64)
+pub(super) fn scale_by_monitor_count(duration: Duration, count: usize) -> Duration {
+    duration.mul_f64(count.max(DASHBOARD_SCALING_THRESHOLD) as f64 / DASHBOARD_SCALING_THRESHOLD as f64)
 }
 
 /// Returns the number of unchanged monitors to reload, given the total `count` and the `age` of the
 /// last refresh.
-fn unchanged_to_read(count: usize, age: Duration) -> usize {
-    let share = age.div_duration_f64(for_size(BOARD_CYCLE, count));
-    ((count as f64 * share) as usize).max(BOARD_MONITORS).min(count)
+fn refresh_batch_size(count: usize, age: Duration) -> usize {
+    let fraction = age.div_duration_f64(scale_by_monitor_count(DASHBOARD_FULL_REFRESH_PERIOD, count));
+    ((count as f64 * fraction) as usize).max(DASHBOARD_PAGE_SIZE).min(count)
 }
 
-async fn items(
+async fn load_items(
     store: &Store,
-    around: &Surroundings,
+    context: &DashboardContext,
     ids: &[MonitorId],
 ) -> Result<Vec<types::BoardItem>, StoreError> {
-    around.items(&mut store.read().await?, ids).await
+    context.load_items(&mut store.read().await?, ids).await
 }

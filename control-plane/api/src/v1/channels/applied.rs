@@ -1,10 +1,10 @@
 //! Applies channels defined in configuration files.
 
 use super::create::insert;
-use super::delete::end;
-use super::patch::revise;
+use super::delete::delete_locked;
+use super::patch::update_locked;
 use crate::input::JsonBody;
-use crate::v1::apply::{Applied, Put};
+use crate::v1::apply::{ManagedResource, UpsertOutcome};
 use crate::{Api, Problem, returned};
 use hyperverge_control_core::audit::Diff;
 use hyperverge_control_core::ids::ChannelId;
@@ -16,33 +16,33 @@ use serde_json::{Value, json};
 
 pub(in crate::v1) struct Channels;
 
-impl Applied for Channels {
+impl ManagedResource for Channels {
     type Id = ChannelId;
 
-    async fn put(
+    async fn upsert(
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<ChannelId>,
-    ) -> Result<Put, Problem> {
+        existing_id: Option<ChannelId>,
+    ) -> Result<UpsertOutcome, Problem> {
         let organisation = caller.organisation;
-        let mut wanted: Value = body.read()?;
-        let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
+        let mut desired: Value = body.parse()?;
+        let name = to_slug(desired["name"].as_str().unwrap_or_default().to_owned());
 
-        let Some(id) = present else {
-            let made = insert(tx, api, organisation, body.copied(&returned::CHANNEL)?).await?;
-            let changes = Diff::added(&made.channel);
-            let (id, kind) = (made.channel.id, "channel");
-            let act = AuditEvent {
+        let Some(id) = existing_id else {
+            let created = insert(tx, api, organisation, body.parse_create(&returned::CHANNEL)?).await?;
+            let changes = Diff::added(&created.channel);
+            let (id, kind) = (created.channel.id, "channel");
+            let entry = AuditEvent {
                 action: "created",
                 kind,
                 id: id.to_string(),
                 name: &name,
                 changes: changes.clone(),
             };
-            audit::record(tx, &caller, act).await?;
-            return Ok(Put { id: Some(id), name, is_new: true, changes: changes.into() });
+            audit::record(tx, &caller, entry).await?;
+            return Ok(UpsertOutcome { id: Some(id), name, is_new: true, changes: changes.into() });
         };
 
         // Reset omitted fields to their defaults. `enabled` is deliberately excluded, so that a
@@ -53,22 +53,22 @@ impl Applied for Channels {
             ("remind_every", Value::Null),
             ("time_zone", Value::Null),
         ] {
-            if wanted.get(field).is_none_or(Value::is_null) {
-                wanted[field] = default;
+            if desired.get(field).is_none_or(Value::is_null) {
+                desired[field] = default;
             }
         }
 
-        let present = super::references::lock(tx, organisation, id, Some(&name)).await?;
-        let (_, change) = JsonBody(wanted.to_string().into()).returned(&returned::CHANNEL, id)?;
-        let (_, changes) = revise(tx, api, &caller, present, change).await?;
-        Ok(Put { id: Some(id.as_uuid()), name, is_new: false, changes })
+        let existing = super::references::lock_for_update(tx, organisation, id, Some(&name)).await?;
+        let (_, change) = JsonBody(desired.to_string().into()).parse_update(&returned::CHANNEL, id)?;
+        let (_, changes) = update_locked(tx, api, &caller, existing, change).await?;
+        Ok(UpsertOutcome { id: Some(id.as_uuid()), name, is_new: false, changes })
     }
 
-    async fn end(tx: &mut Tx, caller: Caller, id: ChannelId) -> Result<Option<String>, Problem> {
+    async fn delete(tx: &mut Tx, caller: Caller, id: ChannelId) -> Result<Option<String>, Problem> {
         let Some(channel) = channels::lock(tx, caller.organisation, id).await? else {
             return Ok(None);
         };
-        end(tx, &caller, &channel).await?;
+        delete_locked(tx, &caller, &channel).await?;
         Ok(Some(channel.name))
     }
 }

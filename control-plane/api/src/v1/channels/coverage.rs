@@ -18,9 +18,9 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum number of monitors listed in the response.
-const LISTED: usize = 20;
+const MAX_LISTED_MONITORS: usize = 20;
 /// Maximum number of monitor names, and of channel names, in the warning message.
-const NAMED: usize = 3;
+const MAX_NAMES_IN_WARNING: usize = 3;
 
 /// Lists monitors that have no working notification channel. A channel is not working if it is
 /// disabled, or if every delivery attempt has failed for two minutes.
@@ -32,33 +32,33 @@ pub(super) async fn coverage(
 ) -> Result<Json<types::ChannelCoverage>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let all = channels::list_all(&mut tx, caller.organisation).await?;
-    let faults: BTreeMap<ChannelId, String> =
-        all.iter().filter_map(|it| Some((it.id, fault(it, now)?))).collect();
+    let all_channels = channels::list_all(&mut tx, caller.organisation).await?;
+    let channel_failures: BTreeMap<ChannelId, String> =
+        all_channels.iter().filter_map(|channel| Some((channel.id, describe_channel_failure(channel, now)?))).collect();
 
     // If all channels work and there is a default channel, every monitor is covered, so skip
     // loading the monitors.
-    if faults.is_empty() && all.iter().any(|channel| channel.is_default) {
+    if channel_failures.is_empty() && all_channels.iter().any(|channel| channel.is_default) {
         return Ok(Json(types::ChannelCoverage::default()));
     }
 
     let recipients = channels::load_recipient_resolver(&mut tx, caller.organisation, now).await?;
     let (mut uncovered, mut causes) = (Vec::new(), BTreeSet::new());
     for monitor in monitors::load_all_enabled(&mut tx, caller.organisation).await?.values() {
-        let own = recipients.resolve(&monitor.spec.notify, &outage(&monitor.spec));
-        if own.iter().all(|id| faults.contains_key(id)) {
+        let channel_ids = recipients.resolve(&monitor.spec.notify, &simulated_outage(&monitor.spec));
+        if channel_ids.iter().all(|id| channel_failures.contains_key(id)) {
             uncovered.push(monitor.spec.name.clone());
-            causes.extend(own.iter().filter_map(|id| faults.get(id)).map(String::as_str));
+            causes.extend(channel_ids.iter().filter_map(|id| channel_failures.get(id)).map(String::as_str));
         }
     }
 
     uncovered.sort_unstable();
-    let (uncovered_count, warning) = (uncovered.len(), warning(&uncovered, &causes));
-    uncovered.truncate(LISTED);
+    let (uncovered_count, warning) = (uncovered.len(), format_warning(&uncovered, &causes));
+    uncovered.truncate(MAX_LISTED_MONITORS);
     Ok(Json(types::ChannelCoverage { uncovered_count, uncovered, warning }))
 }
 
-fn fault(channel: &Channel, now: Timestamp) -> Option<String> {
+fn describe_channel_failure(channel: &Channel, now: Timestamp) -> Option<String> {
     let name = &channel.name;
     match (&channel.disabled_reason, channel.failing_since) {
         (Some(_), _) => Some(format!(" The channel {name} is disabled.")),
@@ -67,7 +67,7 @@ fn fault(channel: &Channel, now: Timestamp) -> Option<String> {
     }
 }
 
-fn outage(spec: &MonitorSpec) -> IncidentAttributes {
+fn simulated_outage(spec: &MonitorSpec) -> IncidentAttributes {
     let (verdict, scope) = (Verdict::Down, Scope::Global);
     let (name, labels) = (spec.name.clone(), spec.labels.clone());
     IncidentAttributes {
@@ -80,14 +80,14 @@ fn outage(spec: &MonitorSpec) -> IncidentAttributes {
     }
 }
 
-fn warning(monitors: &[String], causes: &BTreeSet<&str>) -> Option<String> {
-    let names = monitors[..monitors.len().min(NAMED)].join(", ");
+fn format_warning(monitors: &[String], causes: &BTreeSet<&str>) -> Option<String> {
+    let names = monitors[..monitors.len().min(MAX_NAMES_IN_WARNING)].join(", ");
     let subject = match monitors.len() {
         0 => return None,
         1 => format!("{names} has"),
-        2..=NAMED => format!("{names} have"),
-        count => format!("{names} and {} more monitors have", count - NAMED),
+        2..=MAX_NAMES_IN_WARNING => format!("{names} have"),
+        count => format!("{names} and {} more monitors have", count - MAX_NAMES_IN_WARNING),
     };
-    let causes: String = causes.iter().take(NAMED).copied().collect();
+    let causes: String = causes.iter().take(MAX_NAMES_IN_WARNING).copied().collect();
     Some(format!("{subject} no working channel, so nobody would hear of an outage.{causes}"))
 }

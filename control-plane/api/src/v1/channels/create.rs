@@ -1,8 +1,8 @@
 //! `POST /channels`.
 
-use super::{name_problem, name_taken, time_problems};
+use super::{validate_name, map_name_conflict, validate_time_settings};
 use crate::caller::Editor;
-use crate::create::{Begun, Create, CreateRequest};
+use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::from_stored::FromStored;
 use crate::input::JsonBody;
 use crate::limits;
@@ -49,13 +49,13 @@ pub(super) async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let draft = body.copied::<types::NewChannel>(&returned::CHANNEL)?;
-    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
-        Begun::Fresh(create) => create,
-        Begun::Replayed(response) => return Ok(response),
+    let draft = body.parse_create::<types::NewChannel>(&returned::CHANNEL)?;
+    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(create) => create,
+        BeginOutcome::Replayed(response) => return Ok(response),
     };
-    let made = insert(&mut create.tx, &api, caller.organisation, draft).await?;
-    create.finish(&api, &made).await
+    let created = insert(&mut create.tx, &api, caller.organisation, draft).await?;
+    create.finish(&api, &created).await
 }
 
 /// Validates and stores a new channel.
@@ -67,10 +67,10 @@ pub(super) async fn insert(
 ) -> Result<CreatedChannel, Problem> {
     let Draft { value: new, problems } = draft;
     let (name, is_default) = (new.name.clone(), new.default);
-    let disabled = (!new.enabled).then(|| MANUALLY_DISABLED_REASON.to_owned());
+    let disabled_reason = (!new.enabled).then(|| MANUALLY_DISABLED_REASON.to_owned());
     let (templates, remind_every, time_zone) =
         (new.templates.clone(), new.remind_every, new.time_zone.clone());
-    let config = judge(new, problems)?;
+    let config = validate(new, problems)?;
     let config =
         restore_channel_secrets(config, None).map_err(|problem| Problem::invalid(vec![problem]))?;
 
@@ -82,7 +82,7 @@ pub(super) async fn insert(
     let id = hyperverge_control_base::clock::new_id();
     let is_signed = config.kind().info().is_signed;
     let (config, sealed_config) =
-        super::secrets::seal(tx, &api.shared.keys, (organisation, id), &config, None).await?;
+        super::secrets::encrypt_config(tx, &api.shared.keys, (organisation, id), &config, None).await?;
     let mut channel = Channel {
         organisation_id: organisation,
         id,
@@ -95,7 +95,7 @@ pub(super) async fn insert(
         sealed_secret: None,
         signing: SigningKeys::default(),
         is_default,
-        disabled_reason: disabled,
+        disabled_reason,
         failing_since: None,
         revision: 1,
         created_at: tx.now().await?,
@@ -106,26 +106,26 @@ pub(super) async fn insert(
         .then(|| rotate_signing_keys(keys, &mut channel, None, &mut hyperverge_control_base::clock::rng()));
     let secret = secret.transpose().map_err(Problem::internal)?;
 
-    channels::insert(tx, &channel).await.map_err(name_taken)?;
+    channels::insert(tx, &channel).await.map_err(map_name_conflict)?;
     let secret = secret.map(|secret| secret.reveal());
     Ok(CreatedChannel { channel: FromStored::from_stored(channel), secret })
 }
 
 /// Validates a new channel and returns its configuration. All invalid fields are reported in a
 /// single error.
-fn judge(new: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
-    let mut broken: Vec<FieldProblem> = name_problem(&new.name).into_iter().collect();
-    broken.extend(new.templates.validate());
-    broken.extend(time_problems(new.remind_every, new.time_zone.as_deref()));
+fn validate(new: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
+    let mut errors: Vec<FieldProblem> = validate_name(&new.name).into_iter().collect();
+    errors.extend(new.templates.validate());
+    errors.extend(validate_time_settings(new.remind_every, new.time_zone.as_deref()));
 
     let kind: Result<ChannelKind, UnknownChannelKind> = new.kind.parse();
     let config = match kind {
         Ok(kind) => ChannelConfig::parse(kind, new.config),
-        Err(rule) => Err(vec![FieldProblem::new("kind", rule.to_string())]),
+        Err(error) => Err(vec![FieldProblem::new("kind", error.to_string())]),
     };
-    let config = config.map_err(|more| broken.extend(more));
+    let config = config.map_err(|config_errors| errors.extend(config_errors));
 
-    let problems = merge_problems(problems, broken);
+    let problems = merge_problems(problems, errors);
     match config {
         Ok(config) if problems.is_empty() => Ok(config),
         _ => Err(Problem::invalid(problems)),

@@ -1,6 +1,6 @@
 //! `DELETE /channels/{id}`.
 
-use super::{locked, references};
+use super::{lock_channel, references};
 use crate::caller::Editor;
 use crate::input::Id;
 use crate::precondition::IfMatch;
@@ -28,17 +28,17 @@ pub(super) async fn delete(
 ) -> Result<StatusCode, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
-    let channel = locked(&mut tx, organisation, id).await?;
+    let channel = lock_channel(&mut tx, organisation, id).await?;
     preconditions.require(channel.revision)?;
-    end(&mut tx, &caller, &channel).await?;
+    delete_locked(&mut tx, &caller, &channel).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Deletes a channel that the caller has already locked.
-pub(super) async fn end(tx: &mut Tx, caller: &Caller, channel: &Channel) -> Result<(), Problem> {
+pub(super) async fn delete_locked(tx: &mut Tx, caller: &Caller, channel: &Channel) -> Result<(), Problem> {
     let (organisation, id) = (caller.organisation, channel.id);
-    references::require_none(tx, channel).await?;
+    references::ensure_unreferenced(tx, channel).await?;
     let now = tx.now().await?;
     resolve_deleted_channel(tx, channel, now).await?;
     deliveries::discard_for_channel(tx, organisation, id, now).await?;

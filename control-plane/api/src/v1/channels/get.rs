@@ -24,6 +24,6 @@ pub(super) async fn get(
     let channel = channels::get(&mut tx, caller.organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("channel"))?;
-    let view = super::show(&mut tx, caller.organisation, vec![channel]).await?.remove(0);
-    Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
+    let view = super::build_responses(&mut tx, caller.organisation, vec![channel]).await?.remove(0);
+    Ok(([(ETAG, super::channel_etag(&view))], Json(view)).into_response())
 }

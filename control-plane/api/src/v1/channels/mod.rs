@@ -16,7 +16,7 @@ mod test;
 pub(super) use applied::Channels;
 
 use crate::from_stored::FromStored;
-use crate::precondition::{etag, etag_in_state, with_source};
+use crate::precondition::{etag, etag_with_state, etag_with_source};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types as types;
@@ -68,36 +68,36 @@ impl FromStored<Channel> for types::Channel {
 ///
 /// A failing channel's ETag also includes `failing_since`, because that field changes without a new
 /// revision.
-fn etag_of(channel: &types::Channel) -> HeaderValue {
+fn channel_etag(channel: &types::Channel) -> HeaderValue {
     let tag = match channel.failing_since {
         None => etag(channel.revision),
-        Some(since) => etag_in_state(channel.revision, &format!("failing-{}", since.0)),
+        Some(since) => etag_with_state(channel.revision, &format!("failing-{}", since.0)),
     };
-    with_source(tag, channel.source.as_ref())
+    etag_with_source(tag, channel.source.as_ref())
 }
 
 /// Converts stored channels to API responses, including the source that manages each channel.
-async fn show(
+async fn build_responses(
     tx: &mut Tx,
     organisation: OrganisationId,
     rows: Vec<Channel>,
 ) -> Result<Vec<types::Channel>, StoreError> {
     let ids = rows.iter().map(|row| row.id).collect();
     let mut owners = sources::load_source_names(tx, organisation, "Channel", ids).await?;
-    let show = |row: Channel| types::Channel {
+    let to_response = |row: Channel| types::Channel {
         source: owners.remove(&row.id),
         ..FromStored::from_stored(row)
     };
-    Ok(rows.into_iter().map(show).collect())
+    Ok(rows.into_iter().map(to_response).collect())
 }
 
 /// Returns a validation error if `name` is not a valid slug.
-fn name_problem(name: &str) -> Option<FieldProblem> {
+fn validate_name(name: &str) -> Option<FieldProblem> {
     (!is_slug(name)).then(|| FieldProblem::new("name", NAME_RULE))
 }
 
 /// Returns the validation errors for `remind_every` and `time_zone`.
-fn time_problems(
+fn validate_time_settings(
     remind_every: Option<Span>,
     time_zone: Option<&str>,
 ) -> impl Iterator<Item = FieldProblem> + use<> {
@@ -105,15 +105,15 @@ fn time_problems(
 }
 
 /// Maps a unique constraint violation to an error on the `name` field.
-fn name_taken(error: StoreError) -> Problem {
+fn map_name_conflict(error: StoreError) -> Problem {
     match error {
-        StoreError::Conflict => Problem::taken("name", "is the name of another channel"),
+        StoreError::Conflict => Problem::field_conflict("name", "is the name of another channel"),
         other => other.into(),
     }
 }
 
 /// Loads a channel and locks it for the rest of the transaction.
-async fn locked(
+async fn lock_channel(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: ChannelId,

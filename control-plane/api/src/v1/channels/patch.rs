@@ -1,9 +1,9 @@
 //! `PATCH /channels/{id}`.
 
-use super::{name_problem, name_taken, references, time_problems};
+use super::{validate_name, map_name_conflict, references, validate_time_settings};
 use crate::caller::Editor;
 use crate::from_stored::FromStored;
-use crate::input::{Id, JsonBody, or_default};
+use crate::input::{Id, JsonBody, null_as_default};
 use crate::precondition::IfMatch;
 use crate::resource::Context;
 use crate::{Api, Problem, returned};
@@ -50,11 +50,11 @@ pub(super) struct ChannelChange {
     /// Interval between reminders for an unacknowledged outage, from 1m to 7d. Null disables
     /// reminders.
     #[schema(value_type = Option<Span>)]
-    #[serde(default, deserialize_with = "or_default")]
+    #[serde(default, deserialize_with = "null_as_default")]
     remind_every: Option<Option<Span>>,
     /// The time zone used for timestamps in notifications. Null means UTC.
     #[schema(value_type = Option<String>, example = "Europe/Berlin")]
-    #[serde(default, deserialize_with = "or_default")]
+    #[serde(default, deserialize_with = "null_as_default")]
     time_zone: Option<Option<String>>,
     default: Option<bool>,
     /// Whether the channel is enabled. Passing `true` also re-enables a channel that was disabled
@@ -74,15 +74,15 @@ pub(super) async fn patch(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (seen, change) = body.returned::<ChannelChange>(&returned::CHANNEL, id)?;
+    let (body_revision, change) = body.parse_update::<ChannelChange>(&returned::CHANNEL, id)?;
     let mut tx = api.shared.store.begin().await?;
     let name = change.value.name.as_deref();
-    let present = references::lock(&mut tx, caller.organisation, id, name).await?;
-    preconditions.require(present.revision)?;
-    seen.require(present.revision)?;
+    let existing = references::lock_for_update(&mut tx, caller.organisation, id, name).await?;
+    preconditions.require(existing.revision)?;
+    body_revision.require(existing.revision)?;
 
-    let (channel, changes) = revise(&mut tx, &api, &caller, present, change).await?;
-    let view = super::show(&mut tx, caller.organisation, vec![channel]).await?.remove(0);
+    let (channel, changes) = update_locked(&mut tx, &api, &caller, existing, change).await?;
+    let view = super::build_responses(&mut tx, caller.organisation, vec![channel]).await?.remove(0);
     if !changes.is_empty() {
         tx.commit().await?;
         api.shared.wake.delivery.notify_one();
@@ -90,32 +90,32 @@ pub(super) async fn patch(
             api.shared.wake.planner.notify_one();
         }
     }
-    Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
+    Ok(([(ETAG, super::channel_etag(&view))], Json(view)).into_response())
 }
 
 /// Updates a channel that the caller has already locked. Returns the updated channel and the
 /// changed fields.
-pub(super) async fn revise(
+pub(super) async fn update_locked(
     tx: &mut Tx,
     api: &Api,
     caller: &Caller,
-    present: Channel,
+    existing: Channel,
     change: Draft<ChannelChange>,
 ) -> Result<(Channel, Changes), Problem> {
-    let mut channel = apply(tx, &api.shared.keys, present.clone(), change).await?;
-    if channel == present {
+    let mut channel = apply_change(tx, &api.shared.keys, existing.clone(), change).await?;
+    if channel == existing {
         return Ok((channel, Changes::new()));
     }
 
     channel.revision += 1;
-    channels::update(tx, &channel, present.revision).await.map_err(name_taken)?;
-    if channel.name != present.name {
+    channels::update(tx, &channel, existing.revision).await.map_err(map_name_conflict)?;
+    if channel.name != existing.name {
         let now = tx.now().await?;
-        let mut at = Context { tx, caller: *caller, now };
-        references::follow_rename(&mut at, &api.shared.keys, &present.name, &channel).await?;
+        let mut ctx = Context { tx, caller: *caller, now };
+        references::propagate_rename(&mut ctx, &api.shared.keys, &existing.name, &channel).await?;
     }
 
-    let before = types::Channel::from_stored(present);
+    let before = types::Channel::from_stored(existing);
     let mut changes = Diff::between(&before, &types::Channel::from_stored(channel.clone()));
     if changes.is_empty() {
         // Only a secret changed. The diff is empty because secrets appear as `__redacted__` on both
@@ -124,24 +124,24 @@ pub(super) async fn revise(
     }
 
     let (id, name) = (channel.id.to_string(), channel.name.as_str());
-    let act = AuditEvent { action: "changed", kind: "channel", id, name, changes: changes.clone() };
-    audit::record(tx, caller, act).await?;
+    let entry = AuditEvent { action: "changed", kind: "channel", id, name, changes: changes.clone() };
+    audit::record(tx, caller, entry).await?;
     Ok((channel, changes.into()))
 }
 
-async fn apply(
+async fn apply_change(
     tx: &mut Tx,
     keys: &Keys,
     mut channel: Channel,
     change: Draft<ChannelChange>,
 ) -> Result<Channel, Problem> {
-    let Draft { value: change, problems: known } = change;
+    let Draft { value: change, problems: parse_errors } = change;
     let mut problems = Vec::new();
     if change.kind.is_some_and(|kind| kind.parse() != Ok(channel.kind())) {
         problems.push(FieldProblem::new("kind", "cannot change; create another channel"));
     }
     if let Some(name) = change.name {
-        problems.extend(name_problem(&name));
+        problems.extend(validate_name(&name));
         channel.name = name;
     }
 
@@ -149,7 +149,7 @@ async fn apply(
         // Ignore decryption errors, so that an unreadable configuration can still be replaced.
         let stored = decrypt_config(keys, &channel).ok();
         let config = ChannelConfig::parse(channel.kind(), config)
-            .and_then(|config| restore_channel_secrets(config, stored.as_ref()).map_err(|one| vec![one]));
+            .and_then(|config| restore_channel_secrets(config, stored.as_ref()).map_err(|error| vec![error]));
         match config {
             // Don't re-encrypt an unchanged configuration, because the new ciphertext would look
             // like a change.
@@ -157,9 +157,9 @@ async fn apply(
             Ok(config) => {
                 let key = (channel.organisation_id, channel.id);
                 (channel.config, channel.sealed_config) =
-                    super::secrets::seal(tx, keys, key, &config, stored.as_ref()).await?;
+                    super::secrets::encrypt_config(tx, keys, key, &config, stored.as_ref()).await?;
             }
-            Err(more) => problems.extend(more),
+            Err(errors) => problems.extend(errors),
         }
     }
 
@@ -169,9 +169,9 @@ async fn apply(
     }
     channel.remind_every = change.remind_every.unwrap_or(channel.remind_every);
     channel.time_zone = change.time_zone.unwrap_or(channel.time_zone);
-    problems.extend(time_problems(channel.remind_every, channel.time_zone.as_deref()));
+    problems.extend(validate_time_settings(channel.remind_every, channel.time_zone.as_deref()));
 
-    let problems = merge_problems(known, problems);
+    let problems = merge_problems(parse_errors, problems);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }

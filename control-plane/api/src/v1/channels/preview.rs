@@ -17,7 +17,8 @@ use serde_json::Value;
 /// The channel settings to preview. The channel does not need to exist.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Draft {
+#[schema(as = Draft)]
+pub(super) struct PreviewRequest {
     #[schema(value_type = inputs::ChannelKind, example = "email")]
     kind: String,
     #[schema(value_type = inputs::ChannelConfig)]
@@ -49,21 +50,21 @@ pub(super) struct PreviewView {
 /// Previews the notifications that a channel would send when an incident opens, gets worse and
 /// resolves. Nothing is sent.
 #[utoipa::path(post, path = "/channels/preview", tag = "notification", operation_id = "preview_channel",
-    request_body = Draft, responses((status = 200, body = ChannelPreview)))]
+    request_body = PreviewRequest, responses((status = 200, body = ChannelPreview)))]
 pub(super) async fn preview(
     State(_api): State<Api>,
     Editor(_caller): Editor,
     body: JsonBody,
 ) -> Result<Json<ChannelPreview>, Problem> {
-    let Draft { kind, config, templates } = body.read()?;
+    let PreviewRequest { kind, config, templates } = body.parse()?;
     let kind: Result<ChannelKind, UnknownChannelKind> = kind.parse();
     let config = match kind {
         Ok(kind) => ChannelConfig::parse(kind, config),
-        Err(rule) => Err(vec![FieldProblem::new("kind", rule.to_string())]),
+        Err(error) => Err(vec![FieldProblem::new("kind", error.to_string())]),
     };
 
     let mut problems = templates.validate();
-    let config = config.map_err(|more| problems.extend(more)).ok();
+    let config = config.map_err(|errors| problems.extend(errors)).ok();
     let config = match config {
         Some(config) if problems.is_empty() => config,
         _ => return Err(Problem::invalid(problems)),
@@ -75,6 +76,6 @@ pub(super) async fn preview(
         "preview",
         hyperverge_control_base::clock::wall(),
     );
-    let view = |Preview { event, title, text, body }| PreviewView { event, title, text, body };
-    Ok(Json(ChannelPreview { items: items.into_iter().map(view).collect() }))
+    let to_view = |Preview { event, title, text, body }| PreviewView { event, title, text, body };
+    Ok(Json(ChannelPreview { items: items.into_iter().map(to_view).collect() }))
 }

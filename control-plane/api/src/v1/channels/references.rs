@@ -6,7 +6,7 @@
 
 use crate::Problem;
 use crate::resource::{self, Context};
-use crate::v1::monitors::{NameList, rename_entry};
+use crate::v1::monitors::{NameListField, rename_in_monitors};
 use hyperverge_api_types as types;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::Field;
@@ -19,20 +19,20 @@ use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::routes::{self, ROUTES};
 use hyperverge_control_store::{StoreError, Tx, monitors, objectives, references};
 
-const NOTIFY: NameList = (|names| Field::Notify(names), |spec| &mut spec.notify);
+const NOTIFY_FIELD: NameListField = (|names| Field::Notify(names), |spec| &mut spec.notify);
 
 /// Maximum number of resource names listed in an error message.
-const SHOWN: usize = 5;
+const MAX_NAMES_IN_ERROR: usize = 5;
 
 /// The IDs and names of all resources that reference a channel.
-struct References {
+struct ChannelReferences {
     monitors: Vec<(MonitorId, String)>,
     routes: Vec<(RouteId, String)>,
     objectives: Vec<(ObjectiveId, String)>,
 }
 
-impl References {
-    async fn to(
+impl ChannelReferences {
+    async fn load(
         tx: &mut Tx,
         organisation: OrganisationId,
         channel: &str,
@@ -47,16 +47,16 @@ impl References {
 
 /// Returns an error if any resource references the channel, because a dangling reference would
 /// notify nobody.
-pub(super) async fn require_none(tx: &mut Tx, channel: &Channel) -> Result<(), Problem> {
-    let References { monitors, routes, objectives } =
-        References::to(tx, channel.organisation_id, &channel.name).await?;
-    for (kind, found) in [
+pub(super) async fn ensure_unreferenced(tx: &mut Tx, channel: &Channel) -> Result<(), Problem> {
+    let ChannelReferences { monitors, routes, objectives } =
+        ChannelReferences::load(tx, channel.organisation_id, &channel.name).await?;
+    for (kind, resources) in [
         ("monitors", shown_names(monitors)),
         ("routes", shown_names(routes)),
         ("objectives", shown_names(objectives)),
     ] {
-        if !found.is_empty() {
-            let names = found.join(", ");
+        if !resources.is_empty() {
+            let names = resources.join(", ");
             let detail = format!("{kind} name this channel, so it cannot be deleted: {names}");
             return Err(Problem::conflict(detail));
         }
@@ -65,66 +65,66 @@ pub(super) async fn require_none(tx: &mut Tx, channel: &Channel) -> Result<(), P
 }
 
 fn shown_names<I>(references: Vec<(I, String)>) -> Vec<String> {
-    references.into_iter().take(SHOWN).map(|(_, name)| name).collect()
+    references.into_iter().take(MAX_NAMES_IN_ERROR).map(|(_, name)| name).collect()
 }
 
 /// Locks a channel for an update that may rename it to `name`.
 ///
 /// For a rename, the resources that reference the channel are locked first, matching the lock order
 /// used when editing those resources.
-pub(super) async fn lock(
+pub(super) async fn lock_for_update(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: ChannelId,
     name: Option<&str>,
 ) -> Result<Channel, Problem> {
-    let present = channels::get(tx, organisation, id).await?;
-    if let Some(present) = present.filter(|it| name.is_some_and(|name| name != it.name)) {
-        let found = References::to(tx, organisation, &present.name).await?;
-        for (id, _) in found.routes {
+    let existing = channels::get(tx, organisation, id).await?;
+    if let Some(existing) = existing.filter(|channel| name.is_some_and(|name| name != channel.name)) {
+        let referrers = ChannelReferences::load(tx, organisation, &existing.name).await?;
+        for (id, _) in referrers.routes {
             ROUTES.lock(tx, organisation, id).await?;
         }
-        let ids = found.monitors.into_iter().map(|(id, _)| id).collect();
+        let ids = referrers.monitors.into_iter().map(|(id, _)| id).collect();
         monitors::lock_all(tx, organisation, ids).await?;
-        for (id, _) in found.objectives {
+        for (id, _) in referrers.objectives {
             ObjectiveSpec::TABLE.lock(tx, organisation, id).await?;
         }
     }
-    super::locked(tx, organisation, id).await
+    super::lock_channel(tx, organisation, id).await
 }
 
 /// Replaces all references to the name `from` with the new name of `channel`, which must be locked.
 ///
 /// Each updated resource gets a new revision and an audit log entry. Its source is unchanged.
-pub(super) async fn follow_rename(
-    at: &mut Context<'_>,
+pub(super) async fn propagate_rename(
+    ctx: &mut Context<'_>,
     keys: &Keys,
     from: &str,
     channel: &Channel,
 ) -> Result<(), Problem> {
     let (organisation, to) = (channel.organisation_id, channel.name.as_str());
-    let found = References::to(at.tx, organisation, from).await?;
-    rename_entry(at, keys, &found.monitors, NOTIFY, (from, to)).await?;
+    let referrers = ChannelReferences::load(ctx.tx, organisation, from).await?;
+    rename_in_monitors(ctx, keys, &referrers.monitors, NOTIFY_FIELD, (from, to)).await?;
 
-    for (id, _) in found.routes {
-        let Some(before) = ROUTES.lock(at.tx, organisation, id).await? else { continue };
+    for (id, _) in referrers.routes {
+        let Some(before) = ROUTES.lock(ctx.tx, organisation, id).await? else { continue };
         let mut row = before.clone();
         replace_name(&mut row.route.channels, from, to);
         for step in &mut row.route.escalate {
             replace_name(&mut step.channels, from, to);
         }
-        resource::save::<types::Route>(at, before, row).await?;
+        resource::save_revision::<types::Route>(ctx, before, row).await?;
     }
 
-    for (id, _) in found.objectives {
-        let Some(before) = ObjectiveSpec::TABLE.lock(at.tx, organisation, id).await? else {
+    for (id, _) in referrers.objectives {
+        let Some(before) = ObjectiveSpec::TABLE.lock(ctx.tx, organisation, id).await? else {
             continue;
         };
         let mut row = before.clone();
         replace_name(&mut row.spec.notify, from, to);
-        resource::save::<types::Objective>(at, before, row).await?;
+        resource::save_revision::<types::Objective>(ctx, before, row).await?;
     }
 
     let subject = (SubjectKind::Channel, channel.id);
-    Ok(references::rename_subject(at.tx, organisation, subject, to).await?)
+    Ok(references::rename_subject(ctx.tx, organisation, subject, to).await?)
 }

@@ -1,6 +1,6 @@
 //! `POST /channels/{id}/rotate-secret`.
 
-use super::locked;
+use super::lock_channel;
 use crate::caller::Editor;
 use crate::input::{Id, Params};
 use crate::limits;
@@ -20,7 +20,7 @@ use serde::Deserialize;
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub(super) struct Rotation {
+pub(super) struct RotateSecretQuery {
     /// How long to keep signing with the old secret as well, giving you time to update your
     /// receiver. At most 30 days.
     #[param(value_type = Option<String>, example = "24h")]
@@ -30,40 +30,40 @@ pub(super) struct Rotation {
 /// Rotates a webhook's signing secret. Unless `keep_old` is set, the old secret is revoked
 /// immediately. Notifications that the receiver rejects before it has the new secret are retried.
 #[utoipa::path(post, path = "/channels/{id}/rotate-secret", tag = "notification", operation_id = "rotate_channel_secret",
-    params(("id" = Uuid, Path, description = "The channel"), Rotation),
+    params(("id" = Uuid, Path, description = "The channel"), RotateSecretQuery),
     responses((status = 200, body = types::NewSecret)))]
 pub(super) async fn rotate_secret(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id<ChannelId>,
-    Params(rotation): Params<Rotation>,
+    Params(query): Params<RotateSecretQuery>,
 ) -> Result<Json<types::NewSecret>, Problem> {
-    let keep_ms = rotation.keep_old.map(|span| TimeDelta::from_std(span.0));
-    if keep_ms.is_some_and(|ms| ms > limits::OLD_SECRET_MS) {
+    let grace_period_ms = query.keep_old.map(|span| TimeDelta::from_std(span.0));
+    if grace_period_ms.is_some_and(|ms| ms > limits::MAX_SECRET_OVERLAP) {
         let problem = FieldProblem::new("keep_old", "must be at most 30 days");
         return Err(Problem::invalid(vec![problem]));
     }
 
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
-    let mut channel = locked(&mut tx, organisation, id).await?;
+    let mut channel = lock_channel(&mut tx, organisation, id).await?;
     if !channel.kind().info().is_signed {
         return Err(Problem::conflict("only a webhook has a signing secret"));
     }
 
     let now = tx.now().await?;
-    let until = keep_ms.filter(|ms| *ms > TimeDelta::ZERO).map(|ms| now.saturating_add(ms));
+    let old_secret_expiry = grace_period_ms.filter(|ms| *ms > TimeDelta::ZERO).map(|ms| now.saturating_add(ms));
     let secret = rotate_signing_keys(
         &api.shared.keys,
         &mut channel,
-        until,
+        old_secret_expiry,
         &mut hyperverge_control_base::clock::rng(),
     )
     .map_err(Problem::internal)?;
 
-    let was = channel.revision;
+    let previous_revision = channel.revision;
     channel.revision += 1;
-    channels::update(&mut tx, &channel, was).await?;
+    channels::update(&mut tx, &channel, previous_revision).await?;
     audit::record_action(&mut tx, &caller, "made a new secret for", ("channel", id, &channel.name)).await?;
     tx.commit().await?;
     Ok(Json(types::NewSecret { secret: secret.reveal() }))

@@ -1,7 +1,7 @@
 //! Resolves the named secrets in a channel's configuration and encrypts the result.
 
 use crate::Problem;
-use crate::v1::secrets::{Used, used};
+use crate::v1::secrets::{ResolvedSecrets, load_referenced_secrets};
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{ChannelConfig, channel_secret_names, resolve_channel_secrets};
@@ -11,20 +11,20 @@ use hyperverge_control_store::named_secrets::uses;
 
 /// Validates and records the secrets that `config` references. Returns the redacted configuration
 /// and the encrypted full configuration.
-pub(super) async fn seal(
+pub(super) async fn encrypt_config(
     tx: &mut Tx,
     keys: &Keys,
     (organisation, id): (OrganisationId, ChannelId),
     config: &ChannelConfig,
     stored: Option<&ChannelConfig>,
 ) -> Result<(ChannelConfig, Option<Vec<u8>>), Problem> {
-    let before = stored.map(|stored| (id, channel_secret_names(stored)));
-    let Used { ids, secrets, problems } =
-        used(tx, keys, organisation, &channel_secret_names(config), before).await?;
+    let previous_secrets = stored.map(|stored| (id, channel_secret_names(stored)));
+    let ResolvedSecrets { ids, secrets, problems } =
+        load_referenced_secrets(tx, keys, organisation, &channel_secret_names(config), previous_secrets).await?;
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
-    let filled = resolve_channel_secrets(config, &secrets).map_err(Problem::invalid)?;
+    let resolved = resolve_channel_secrets(config, &secrets).map_err(Problem::invalid)?;
     uses::replace(tx, organisation, id, &ids).await?;
-    Ok(encrypt_resolved_config(keys, (organisation, id), config, &filled)?)
+    Ok(encrypt_resolved_config(keys, (organisation, id), config, &resolved)?)
 }

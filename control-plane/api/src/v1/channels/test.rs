@@ -26,19 +26,19 @@ pub(super) async fn test(
         .ok_or_else(|| Problem::not_found("channel"))?;
     drop(tx);
 
-    let tested = notify::send_test(&api.shared, &channel).await.map_err(|error| match error {
+    let outcomes = notify::send_test(&api.shared, &channel).await.map_err(|error| match error {
         TestError::Busy => Problem::unavailable("too many tests are running; try again"),
         TestError::Configuration(error) => Problem::internal(error),
     })?;
 
-    let results: Vec<_> = tested
+    let results: Vec<_> = outcomes
         .into_iter()
-        .map(|one| types::ChannelTestResult {
-            recipient: one.recipient,
-            accepted: one.accepted,
-            blocked_destination: one.blocked_address.map(|address| address.to_string()),
-            error: one.error,
+        .map(|outcome| types::ChannelTestResult {
+            recipient: outcome.recipient,
+            accepted: outcome.accepted,
+            blocked_destination: outcome.blocked_address.map(|address| address.to_string()),
+            error: outcome.error,
         })
         .collect();
-    Ok(Json(types::ChannelTest { accepted: results.iter().all(|one| one.accepted), results }))
+    Ok(Json(types::ChannelTest { accepted: results.iter().all(|result| result.accepted), results }))
 }

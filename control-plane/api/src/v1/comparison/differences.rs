@@ -2,9 +2,9 @@
 
 use crate::caller::Viewer;
 use crate::input::Params;
-use crate::limits::{MAX_DIFFERING_MONITORS, MAX_MONITORS_PER_DIFFERENCE, UNCACHED_DIFFERING_MONITORS};
+use crate::limits::{MAX_DIFFERING_MONITORS, MAX_MONITORS_PER_DIFFERENCE, DIFFERENCE_CACHE_THRESHOLD};
 use crate::page::{Page, PageQuery, Paged};
-use crate::v1::monitors::filter::labels;
+use crate::v1::monitors::filter::parse_label_filters;
 use crate::v1::named;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
@@ -51,44 +51,44 @@ pub(super) async fn list(
     Params(query): Params<DifferencesQuery>,
 ) -> Result<Paged<types::RegionDifference>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let (skipped, rows) = (page.after_number()?, page.rows()? as usize);
-    let wanted = query.label.as_deref().map(labels).transpose()?.unwrap_or_default();
+    let (skipped, rows) = (page.cursor_number()?, page.fetch_limit()? as usize);
+    let label_filter = query.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default();
 
     let mut tx = api.shared.store.read().await?;
-    let region = named::region(&mut tx, caller.organisation, query.region.as_deref()).await?;
-    let only = named::monitor(&mut tx, caller.organisation, query.monitor.as_deref()).await?;
+    let region = named::resolve_region(&mut tx, caller.organisation, query.region.as_deref()).await?;
+    let monitor_filter = named::resolve_monitor_id(&mut tx, caller.organisation, query.monitor.as_deref()).await?;
     drop(tx);
 
-    let is_asked = |id: RegionId| region.as_ref().is_none_or(|region| region.id == id);
-    let monitors = api.differences.read(&api.shared.store, caller.organisation).await?;
-    let mut found = differences(monitors.iter().filter(|it| {
-        only.is_none_or(|id| id == it.id)
-            && has_labels(&it.labels, &wanted)
-            && it.regions.iter().any(|region| is_asked(region.id))
+    let matches_region = |id: RegionId| region.as_ref().is_none_or(|region| region.id == id);
+    let monitors = api.differences.get_or_load(&api.shared.store, caller.organisation).await?;
+    let mut matches = differences(monitors.iter().filter(|monitor| {
+        monitor_filter.is_none_or(|id| id == monitor.id)
+            && has_labels(&monitor.labels, &label_filter)
+            && monitor.regions.iter().any(|region| matches_region(region.id))
     }));
-    found.retain(|it| it.representative.region.is_none_or(|region| is_asked(region.id)));
+    matches.retain(|difference| difference.representative.region.is_none_or(|region| matches_region(region.id)));
 
-    let numbered = (1..).zip(found).filter(|(number, _)| *number > skipped).take(rows).collect();
-    Ok(Paged::new(numbered, &page, |(number, _)| number.to_string())?.map(|(_, it)| view(it)))
+    let numbered = (1..).zip(matches).filter(|(number, _)| *number > skipped).take(rows).collect();
+    Ok(Paged::new(numbered, &page, |(number, _)| number.to_string())?.map(|(_, difference)| to_response(difference)))
 }
 
-fn view(difference: Difference<'_>) -> types::RegionDifference {
+fn to_response(difference: Difference<'_>) -> types::RegionDifference {
     let summary = difference.summary();
-    let Difference { representative: typical, findings } = difference;
+    let Difference { representative, findings } = difference;
     let monitors =
-        findings.iter().take(MAX_MONITORS_PER_DIFFERENCE).map(|it| types::DifferingMonitor {
-            id: it.monitor.id.as_uuid(),
-            name: it.monitor.name.clone(),
-            since: ApiTimestamp::from(it.since),
-            what: it.detail.clone(),
+        findings.iter().take(MAX_MONITORS_PER_DIFFERENCE).map(|finding| types::DifferingMonitor {
+            id: finding.monitor.id.as_uuid(),
+            name: finding.monitor.name.clone(),
+            since: ApiTimestamp::from(finding.since),
+            what: finding.detail.clone(),
         });
     types::RegionDifference {
-        region: typical.region.map(|region| region.name.clone()),
-        kind: typical.kind.to_string(),
-        cause: typical.cause.map(str::to_owned),
-        since: ApiTimestamp::from(typical.since),
-        what: typical.description,
-        elsewhere: typical.other_regions.description().to_owned(),
+        region: representative.region.map(|region| region.name.clone()),
+        kind: representative.kind.to_string(),
+        cause: representative.cause.map(str::to_owned),
+        since: ApiTimestamp::from(representative.since),
+        what: representative.description,
+        elsewhere: representative.other_regions.description().to_owned(),
         summary,
         monitor_count: findings.len() as u64,
         monitors: monitors.collect(),
@@ -100,30 +100,30 @@ fn view(difference: Difference<'_>) -> types::RegionDifference {
 /// Every open console polls for differences. When many monitors differ, sharing the result limits
 /// the cost to 10% of a CPU core.
 #[derive(Debug, Default)]
-pub(crate) struct DifferenceCache(Mutex<BTreeMap<OrganisationId, Arc<Mutex<Reading>>>>);
+pub(crate) struct DifferenceCache(Mutex<BTreeMap<OrganisationId, Arc<Mutex<CacheEntry>>>>);
 
 #[derive(Debug, Default)]
-struct Reading {
-    valid: Range<Timestamp>,
+struct CacheEntry {
+    validity: Range<Timestamp>,
     monitors: Arc<[ComparedMonitor]>,
 }
 
 impl DifferenceCache {
-    async fn read(
+    async fn get_or_load(
         &self,
         store: &Store,
         organisation: OrganisationId,
     ) -> Result<Arc<[ComparedMonitor]>, StoreError> {
-        let reading = self.0.lock().await.entry(organisation).or_default().clone();
-        let mut reading = reading.lock().await;
+        let entry = self.0.lock().await.entry(organisation).or_default().clone();
+        let mut entry = entry.lock().await;
         let mut tx = store.read().await?;
         let now = tx.now().await?;
-        if reading.monitors.len() <= UNCACHED_DIFFERING_MONITORS || !reading.valid.contains(&now) {
-            let began = hyperverge_control_base::clock::wall();
+        if entry.monitors.len() <= DIFFERENCE_CACHE_THRESHOLD || !entry.validity.contains(&now) {
+            let started_at = hyperverge_control_base::clock::wall();
             let ids = compared::find_divergent_monitors(&mut tx, organisation, MAX_DIFFERING_MONITORS).await?;
-            reading.monitors = compared::load_monitors(&mut tx, organisation, &ids, now).await?.into();
-            reading.valid = now..now + 10 * (hyperverge_control_base::clock::wall() - began);
+            entry.monitors = compared::load_monitors(&mut tx, organisation, &ids, now).await?.into();
+            entry.validity = now..now + 10 * (hyperverge_control_base::clock::wall() - started_at);
         }
-        Ok(reading.monitors.clone())
+        Ok(entry.monitors.clone())
     }
 }

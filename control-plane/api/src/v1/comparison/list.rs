@@ -3,9 +3,9 @@
 use super::figures;
 use crate::caller::Viewer;
 use crate::input::Params;
-use crate::limits::COMPARED_SERIES;
+use crate::limits::COMPARISON_SERIES_PER_PAGE;
 use crate::page::{Page, PageQuery, Paged};
-use crate::v1::monitors::filter::{labels, search_text};
+use crate::v1::monitors::filter::{parse_label_filters, validate_search_text};
 use crate::v1::named;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::extract::State;
@@ -18,9 +18,9 @@ use hyperverge_control_store::{Tx, monitors, states};
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 /// Sort rank of monitors with no incident or slowdown, which are listed last.
-const LAST_RANK: u8 = 2;
+const HEALTHY_RANK: u8 = 2;
 
 /// Time range, pagination and filter parameters. A monitor must match all filters.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -68,72 +68,72 @@ pub(super) async fn compare(
     let now = tx.now().await?;
 
     // Reuse the first page's timestamp on later pages, to keep the sort order stable.
-    let (at, after) = page.after()?.map_or(Ok((now, String::new())), |key| position(&key, now))?;
-    let to = query.to.map_or(at, |to| Timestamp::from(to).min(at));
-    let range = query.from.map_or(to - DAY_MS, Timestamp::from).max(Timestamp::UNIX_EPOCH)..to;
+    let (as_of, after) = page.decode_cursor()?.map_or(Ok((now, String::new())), |key| parse_cursor(&key, now))?;
+    let to = query.to.map_or(as_of, |to| Timestamp::from(to).min(as_of));
+    let range = query.from.map_or(to - DAY, Timestamp::from).max(Timestamp::UNIX_EPOCH)..to;
     if range.is_empty() {
-        return Err(Problem::field("from", "must be before `to`, and before now"));
+        return Err(Problem::invalid_field("from", "must be before `to`, and before now"));
     }
 
-    let found = query.find(&mut tx, organisation).await?;
-    let ranks = match found.len() > 1 || !after.is_empty() {
-        true => compared::rank_affected_monitors(&mut tx, organisation, &range, at).await?,
+    let matches = query.find_monitors(&mut tx, organisation).await?;
+    let ranks = match matches.len() > 1 || !after.is_empty() {
+        true => compared::rank_affected_monitors(&mut tx, organisation, &range, as_of).await?,
         false => Default::default(),
     };
-    let keyed = |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&LAST_RANK)), id);
-    let mut left: Vec<(String, MonitorId)> =
-        found.into_iter().map(keyed).filter(|(key, _)| *key > after).collect();
-    left.sort_unstable();
+    let with_sort_key = |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&HEALTHY_RANK)), id);
+    let mut remaining: Vec<(String, MonitorId)> =
+        matches.into_iter().map(with_sort_key).filter(|(key, _)| *key > after).collect();
+    remaining.sort_unstable();
 
-    let ids: Vec<MonitorId> = left.iter().take(limit).map(|(_, id)| *id).collect();
-    let watched = states::load_monitors(&mut tx, organisation, &ids).await?;
-    let (mut shown, mut series, mut taken) = (Vec::new(), 0, 0);
-    while taken < ids.len() && series < COMPARED_SERIES {
-        let monitor = watched.iter().find(|it| it.monitor_id == ids[taken]);
-        shown.extend(monitor.filter(|it| it.spec.kind != Kind::Heartbeat));
-        series += monitor.map_or(0, |it| it.regions.len());
-        taken += 1;
+    let ids: Vec<MonitorId> = remaining.iter().take(limit).map(|(_, id)| *id).collect();
+    let loaded_monitors = states::load_monitors(&mut tx, organisation, &ids).await?;
+    let (mut page_monitors, mut series_count, mut consumed) = (Vec::new(), 0, 0);
+    while consumed < ids.len() && series_count < COMPARISON_SERIES_PER_PAGE {
+        let monitor = loaded_monitors.iter().find(|monitor| monitor.monitor_id == ids[consumed]);
+        page_monitors.extend(monitor.filter(|monitor| monitor.spec.kind != Kind::Heartbeat));
+        series_count += monitor.map_or(0, |monitor| monitor.regions.len());
+        consumed += 1;
     }
 
-    let next = (taken < left.len()).then(|| format!("{at} {}", left[taken - 1].0));
-    Ok(Paged::continued(figures::read(&mut tx, organisation, &shown, &range, now).await?, next))
+    let next_cursor = (consumed < remaining.len()).then(|| format!("{as_of} {}", remaining[consumed - 1].0));
+    Ok(Paged::with_next_key(figures::load(&mut tx, organisation, &page_monitors, &range, now).await?, next_cursor))
 }
 
-fn position(key: &str, now: Timestamp) -> Result<(Timestamp, String), Problem> {
-    let read = |(at, after): (&str, &str)| {
+fn parse_cursor(key: &str, now: Timestamp) -> Result<(Timestamp, String), Problem> {
+    let parse = |(as_of, after): (&str, &str)| {
         Some((
-            Timestamp::from_millis(at.parse().ok()?).clamp(Timestamp::UNIX_EPOCH, now),
+            Timestamp::from_millis(as_of.parse().ok()?).clamp(Timestamp::UNIX_EPOCH, now),
             after.to_owned(),
         ))
     };
-    let problem = || Problem::field("cursor", "must be the next_cursor of the previous page");
-    key.split_once(' ').and_then(read).ok_or_else(problem)
+    let invalid_cursor = || Problem::invalid_field("cursor", "must be the next_cursor of the previous page");
+    key.split_once(' ').and_then(parse).ok_or_else(invalid_cursor)
 }
 
 impl ComparisonQuery {
     /// Returns the IDs and names of all monitors that match the filters.
-    async fn find(
+    async fn find_monitors(
         self,
         tx: &mut Tx,
         organisation: OrganisationId,
     ) -> Result<Vec<(MonitorId, String)>, Problem> {
         let filter = Filter {
-            text: search_text(self.text)?,
-            labels: self.label.as_deref().map(labels).transpose()?.unwrap_or_default(),
-            region: named::region(tx, organisation, self.region.as_deref()).await?,
+            text: validate_search_text(self.text)?,
+            labels: self.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default(),
+            region: named::resolve_region(tx, organisation, self.region.as_deref()).await?,
             ..Filter::default()
         };
 
-        let only = named::monitor(tx, organisation, self.monitor.as_deref()).await?;
-        if let Some(id) = only
+        let requested_id = named::resolve_monitor_id(tx, organisation, self.monitor.as_deref()).await?;
+        if let Some(id) = requested_id
             && filter.is_empty()
         {
             let monitor = monitors::get(tx, organisation, id).await?;
-            return Ok(monitor.map(|it| (id, it.spec.name)).into_iter().collect());
+            return Ok(monitor.map(|monitor| (id, monitor.spec.name)).into_iter().collect());
         }
 
-        let mut found = monitors_found::list_names(tx, organisation, &filter, "", usize::MAX).await?;
-        found.retain(|(id, _)| only.is_none_or(|only| only == *id));
-        Ok(found)
+        let mut matches = monitors_found::list_names(tx, organisation, &filter, "", usize::MAX).await?;
+        matches.retain(|(id, _)| requested_id.is_none_or(|requested_id| requested_id == *id));
+        Ok(matches)
     }
 }

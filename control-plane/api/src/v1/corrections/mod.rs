@@ -7,7 +7,7 @@ use crate::caller::{Editor, Viewer};
 use crate::create::CreateRequest;
 use crate::input::{Id, JsonBody, Params};
 use crate::page::{Page, PageQuery, Paged};
-use crate::resource::{self, View};
+use crate::resource::{self, CrudResource};
 use crate::{Api, Problem};
 use axum::{extract::State, response::Response};
 use http::StatusCode;
@@ -43,7 +43,7 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    resource::create::<Correction>(&api, caller, request, &body.0, body.draft()?).await
+    resource::create::<Correction>(&api, caller, request, &body.0, body.parse_draft()?).await
 }
 
 /// Returns a correction.
@@ -68,9 +68,9 @@ async fn delete(
     let mut tx = api.shared.store.begin().await?;
     let row = CORRECTIONS.lock(&mut tx, caller.organisation, id).await?;
     let row = row.ok_or_else(|| Problem::not_found(Correction::NAME))?;
-    resource::record_end::<Correction>(&mut tx, caller, row).await?;
+    resource::audit_deletion::<Correction>(&mut tx, caller, row).await?;
     manual_corrections::delete(&mut tx, caller.organisation, id).await?;
     tx.commit().await?;
-    Correction::committed(&api);
+    Correction::after_commit(&api);
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,9 +1,9 @@
 //! Validation and API representation of uptime corrections.
 
-use crate::limits::{self, CORRECTION_REASON_CHARS, UPTIME_DAYS};
+use crate::limits::{self, MAX_CORRECTION_REASON_CHARS, MAX_UPTIME_DAYS};
 use crate::precondition::etag;
-use crate::resource::{Context, View};
-use crate::v1::definitions::unknown_monitors;
+use crate::resource::{Context, CrudResource};
+use crate::v1::definitions::validate_monitor_names;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types::{Correction, NewCorrection};
@@ -16,48 +16,48 @@ use hyperverge_control_store::{StoreError, Table, pasts};
 use hyperverge_protocol::problem::FieldProblem;
 use std::convert::Infallible;
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 /// Maximum amount by which a client's clock may run ahead. End times up to this far in the future
 /// are clamped to the current time.
-const CLOCK_AHEAD_MS: TimeDelta = TimeDelta::from_mins(1);
+const MAX_CLOCK_SKEW: TimeDelta = TimeDelta::from_mins(1);
 
-impl View for Correction {
+impl CrudResource for Correction {
     type Row = StoredCorrection;
     type New = NewCorrection;
-    type Change = Infallible;
+    type Update = Infallible;
 
     const TABLE: &'static Table<Self::Row> = &CORRECTIONS;
     const NAME: &'static str = "correction";
-    const LIMIT: (i64, &'static str) = (limits::CORRECTIONS, "corrections");
+    const LIMIT: (i64, &'static str) = (limits::MAX_CORRECTIONS, "corrections");
 
-    async fn create(at: &mut Context<'_>, new: NewCorrection) -> Result<Self::Row, Problem> {
+    async fn build_row(ctx: &mut Context<'_>, new: NewCorrection) -> Result<Self::Row, Problem> {
         let NewCorrection { kind, monitors, labels, starts_at, ends_at, reason } = new;
         let end = Timestamp::from(ends_at);
-        let time = Timestamp::from(starts_at)..if end <= at.now + CLOCK_AHEAD_MS {
-            end.min(at.now)
+        let period = Timestamp::from(starts_at)..if end <= ctx.now + MAX_CLOCK_SKEW {
+            end.min(ctx.now)
         } else {
             end
         };
-        let known = pasts::load_known_monitors(at.tx, at.caller.organisation, time.start).await?;
-        let members = Selection { monitors: &monitors, labels: &labels }.select(&known, &time);
+        let known_monitors = pasts::load_known_monitors(ctx.tx, ctx.caller.organisation, period.start).await?;
+        let members = Selection { monitors: &monitors, labels: &labels }.select(&known_monitors, &period);
 
         // A monitor created after the period had no labels during it, so it can only be selected by
         // name. A deleted monitor that had the same name during the period takes precedence.
-        let (existing, mut later): (Vec<_>, Vec<_>) =
-            members.into_iter().partition(|it| it.monitor.existed_before(time.end));
-        later.retain(|it| {
-            labels.is_empty() && existing.iter().all(|old| old.monitor.name() != it.monitor.name())
+        let (existing, mut created_later): (Vec<_>, Vec<_>) =
+            members.into_iter().partition(|member| member.monitor.existed_before(period.end));
+        created_later.retain(|member| {
+            labels.is_empty() && existing.iter().all(|old| old.monitor.name() != member.monitor.name())
         });
 
-        let ids = Vec::from_iter(existing.iter().chain(&later).map(|it| it.monitor.id));
+        let ids = Vec::from_iter(existing.iter().chain(&created_later).map(|member| member.monitor.id));
         let correction =
-            ManualCorrection { id: hyperverge_control_base::clock::new_id(), kind, time, reason };
-        manual_corrections::attach(at.tx, at.caller.organisation, &correction, &ids).await?;
-        let (monitor_count, created_by, created_at) = (ids.len() as i64, at.caller.user, at.now);
+            ManualCorrection { id: hyperverge_control_base::clock::new_id(), kind, time: period, reason };
+        manual_corrections::attach(ctx.tx, ctx.caller.organisation, &correction, &ids).await?;
+        let (monitor_count, created_by, created_at) = (ids.len() as i64, ctx.caller.user, ctx.now);
         Ok(StoredCorrection { correction, monitors, labels, monitor_count, created_by, created_at })
     }
 
-    fn change(
+    fn apply_update(
         _: &mut Self::Row,
         never: Infallible,
         _: Timestamp,
@@ -65,21 +65,21 @@ impl View for Correction {
         match never {}
     }
 
-    async fn check(at: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
+    async fn validate(ctx: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
         let ManualCorrection { time, reason, .. } = &row.correction;
         let mut problems =
             Selection { monitors: &row.monitors, labels: &row.labels }.validate_non_empty();
-        problems.extend(unknown_monitors(at.tx, at.caller.organisation, &row.monitors).await?);
+        problems.extend(validate_monitor_names(ctx.tx, ctx.caller.organisation, &row.monitors).await?);
 
-        if time.start < at.now - UPTIME_DAYS * DAY_MS {
+        if time.start < ctx.now - MAX_UPTIME_DAYS * DAY {
             problems.push(FieldProblem::new(
                 "starts_at",
-                format!("must be within the last {UPTIME_DAYS} days"),
+                format!("must be within the last {MAX_UPTIME_DAYS} days"),
             ));
         }
-        if time.end > at.now {
-            let rule = "must be in the past; a time without an offset is UTC";
-            problems.push(FieldProblem::new("ends_at", rule));
+        if time.end > ctx.now {
+            let message = "must be in the past; a time without an offset is UTC";
+            problems.push(FieldProblem::new("ends_at", message));
         } else if time.is_empty() {
             problems.push(FieldProblem::new("ends_at", "must be after starts_at"));
         }
@@ -88,17 +88,17 @@ impl View for Correction {
             let field = if row.labels.is_empty() { "monitors" } else { "labels" };
             problems.push(FieldProblem::new(field, "must match a monitor of that time"));
         }
-        problems.extend(validate_single_line("reason", reason, CORRECTION_REASON_CHARS));
+        problems.extend(validate_single_line("reason", reason, MAX_CORRECTION_REASON_CHARS));
         Ok(problems)
     }
 
-    fn committed(api: &Api) {
+    fn after_commit(api: &Api) {
         api.shared.status_pages.invalidate();
         api.shared.wake.objectives.notify_one();
     }
 
-    async fn show(_: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
-        let show = |row: StoredCorrection| Self {
+    async fn from_rows(_: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
+        let to_response = |row: StoredCorrection| Self {
             span: (&row.correction).into(),
             monitors: row.monitors,
             labels: row.labels,
@@ -106,7 +106,7 @@ impl View for Correction {
             created_by: row.created_by.as_uuid(),
             created_at: ApiTimestamp::from(row.created_at),
         };
-        Ok(rows.into_iter().map(show).collect())
+        Ok(rows.into_iter().map(to_response).collect())
     }
 
     fn etag(&self) -> HeaderValue {

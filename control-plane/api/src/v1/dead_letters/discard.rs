@@ -15,6 +15,6 @@ pub(super) async fn discard(
     Editor(caller): Editor,
     Id(id): Id<DeliveryId>,
 ) -> Result<StatusCode, Problem> {
-    super::end(&api, caller, id).await?;
+    super::discard_dead_letter(&api, caller, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

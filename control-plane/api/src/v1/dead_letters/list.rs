@@ -1,6 +1,6 @@
 //! `GET /dead-letters`.
 
-use super::channel_of;
+use super::load_channel;
 use crate::caller::Viewer;
 use crate::input::Params;
 use crate::page::{Page, PageQuery, Paged};
@@ -21,13 +21,13 @@ pub(super) async fn list(
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::DeadLetter>, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let after = query.after_id()?;
-    let rows = deliveries::list_dead_letters(&mut tx, caller.organisation, after, query.rows()?).await?;
+    let after = query.cursor_id()?;
+    let rows = deliveries::list_dead_letters(&mut tx, caller.organisation, after, query.fetch_limit()?).await?;
 
     let mut channels: BTreeMap<ChannelId, Channel> = BTreeMap::new();
     for row in &rows {
         if !channels.contains_key(&row.channel_id)
-            && let Some(channel) = channel_of(&mut tx, row).await?
+            && let Some(channel) = load_channel(&mut tx, row).await?
         {
             channels.insert(channel.id, channel);
         }
@@ -36,7 +36,7 @@ pub(super) async fn list(
     let page = Paged::new(rows, &query, |delivery| delivery.id.to_string())?.0;
     let items = page.items.into_iter().filter_map(|delivery| {
         let channel = channels.get(&delivery.channel_id)?;
-        Some(super::view(delivery, channel))
+        Some(super::to_response(delivery, channel))
     });
     Ok(Paged(Page { items: items.collect(), next_cursor: page.next_cursor }))
 }

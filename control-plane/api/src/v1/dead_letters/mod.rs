@@ -26,7 +26,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(discard::discard))
 }
 
-fn view(delivery: Delivery, channel: &Channel) -> types::DeadLetter {
+fn to_response(delivery: Delivery, channel: &Channel) -> types::DeadLetter {
     types::DeadLetter {
         id: delivery.id.as_uuid(),
         incident_id: delivery.notice.incident_id.as_uuid(),
@@ -48,7 +48,7 @@ fn view(delivery: Delivery, channel: &Channel) -> types::DeadLetter {
 
 /// Loads a dead letter's channel. A deleted channel has no dead letters, because they are discarded
 /// with it.
-async fn channel_of(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Channel>, StoreError> {
+async fn load_channel(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Channel>, StoreError> {
     channels::get(tx, delivery.organisation_id, delivery.channel_id).await
 }
 
@@ -57,7 +57,7 @@ fn not_found() -> Problem {
 }
 
 /// Discards a dead letter and records the action in the audit log.
-async fn end(api: &Api, caller: Caller, id: DeliveryId) -> Result<(), Problem> {
+async fn discard_dead_letter(api: &Api, caller: Caller, id: DeliveryId) -> Result<(), Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     if !deliveries::discard(&mut tx, caller.organisation, id, now).await? {

@@ -1,6 +1,6 @@
 //! `POST /dead-letters/{id}/replay`.
 
-use super::{channel_of, not_found};
+use super::{load_channel, not_found};
 use crate::caller::Editor;
 use crate::input::Id;
 use crate::{Api, Problem};
@@ -22,10 +22,10 @@ pub(super) async fn replay(
 ) -> Result<Json<types::DeadLetter>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
-    let letter = deliveries::get_dead_letter(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
-    let channel = channel_of(&mut tx, &letter).await?.ok_or_else(not_found)?;
-    if let Some(why) = &channel.disabled_reason {
-        let detail = format!("the channel {} is disabled ({why}); enable it first", channel.name);
+    let dead_letter = deliveries::get_dead_letter(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
+    let channel = load_channel(&mut tx, &dead_letter).await?.ok_or_else(not_found)?;
+    if let Some(reason) = &channel.disabled_reason {
+        let detail = format!("the channel {} is disabled ({reason}); enable it first", channel.name);
         return Err(Problem::conflict(detail));
     }
 
@@ -38,5 +38,5 @@ pub(super) async fn replay(
     audit::record_action(&mut tx, &caller, "resent", ("dead-letter", id, &channel.name)).await?;
     tx.commit().await?;
     api.shared.wake.delivery.notify_one();
-    Ok(Json(super::view(replayed, &channel)))
+    Ok(Json(super::to_response(replayed, &channel)))
 }

@@ -19,31 +19,31 @@ pub(super) async fn replay_all(
     Editor(caller): Editor,
     body: JsonBody,
 ) -> Result<Json<types::ResendResult>, Problem> {
-    let types::ResendRequest { channel: name, from, to } = body.read()?;
+    let types::ResendRequest { channel: name, from, to } = body.parse()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let channel = match &name {
         None => None,
         Some(name) => {
-            let unknown = || Problem::invalid(vec![FieldProblem::new("channel", "is not known")]);
-            let found = channels::find_by_name(&mut tx, organisation, name.trim()).await?;
-            Some(found.ok_or_else(unknown)?.id)
+            let unknown_channel = || Problem::invalid(vec![FieldProblem::new("channel", "is not known")]);
+            let channel = channels::find_by_name(&mut tx, organisation, name.trim()).await?;
+            Some(channel.ok_or_else(unknown_channel)?.id)
         }
     };
 
-    let dead_at = from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from)
+    let time_range = from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from)
         ..to.map_or(Timestamp::MAX, Timestamp::from);
-    let replayed = deliveries::replay_all(&mut tx, organisation, channel, dead_at, now).await?;
-    let known = channels::list_all(&mut tx, organisation).await?.into_iter();
-    let disabled = known
-        .filter(|one| one.disabled_reason.is_some() && channel.is_none_or(|channel| channel == one.id));
+    let replayed = deliveries::replay_all(&mut tx, organisation, channel, time_range, now).await?;
+    let all_channels = channels::list_all(&mut tx, organisation).await?.into_iter();
+    let disabled = all_channels
+        .filter(|candidate| candidate.disabled_reason.is_some() && channel.is_none_or(|channel| channel == candidate.id));
     let disabled_channels = disabled.map(|channel| channel.name).collect();
 
     let changes = Diff::added(&Field::Replayed(replayed));
     let (kind, name) = ("dead-letter", name.as_deref().unwrap_or_default());
-    let act = AuditEvent { action: "resent", kind, id: String::new(), name, changes };
-    audit::record(&mut tx, &caller, act).await?;
+    let entry = AuditEvent { action: "resent", kind, id: String::new(), name, changes };
+    audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
     api.shared.wake.delivery.notify_one();
     Ok(Json(types::ResendResult { replayed, disabled_channels }))

@@ -1,12 +1,12 @@
 //! `POST /enrollment-tokens`.
 
-use super::issue::{TokenTerms, issue};
+use super::issue::{TokenOptions, issue};
 use crate::caller::Admin;
-use crate::create::{Begun, Create, CreateRequest};
+use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::input::JsonBody;
 use crate::install::Installer;
 use crate::limits;
-use crate::v1::people::Grantor;
+use crate::v1::people::VerifiedAdmin;
 use crate::{Api, Problem};
 use axum::extract::State;
 use axum::response::Response;
@@ -31,82 +31,82 @@ pub(super) async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let wanted: Draft<types::NewEnrollmentToken> = body.draft()?;
-    let life = wanted.value.expires_in.map_or(limits::ENROLLMENT_TOKEN_DEFAULT, |span| span.0);
-    let broken = judge(&wanted.value, life);
-    let wanted = wanted.into_result(broken).map_err(Problem::invalid)?;
+    let draft: Draft<types::NewEnrollmentToken> = body.parse_draft()?;
+    let ttl = draft.value.expires_in.map_or(limits::DEFAULT_ENROLLMENT_TOKEN_TTL, |span| span.0);
+    let errors = validate(&draft.value, ttl);
+    let new_token = draft.into_result(errors).map_err(Problem::invalid)?;
 
     let settings = api.shared.settings();
-    let installer = Installer::of(&api).await;
-    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
-        Begun::Fresh(create) => create,
-        Begun::Replayed(response) => return Ok(response),
+    let installer = Installer::load(&api).await;
+    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(create) => create,
+        BeginOutcome::Replayed(response) => return Ok(response),
     };
 
     let (tx, now) = (&mut create.tx, create.now);
-    Grantor::lock(tx, &caller).await?;
-    if tokens::count_usable(tx, caller.organisation, now).await? >= limits::OPEN_ENROLLMENT_TOKENS {
+    VerifiedAdmin::lock(tx, &caller).await?;
+    if tokens::count_usable(tx, caller.organisation, now).await? >= limits::MAX_ACTIVE_ENROLLMENT_TOKENS {
         return Err(Problem::conflict("there are 1000 unused tokens; delete some first"));
     }
 
-    let region = region(tx, caller.organisation, &wanted, now).await?;
-    let terms = TokenTerms {
+    let region = get_or_create_region(tx, caller.organisation, &new_token, now).await?;
+    let options = TokenOptions {
         organisation: caller.organisation,
         created_by: caller.user,
         region,
-        life,
-        uses: wanted.uses.unwrap_or(1),
-        is_ephemeral: wanted.ephemeral.unwrap_or_default(),
+        ttl,
+        uses: new_token.uses.unwrap_or(1),
+        is_ephemeral: new_token.ephemeral.unwrap_or_default(),
         addresses: settings.advertised_addresses(),
         url: Some(settings.server.public_url.clone()),
     };
 
-    let mut made = issue(tx, &api.shared.keys, terms, now).await?;
-    (made.install_line, made.install_note) = (installer.line(&made.token), installer.note());
-    create.finish(&api, &made).await
+    let mut created = issue(tx, &api.shared.keys, options, now).await?;
+    (created.install_line, created.install_note) = (installer.install_command(&created.token), installer.warning());
+    create.finish(&api, &created).await
 }
 
-fn judge(wanted: &types::NewEnrollmentToken, life: Duration) -> Vec<FieldProblem> {
-    let mut broken = Vec::new();
-    if !is_slug(&wanted.region) {
-        broken.push(FieldProblem::new("region", NAME_RULE));
+fn validate(request: &types::NewEnrollmentToken, ttl: Duration) -> Vec<FieldProblem> {
+    let mut errors = Vec::new();
+    if !is_slug(&request.region) {
+        errors.push(FieldProblem::new("region", NAME_RULE));
     }
-    if !(limits::ENROLLMENT_TOKEN_MIN..=limits::ENROLLMENT_TOKEN_MAX).contains(&life) {
-        broken.push(FieldProblem::new("expires_in", "must be 1m to 366d"));
+    if !(limits::MIN_ENROLLMENT_TOKEN_TTL..=limits::MAX_ENROLLMENT_TOKEN_TTL).contains(&ttl) {
+        errors.push(FieldProblem::new("expires_in", "must be 1m to 366d"));
     }
-    if wanted.uses.is_some_and(|uses| !(1..=limits::ENROLLMENT_TOKEN_USES).contains(&uses)) {
-        broken.push(FieldProblem::new("uses", "must be 1 to 1000000"));
+    if request.uses.is_some_and(|uses| !(1..=limits::MAX_ENROLLMENT_TOKEN_USES).contains(&uses)) {
+        errors.push(FieldProblem::new("uses", "must be 1 to 1000000"));
     }
-    broken
+    errors
 }
 
-async fn region(
+async fn get_or_create_region(
     tx: &mut Tx,
     organisation: OrganisationId,
-    wanted: &types::NewEnrollmentToken,
+    request: &types::NewEnrollmentToken,
     now: Timestamp,
 ) -> Result<Region, Problem> {
-    let name = &wanted.region;
+    let name = &request.region;
     if let Some(region) = regions::find_by_name(tx, organisation, name).await? {
         if region.retired_at.is_some() {
-            let rule = "was retired; restore it with POST /api/v1/regions";
-            return Err(Problem::field("region", rule));
+            let message = "was retired; restore it with POST /api/v1/regions";
+            return Err(Problem::invalid_field("region", message));
         }
-        if wanted.private.is_some_and(|private| private != region.is_private) {
-            let rule = "differs from the region; change the region first, with `hyperverge regions make-private` or `make-public`";
-            return Err(Problem::field("private", rule));
+        if request.private.is_some_and(|private| private != region.is_private) {
+            let message = "differs from the region; change the region first, with `hyperverge regions make-private` or `make-public`";
+            return Err(Problem::invalid_field("private", message));
         }
         return Ok(region);
     }
 
-    if regions::count(tx, organisation).await? >= limits::REGIONS_PER_ORGANISATION {
+    if regions::count(tx, organisation).await? >= limits::MAX_REGIONS_PER_ORGANISATION {
         return Err(Problem::conflict("an organisation may have at most 256 regions"));
     }
     let region =
         regions::get_or_insert(tx, organisation, hyperverge_control_base::clock::new_id(), name, now)
             .await?;
     let region = region.ok_or_else(|| Problem::not_found("region"))?;
-    if wanted.private == Some(true) {
+    if request.private == Some(true) {
         regions::set_private(tx, organisation, region.id, true, now).await?;
     }
     Ok(region)

@@ -15,11 +15,11 @@ use std::time::Duration;
 
 /// Settings for a new enrolment token, including the addresses that agents use to reach the control
 /// plane.
-pub(crate) struct TokenTerms {
+pub(crate) struct TokenOptions {
     pub(crate) organisation: OrganisationId,
     pub(crate) created_by: UserId,
     pub(crate) region: Region,
-    pub(crate) life: Duration,
+    pub(crate) ttl: Duration,
     pub(crate) uses: i64,
     pub(crate) is_ephemeral: bool,
     pub(crate) addresses: Vec<String>,
@@ -29,41 +29,41 @@ pub(crate) struct TokenTerms {
 pub(crate) async fn issue(
     tx: &mut Tx,
     keys: &Keys,
-    terms: TokenTerms,
+    options: TokenOptions,
     now: Timestamp,
 ) -> Result<CreatedEnrollmentToken, StoreError> {
     let secret: [u8; SECRET_BYTES] = clock::rng().random();
     let keys = keys.enrolment_keys();
     let link_keys = keys.link.iter().map(hex::encode).collect();
-    let (assignment_key, region) = (hex::encode(keys.assignment), terms.region.name);
+    let (assignment_key, region) = (hex::encode(keys.assignment), options.region.name);
     let mut token =
-        EnrollmentToken::new(terms.addresses, link_keys, assignment_key, region.clone(), &secret);
-    token.url = terms.url;
+        EnrollmentToken::new(options.addresses, link_keys, assignment_key, region.clone(), &secret);
+    token.url = options.url;
 
-    let life_ms = TimeDelta::from_std(terms.life);
-    let made = CreatedEnrollmentToken {
+    let ttl = TimeDelta::from_std(options.ttl);
+    let created = CreatedEnrollmentToken {
         id: clock::new_id(),
         token: token.to_text(),
         region,
         created_at: ApiTimestamp::from(now),
-        expires_at: ApiTimestamp::from(now + life_ms),
-        uses: terms.uses,
-        ephemeral: terms.is_ephemeral,
+        expires_at: ApiTimestamp::from(now + ttl),
+        uses: options.uses,
+        ephemeral: options.is_ephemeral,
         install_line: None,
         install_note: None,
     };
 
     let stored = NewToken {
-        id: EnrollmentTokenId::from_uuid(made.id),
+        id: EnrollmentTokenId::from_uuid(created.id),
         secret_hash: secret_hash(&secret).to_vec(),
-        region_id: terms.region.id,
-        created_by: terms.created_by,
+        region_id: options.region.id,
+        created_by: options.created_by,
         created_at: now,
-        expires_at: Timestamp::from(made.expires_at),
-        max_uses: made.uses,
-        is_ephemeral: made.ephemeral,
+        expires_at: Timestamp::from(created.expires_at),
+        max_uses: created.uses,
+        is_ephemeral: created.ephemeral,
         trusted_keys: keys.fingerprints,
     };
-    tokens::insert(tx, terms.organisation, stored).await?;
-    Ok(made)
+    tokens::insert(tx, options.organisation, stored).await?;
+    Ok(created)
 }

@@ -6,7 +6,7 @@ mod issue;
 mod list;
 mod own_agent;
 
-pub use own_agent::own_agent_token;
+pub use own_agent::issue_local_agent_token;
 
 use crate::Api;
 use utoipa_axum::router::OpenApiRouter;

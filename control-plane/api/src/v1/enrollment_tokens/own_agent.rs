@@ -1,22 +1,22 @@
 //! Issues the enrolment token for the built-in agent of a single-host installation.
 
-use super::issue::{TokenTerms, issue};
-use crate::limits::OWN_AGENT_TOKEN;
+use super::issue::{TokenOptions, issue};
+use crate::limits::LOCAL_AGENT_TOKEN_TTL;
 use hyperverge_control_base::clock;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{StoreError, organisations, regions};
 
-const REGION: &str = "local";
+const LOCAL_REGION: &str = "local";
 
 /// Issues a token for the first organisation's `local` region. Returns `None` if no user has
 /// registered yet.
-pub async fn own_agent_token(shared: &Shared) -> Result<Option<String>, StoreError> {
+pub async fn issue_local_agent_token(shared: &Shared) -> Result<Option<String>, StoreError> {
     let owner = organisations::installation_owner(&mut shared.store.read().await?).await?;
     let Some((organisation, created_by)) = owner else { return Ok(None) };
 
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let region = regions::get_or_insert(&mut tx, organisation, clock::new_id(), REGION, now).await?;
+    let region = regions::get_or_insert(&mut tx, organisation, clock::new_id(), LOCAL_REGION, now).await?;
     let Some(region) = region else { return Ok(None) };
 
     // Connect over loopback, because the public address may not be reachable from this host.
@@ -27,17 +27,17 @@ pub async fn own_agent_token(shared: &Shared) -> Result<Option<String>, StoreErr
         _ => listen.clone(),
     };
 
-    let terms = TokenTerms {
+    let options = TokenOptions {
         organisation,
         created_by,
         region,
-        life: OWN_AGENT_TOKEN,
+        ttl: LOCAL_AGENT_TOKEN_TTL,
         uses: 1,
         is_ephemeral: false,
         addresses: vec![address],
         url: None,
     };
-    let made = issue(&mut tx, &shared.keys, terms, now).await?;
+    let created = issue(&mut tx, &shared.keys, options, now).await?;
     tx.commit().await?;
-    Ok(Some(made.token))
+    Ok(Some(created.token))
 }

@@ -8,17 +8,17 @@ use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, describ
 use hyperverge_control_store::confirmations::{ConfirmationRound, SkippedRound, RegionOrder};
 
 impl FromStored<ConfirmationRound> for types::ConfirmationRound {
-    fn from_stored(burst: ConfirmationRound) -> Self {
+    fn from_stored(round: ConfirmationRound) -> Self {
         Self {
-            id: burst.id.as_uuid(),
-            region: burst.region,
-            is_recheck: burst.agent_id == RECHECK_ORIGIN,
-            asked_at: ApiTimestamp::from(burst.asked_at),
-            expires_at: ApiTimestamp::from(burst.expires_at),
-            settled_at: burst.settled_at.map(ApiTimestamp::from),
-            outcome: burst.outcome,
-            failures: burst.failures,
-            orders: burst.orders.into_iter().map(types::RegionConfirmation::from_stored).collect(),
+            id: round.id.as_uuid(),
+            region: round.region,
+            is_recheck: round.agent_id == RECHECK_ORIGIN,
+            asked_at: ApiTimestamp::from(round.asked_at),
+            expires_at: ApiTimestamp::from(round.expires_at),
+            settled_at: round.settled_at.map(ApiTimestamp::from),
+            outcome: round.outcome,
+            failures: round.failures,
+            orders: round.orders.into_iter().map(types::RegionConfirmation::from_stored).collect(),
         }
     }
 }
@@ -37,8 +37,8 @@ impl FromStored<RegionOrder> for types::RegionConfirmation {
 }
 
 impl FromStored<SkippedRound> for types::SkippedConfirmation {
-    fn from_stored(kept: SkippedRound) -> Self {
-        let why = describe_skip_reason(&kept.reason);
-        Self { at: ApiTimestamp::from(kept.skipped_at), region: kept.region, reason: kept.reason, why }
+    fn from_stored(skipped: SkippedRound) -> Self {
+        let explanation = describe_skip_reason(&skipped.reason);
+        Self { at: ApiTimestamp::from(skipped.skipped_at), region: skipped.region, reason: skipped.reason, why: explanation }
     }
 }

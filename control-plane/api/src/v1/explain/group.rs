@@ -1,8 +1,8 @@
 //! Describes an incident's group, including the shared cause and the lead incident that notifies on
 //! the group's behalf.
 
-use crate::limits::GROUP_MEMBERS_IN_LIST;
-use crate::v1::groups::member;
+use crate::limits::MAX_GROUP_MEMBERS_IN_LIST;
+use crate::v1::groups::to_group_member;
 use crate::v1::incidents::group_cause;
 use crate::{Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
@@ -14,35 +14,35 @@ use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Tx, alerts, groups};
 
 /// Loads the group that `incident` belonged to at time `at`.
-pub(super) async fn group(
+pub(super) async fn load_group_at(
     tx: &mut Tx,
     organisation: OrganisationId,
     incident: &Incident,
     at: Timestamp,
 ) -> Result<Option<types::ExplainedGroup>, Problem> {
-    let joined = history::load_memberships(tx, organisation, incident.id, at).await?.pop();
-    let led = groups::find_by_lead(tx, organisation, incident.id).await?;
-    let led = led.filter(|led| led.opened_at <= at);
-    let (group, role, joined_at) = match (led, joined) {
-        (Some(led), joined) if joined.as_ref().is_none_or(|other| other.joined_at <= led.opened_at) => {
-            let since = led.opened_at;
-            (led, Role::Lead, since)
+    let last_join = history::load_memberships(tx, organisation, incident.id, at).await?.pop();
+    let led_group = groups::find_by_lead(tx, organisation, incident.id).await?;
+    let led_group = led_group.filter(|led_group| led_group.opened_at <= at);
+    let (group, role, joined_at) = match (led_group, last_join) {
+        (Some(group), last_join) if last_join.as_ref().is_none_or(|join| join.joined_at <= group.opened_at) => {
+            let since = group.opened_at;
+            (group, Role::Lead, since)
         }
-        (_, Some(joined)) if stays(&joined, incident, at) => {
-            let Some(group) = groups::get(tx, organisation, joined.group_id).await? else {
+        (_, Some(join)) if is_still_member(&join, incident, at) => {
+            let Some(group) = groups::get(tx, organisation, join.group_id).await? else {
                 return Ok(None);
             };
-            let role = if joined.suppressed { Role::Listed } else { Role::Member };
-            (group, role, joined.joined_at)
+            let role = if join.suppressed { Role::Listed } else { Role::Member };
+            (group, role, join.joined_at)
         }
         _ => return Ok(None),
     };
 
-    let (id, lead) = (group.id, group.lead_incident_id);
+    let (id, lead_id) = (group.id, group.lead_incident_id);
     let size = groups::load_sizes(tx, organisation, vec![id]).await?.remove(&id).unwrap_or_default();
-    let members = incidents::list_earliest_in_groups(tx, organisation, vec![id], GROUP_MEMBERS_IN_LIST).await?;
-    let name = history::subject_name(tx, organisation, lead).await?.unwrap_or_default();
-    let paged = group.paged && alerts::find_undelivered(tx, organisation, vec![lead]).await?.is_empty();
+    let members = incidents::list_earliest_in_groups(tx, organisation, vec![id], MAX_GROUP_MEMBERS_IN_LIST).await?;
+    let name = history::subject_name(tx, organisation, lead_id).await?.unwrap_or_default();
+    let paged = group.paged && alerts::find_undelivered(tx, organisation, vec![lead_id]).await?.is_empty();
 
     Ok(Some(types::ExplainedGroup {
         id: id.as_uuid(),
@@ -53,11 +53,11 @@ pub(super) async fn group(
         role: role.into(),
         joined_at: ApiTimestamp::from(joined_at),
         told: membership_clause(role, &name, paged),
-        lead: types::ExplainedLead { id: lead.as_uuid(), name },
+        lead: types::ExplainedLead { id: lead_id.as_uuid(), name },
         paged,
         member_count: size.members,
         unresolved_count: size.failing,
-        members: members.into_iter().map(member).collect(),
+        members: members.into_iter().map(to_group_member).collect(),
         cause: group_cause(group.cause),
     }))
 }
@@ -66,7 +66,7 @@ pub(super) async fn group(
 ///
 /// Only current membership is stored. For earlier times, a suppressed member is considered to have
 /// left the group once its own notification was decided.
-fn stays(joined: &GroupMembership, incident: &Incident, at: Timestamp) -> bool {
-    let left = at == Timestamp::MAX || joined.suppressed && joined.has_later_decision;
-    incident.group_id == Some(joined.group_id) || !left
+fn is_still_member(last_join: &GroupMembership, incident: &Incident, at: Timestamp) -> bool {
+    let has_left = at == Timestamp::MAX || last_join.suppressed && last_join.has_later_decision;
+    incident.group_id == Some(last_join.group_id) || !has_left
 }

@@ -1,12 +1,12 @@
 //! `GET /incidents/{id}/explain`.
 
-use super::group::group;
-use super::notifications::waiting;
+use super::group::load_group_at;
+use super::notifications::find_pending_intent;
 use super::views;
 use crate::caller::Viewer;
 use crate::from_stored::FromStored;
 use crate::input::Id;
-use crate::v1::incidents::view;
+use crate::v1::incidents::build_incident_response;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
@@ -29,15 +29,15 @@ use hyperverge_control_store::{StoreError, Tx, deliveries};
 use std::collections::BTreeSet;
 
 /// Maximum number of recent decisions returned, in addition to the incident's first decision.
-const EVENTS: i64 = 199;
+const MAX_RECENT_EVENTS: i64 = 199;
 /// Maximum number of confirmation rounds returned.
-const BURSTS: i64 = 20;
+const MAX_CONFIRMATION_ROUNDS: i64 = 20;
 /// Maximum clock skew between agents and the control plane.
-const BURSTS_BEFORE_MS: TimeDelta = TimeDelta::from_secs(5);
+const MAX_CLOCK_SKEW: TimeDelta = TimeDelta::from_secs(5);
 /// Maximum number of checks returned per region for the start of the incident.
-const CHECKS_BEFORE: usize = 20;
+const MAX_CHECKS_AT_START: usize = 20;
 /// Maximum number of checks returned per region for the resolution of the incident.
-const CHECKS_END: usize = 5;
+const MAX_CHECKS_AT_RESOLUTION: usize = 5;
 
 /// Explains why an incident opened, who was notified and why it resolved, including the reasons for
 /// each decision.
@@ -55,43 +55,43 @@ pub(super) async fn explain(
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
 
-    let events = events_of(&mut tx, organisation, id).await?;
+    let events = load_events(&mut tx, organisation, id).await?;
     let intents = history::load_intents(&mut tx, organisation, id).await?;
-    let over = incident.resolved_at;
-    let told =
-        history::incident_deliveries(&mut tx, organisation, id, over, Timestamp::MAX).await?;
-    let channels = channels_of(&mut tx, organisation, &told).await?;
-    let group = group(&mut tx, organisation, &incident, Timestamp::MAX).await?;
-    let checks = checks(&mut tx, organisation, &incident, &events).await?;
-    let confirmation = confirmation_of(&mut tx, organisation, &incident).await?;
+    let resolved_at = incident.resolved_at;
+    let deliveries =
+        history::incident_deliveries(&mut tx, organisation, id, resolved_at, Timestamp::MAX).await?;
+    let channels = load_delivery_channels(&mut tx, organisation, &deliveries).await?;
+    let group = load_group_at(&mut tx, organisation, &incident, Timestamp::MAX).await?;
+    let checks = load_checks(&mut tx, organisation, &incident, &events).await?;
+    let confirmation = load_confirmations(&mut tx, organisation, &incident).await?;
 
     let now = tx.now().await?;
-    let deleted = over
-        .filter(|_| told.is_empty())
-        .and_then(|at| super::notifications::beyond_retention(&api, at, now));
-    let shown = view(&mut tx, organisation, incident.clone()).await?;
+    let retention_notice = resolved_at
+        .filter(|_| deliveries.is_empty())
+        .and_then(|at| super::notifications::retention_summary(&api, at, now));
+    let incident_response = build_incident_response(&mut tx, organisation, incident.clone()).await?;
     drop(tx);
 
     Ok(Json(types::IncidentExplanation {
-        left_out: left_out(&incident, &events, &told, &confirmation),
-        summary: deleted.unwrap_or_else(|| {
-            summary(&incident, &events, &intents, (&told, &channels), group.as_ref())
+        left_out: truncation_notes(&incident, &events, &deliveries, &confirmation),
+        summary: retention_notice.unwrap_or_else(|| {
+            build_summary(&incident, &events, &intents, (&deliveries, &channels), group.as_ref())
         }),
-        decisions: events.into_iter().map(|event| decision(event, &incident)).collect(),
+        decisions: events.into_iter().map(|event| explain_decision(event, &incident)).collect(),
         checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
         bursts: confirmation.rounds.into_iter().map(FromStored::from_stored).collect(),
         not_asked: confirmation.skipped.into_iter().map(FromStored::from_stored).collect(),
         intents: intents.into_iter().map(types::PlannedNotification::from_stored).collect(),
         group,
-        deliveries: told.into_iter().map(|one| views::delivery(one, &channels)).collect(),
-        incident: shown,
+        deliveries: deliveries.into_iter().map(|delivery| views::delivery_response(delivery, &channels)).collect(),
+        incident: incident_response,
     }))
 }
 
-fn decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
-    let replayed = replay_decision(&stored(&event, incident));
+fn explain_decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
+    let replayed = replay_decision(&to_stored_decision(&event, incident));
     let input = stored_planner_input(&event.evidence);
-    let waits = input.as_ref().filter(|_| event.kind == EventKind::Delayed.as_str());
+    let delayed_input = input.as_ref().filter(|_| event.kind == EventKind::Delayed.as_str());
     let reasons = event.evidence.get("reasons").cloned();
     types::ExplainedDecision {
         number: event.number,
@@ -102,14 +102,14 @@ fn decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
             .and_then(|reasons| serde_json::from_value(reasons).ok())
             .unwrap_or_default(),
         vote: input.as_ref().map(|input| views::vote_count(&input.evaluation)),
-        flapping_until: waits
-            .map(|it| ApiTimestamp::from(event.at.saturating_add(it.flap.settle))),
+        flapping_until: delayed_input
+            .map(|input| ApiTimestamp::from(event.at.saturating_add(input.flap.settle))),
         replay: types::ExplainedReplay { result: replayed.result.into(), with: replayed.notes },
         input: event.evidence.get("input").cloned().unwrap_or(event.evidence),
     }
 }
 
-fn stored<'a>(event: &'a Event, incident: &'a Incident) -> StoredDecision<'a> {
+fn to_stored_decision<'a>(event: &'a Event, incident: &'a Incident) -> StoredDecision<'a> {
     StoredDecision {
         kind: &event.kind,
         at: event.at,
@@ -123,142 +123,142 @@ fn stored<'a>(event: &'a Event, incident: &'a Incident) -> StoredDecision<'a> {
 }
 
 /// Returns the evaluation of region states that triggered `event`.
-fn evaluation(event: &Event) -> Option<Evaluation> {
+fn event_evaluation(event: &Event) -> Option<Evaluation> {
     stored_planner_input(&event.evidence).map(|input| input.evaluation)
 }
 
 /// Loads the channels used by `deliveries`, skipping deleted channels.
-pub(super) async fn channels_of(
+pub(super) async fn load_delivery_channels(
     tx: &mut Tx,
     organisation: OrganisationId,
-    told: &[IncidentDelivery],
+    deliveries: &[IncidentDelivery],
 ) -> Result<Vec<Channel>, StoreError> {
-    let ids: BTreeSet<ChannelId> = told.iter().map(|one| one.delivery.channel_id).collect();
-    let mut found = Vec::new();
+    let ids: BTreeSet<ChannelId> = deliveries.iter().map(|entry| entry.delivery.channel_id).collect();
+    let mut loaded = Vec::new();
     for id in ids {
-        found.extend(channels::get(tx, organisation, id).await?);
+        loaded.extend(channels::get(tx, organisation, id).await?);
     }
-    Ok(found)
+    Ok(loaded)
 }
 
 /// Returns the ID of the incident's monitor, or `None` if its subject is not a monitor.
-fn monitor_of(incident: &Incident) -> Option<MonitorId> {
+fn subject_monitor_id(incident: &Incident) -> Option<MonitorId> {
     let is_monitor = incident.subject_kind == SubjectKind::Monitor;
     if is_monitor { incident.subject_id.parse().ok() } else { None }
 }
 
 /// Loads the incident's first event, followed by its most recent events.
-async fn events_of(
+async fn load_events(
     tx: &mut Tx,
     organisation: OrganisationId,
     incident: IncidentId,
 ) -> Result<Vec<Event>, StoreError> {
-    let newest = incidents::latest_events(tx, organisation, incident, Timestamp::MAX, EVENTS).await?;
-    let mut events = match newest.first() {
+    let recent = incidents::latest_events(tx, organisation, incident, Timestamp::MAX, MAX_RECENT_EVENTS).await?;
+    let mut events = match recent.first() {
         Some(event) if event.number > 1 => {
             incidents::timeline(tx, organisation, incident, 0, 1).await?
         }
         _ => Vec::new(),
     };
-    events.extend(newest);
+    events.extend(recent);
     Ok(events)
 }
 
 /// Loads the confirmation checks that ran or were skipped between the incident's first failure and
 /// its resolution.
-async fn confirmation_of(
+async fn load_confirmations(
     tx: &mut Tx,
     organisation: OrganisationId,
     incident: &Incident,
 ) -> Result<ConfirmationHistory, StoreError> {
-    let Some(monitor_id) = monitor_of(incident) else { return Ok(ConfirmationHistory::default()) };
-    let from = incident.started_at.min(incident.opened_at).saturating_sub(BURSTS_BEFORE_MS);
+    let Some(monitor_id) = subject_monitor_id(incident) else { return Ok(ConfirmationHistory::default()) };
+    let from = incident.started_at.min(incident.opened_at).saturating_sub(MAX_CLOCK_SKEW);
     let until = incident.resolved_at.unwrap_or(Timestamp::MAX);
-    confirmations::load_history(tx, organisation, monitor_id, (from, until), BURSTS).await
+    confirmations::load_history(tx, organisation, monitor_id, (from, until), MAX_CONFIRMATION_ROUNDS).await
 }
 
 /// Describes the parts of the explanation that were truncated to stay within size limits.
-fn left_out(
+fn truncation_notes(
     incident: &Incident,
     events: &[Event],
-    told: &[IncidentDelivery],
+    incident_deliveries: &[IncidentDelivery],
     confirmation: &ConfirmationHistory,
 ) -> Vec<String> {
-    let mut said = Vec::new();
+    let mut notes = Vec::new();
     if let Some(next) = events.get(1).filter(|event| event.number > 2) {
         let (last, id) = (next.number - 1, incident.id);
-        said.push(format!("decisions 2 to {last}: see GET /api/v1/incidents/{id}/timeline"));
+        notes.push(format!("decisions 2 to {last}: see GET /api/v1/incidents/{id}/timeline"));
     }
-    if told.len() >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX) {
-        said.push(format!("deliveries after the first {}", deliveries::MAX_INCIDENT_DELIVERIES));
+    if incident_deliveries.len() >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX) {
+        notes.push(format!("deliveries after the first {}", deliveries::MAX_INCIDENT_DELIVERIES));
     }
     if confirmation.has_more {
-        said.push(format!("confirmation checks before the newest {BURSTS} rounds"));
+        notes.push(format!("confirmation checks before the newest {MAX_CONFIRMATION_ROUNDS} rounds"));
     }
-    said
+    notes
 }
 
 /// Loads each failing region's checks from around the start and resolution of the incident, in
 /// chronological order.
-async fn checks(
+async fn load_checks(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     incident: &Incident,
     events: &[Event],
 ) -> Result<Vec<Check>, StoreError> {
-    let Some(monitor_id) = monitor_of(incident) else { return Ok(Vec::new()) };
+    let Some(monitor_id) = subject_monitor_id(incident) else { return Ok(Vec::new()) };
     let revisions = history::load_revisions(tx, organisation_id, monitor_id, incident.opened_at).await?;
     let interval = revisions.last().map_or(0, |revision| revision.spec.interval.as_millis());
-    let before = i64::try_from(interval).unwrap_or(i64::MAX).saturating_mul(3);
+    let lookback = i64::try_from(interval).unwrap_or(i64::MAX).saturating_mul(3);
 
-    let mut found = Vec::new();
-    for region in hurting(events) {
-        let first = events.iter().find(|event| says_hurt(event, &region));
-        let until = first.map_or(incident.opened_at, |event| event.at);
+    let mut all_checks = Vec::new();
+    for region in affected_regions(events) {
+        let first_failure = events.iter().find(|event| is_region_failing(event, &region));
+        let until = first_failure.map_or(incident.opened_at, |event| event.at);
         let from = incident
             .started_at
             .min(incident.opened_at)
-            .saturating_sub(TimeDelta::from_millis(before));
+            .saturating_sub(TimeDelta::from_millis(lookback));
         let span = MonitorSpan { organisation_id, monitor_id, from, until };
-        let mut of_region = history::load_checks(tx, span, &region, CHECKS_BEFORE).await?;
+        let mut region_checks = history::load_checks(tx, span, &region, MAX_CHECKS_AT_START).await?;
         if let Some(until) = incident.resolved_at {
             let span = MonitorSpan { until, ..span };
-            of_region.extend(history::load_checks(tx, span, &region, CHECKS_END).await?);
+            region_checks.extend(history::load_checks(tx, span, &region, MAX_CHECKS_AT_RESOLUTION).await?);
         }
 
-        of_region.sort_by_key(|check| (check.started, check.slot, check.confirmation_index));
-        of_region.dedup();
-        found.extend(of_region);
+        region_checks.sort_by_key(|check| (check.started, check.slot, check.confirmation_index));
+        region_checks.dedup();
+        all_checks.extend(region_checks);
     }
-    Ok(found)
+    Ok(all_checks)
 }
 
 /// Returns the names of the regions that were down or degraded in any of `events`.
-fn hurting(events: &[Event]) -> BTreeSet<String> {
-    let votes = events.iter().filter_map(evaluation);
-    votes.flat_map(|vote| names(&vote).map(str::to_owned).collect::<Vec<_>>()).collect()
+fn affected_regions(events: &[Event]) -> BTreeSet<String> {
+    let votes = events.iter().filter_map(event_evaluation);
+    votes.flat_map(|vote| failing_region_names(&vote).map(str::to_owned).collect::<Vec<_>>()).collect()
 }
 
-fn says_hurt(event: &Event, region: &str) -> bool {
-    evaluation(event).is_some_and(|vote| names(&vote).any(|name| name == region))
+fn is_region_failing(event: &Event, region: &str) -> bool {
+    event_evaluation(event).is_some_and(|vote| failing_region_names(&vote).any(|name| name == region))
 }
 
-fn names(vote: &Evaluation) -> impl Iterator<Item = &str> {
-    let hurt = vote.regions_in(RegionState::Down).chain(vote.regions_in(RegionState::Degraded));
-    hurt.map(|region| region.region.as_str())
+fn failing_region_names(vote: &Evaluation) -> impl Iterator<Item = &str> {
+    let failing = vote.regions_in(RegionState::Down).chain(vote.regions_in(RegionState::Degraded));
+    failing.map(|region| region.region.as_str())
 }
 
-fn summary(
+fn build_summary(
     incident: &Incident,
     events: &[Event],
     intents: &[StoredIntent],
-    (told, channels): (&[IncidentDelivery], &[Channel]),
+    (deliveries, channels): (&[IncidentDelivery], &[Channel]),
     group: Option<&types::ExplainedGroup>,
 ) -> String {
-    let notices: Vec<NoticeStatus<'_>> = told
+    let notices: Vec<NoticeStatus<'_>> = deliveries
         .iter()
-        .filter(|telling| announces_opening(&telling.delivery.notice))
-        .map(|IncidentDelivery { delivery, group_lead_id: through, is_low_priority: quiet, .. }| {
+        .filter(|entry| announces_opening(&entry.delivery.notice))
+        .map(|IncidentDelivery { delivery, group_lead_id, is_low_priority, .. }| {
             let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
             NoticeStatus {
                 channel: channel.map_or("a deleted channel", |channel| &channel.name),
@@ -266,33 +266,33 @@ fn summary(
                 created_at: delivery.created_at,
                 settled_at: delivery.settled_at,
                 last_error: delivery.last_error.as_deref(),
-                group_lead: through.and_then(|_| group.map(|group| group.lead.name.as_str())),
-                is_low_priority: *quiet,
+                group_lead: group_lead_id.and_then(|_| group.map(|group| group.lead.name.as_str())),
+                is_low_priority: *is_low_priority,
             }
         })
         .collect();
 
-    let worst = events.iter().filter_map(evaluation).max_by_key(|vote| (vote.down, vote.degraded));
-    let all: Vec<&StoredIntent> =
+    let worst_evaluation = events.iter().filter_map(event_evaluation).max_by_key(|vote| (vote.down, vote.degraded));
+    let failure_intents: Vec<&StoredIntent> =
         intents.iter().filter(|intent| intent.kind != "resolved").collect();
-    let outages: Vec<&StoredIntent> = all.iter().copied().filter(|intent| !intent.quiet).collect();
+    let outage_intents: Vec<&StoredIntent> = failure_intents.iter().copied().filter(|intent| !intent.quiet).collect();
 
     // Once a notification has been sent, ignore pending low-priority ones. Only a pending outage
     // notification is worth reporting.
-    let waits = waiting(intents, incident.verdict, Timestamp::MAX)
+    let pending = find_pending_intent(intents, incident.verdict, Timestamp::MAX)
         .filter(|intent| !intent.quiet || notices.is_empty());
-    let settled =
+    let last_outcome =
         |intents: &[&StoredIntent]| intents.iter().rev().find_map(|intent| intent.outcome.clone());
-    let nobody = match waits {
+    let not_notified_reason = match pending {
         Some(intent) => Some(
             intent
                 .suppression_reason
                 .clone()
                 .unwrap_or_else(|| "its notification waits".to_owned()),
         ),
-        None if outages.is_empty() && !notices.is_empty() => None,
-        None if all.is_empty() => Some("it needed no notification".to_owned()),
-        None => settled(&outages).or_else(|| settled(&all)),
+        None if outage_intents.is_empty() && !notices.is_empty() => None,
+        None if failure_intents.is_empty() => Some("it needed no notification".to_owned()),
+        None => last_outcome(&outage_intents).or_else(|| last_outcome(&failure_intents)),
     };
 
     incident_headline(&HeadlineInput {
@@ -300,8 +300,8 @@ fn summary(
         started_at: incident.started_at,
         opened_at: incident.opened_at,
         resolved_at: incident.ended_at(),
-        vote_summary: worst.map(|vote| vote.describe_votes()),
+        vote_summary: worst_evaluation.map(|vote| vote.describe_votes()),
         notices: &notices,
-        not_notified_reason: nobody.as_deref(),
+        not_notified_reason: not_notified_reason.as_deref(),
     })
 }

@@ -1,13 +1,13 @@
 //! `GET /monitors/{id}/explain`: explains a monitor's state at a given time, and why notifications
 //! were or were not sent.
 
-use super::notifications::{Then, then};
+use super::notifications::{IncidentSnapshot, load_snapshot};
 use super::views;
 use crate::caller::Viewer;
 use crate::from_stored::FromStored;
 use crate::input::{Id, Params};
-use crate::limits::{EXPLAIN_MISSED, EXPLAIN_RESULTS};
-use crate::v1::incidents::view;
+use crate::limits::{MAX_EXPLAIN_MISSED_RANGES, MAX_EXPLAIN_RESULTS};
+use crate::v1::incidents::build_incident_response;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
@@ -30,19 +30,19 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::Deserialize;
 
 /// Maximum number of checks returned per region.
-const CHECKS: usize = 5;
+const MAX_CHECKS_PER_REGION: usize = 5;
 /// Maximum number of confirmation rounds returned.
-const BURSTS: i64 = 20;
+const MAX_CONFIRMATION_ROUNDS: i64 = 20;
 /// How far before the requested time to search for confirmation rounds.
-const BURSTS_MS: TimeDelta = TimeDelta::from_mins(10);
+const CONFIRMATION_LOOKBACK: TimeDelta = TimeDelta::from_mins(10);
 /// Limits on the history loaded to reconstruct the monitor's state.
-const DEPTH: LoadOptions = LoadOptions { max_results: EXPLAIN_RESULTS, max_missed_ranges: EXPLAIN_MISSED, include_messages: true };
+const HISTORY_LIMITS: LoadOptions = LoadOptions { max_results: MAX_EXPLAIN_RESULTS, max_missed_ranges: MAX_EXPLAIN_MISSED_RANGES, include_messages: true };
 
 /// Query parameters for explaining a monitor's state.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub(super) struct MomentQuery {
+pub(super) struct ExplainQuery {
     /// The point in time to explain. Defaults to the current time.
     #[param(format = DateTime)]
     at: Option<String>,
@@ -50,13 +50,13 @@ pub(super) struct MomentQuery {
 
 /// Explains a monitor's state at a given time, and why notifications were or were not sent.
 #[utoipa::path(get, path = "/monitors/{id}/explain", tag = "monitors", operation_id = "explain_monitor",
-    params(("id" = Uuid, Path, description = "The monitor"), MomentQuery),
+    params(("id" = Uuid, Path, description = "The monitor"), ExplainQuery),
     responses((status = 200, body = types::MomentExplanation)))]
 pub(super) async fn explain(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(monitor_id): Id<MonitorId>,
-    Params(query): Params<MomentQuery>,
+    Params(query): Params<ExplainQuery>,
 ) -> Result<Json<types::MomentExplanation>, Problem> {
     let organisation_id = caller.organisation;
     let mut tx = api.shared.store.read().await?;
@@ -65,98 +65,98 @@ pub(super) async fn explain(
     }
 
     let now = tx.now().await?;
-    let at = moment(query.at.as_deref(), now)?;
-    let (span, history, read) =
-        history::load_as_of(&mut tx, organisation_id, monitor_id, at, DEPTH).await?;
-    let then = then(&mut tx, span).await?;
+    let at = parse_requested_time(query.at.as_deref(), now)?;
+    let (span, history, load_stats) =
+        history::load_as_of(&mut tx, organisation_id, monitor_id, at, HISTORY_LIMITS).await?;
+    let snapshot = load_snapshot(&mut tx, span).await?;
     let mut replay = Replay::new(&history, ReplayPolicy::Historical);
     replay.run_until(at);
 
-    let days = api.shared.settings().retention.results_days;
-    let forgotten = now - at > TimeDelta::from_days(i64::from(days));
+    let retention_days = api.shared.settings().retention.results_days;
+    let results_expired = now - at > TimeDelta::from_days(i64::from(retention_days));
     // Heartbeat monitors have no regional checks to replay.
-    let is_job = replay.spec().is_some_and(|spec| spec.kind == Kind::Heartbeat);
-    let forgotten = forgotten || is_job;
-    let rebuilt = replay.evaluation().filter(|_| !forgotten);
-    let stored = then.decided.as_ref().map(|(_, evaluation)| evaluation);
+    let is_heartbeat = replay.spec().is_some_and(|spec| spec.kind == Kind::Heartbeat);
+    let results_unavailable = results_expired || is_heartbeat;
+    let rebuilt = replay.evaluation().filter(|_| !results_unavailable);
+    let stored = snapshot.last_decision.as_ref().map(|(_, evaluation)| evaluation);
     let evaluation = stored.or(rebuilt.as_ref());
 
-    let checks = checks(&mut tx, span, replay.regions()).await?;
-    let asked = (at.saturating_sub(BURSTS_MS), at);
+    let checks = load_checks(&mut tx, span, replay.regions()).await?;
+    let confirmation_range = (at.saturating_sub(CONFIRMATION_LOOKBACK), at);
     let confirmation =
-        confirmations::load_history(&mut tx, organisation_id, monitor_id, asked, BURSTS).await?;
-    let incident = match then.incident.clone() {
-        Some(incident) => Some(view(&mut tx, organisation_id, incident).await?),
+        confirmations::load_history(&mut tx, organisation_id, monitor_id, confirmation_range, MAX_CONFIRMATION_ROUNDS).await?;
+    let incident = match snapshot.incident.clone() {
+        Some(incident) => Some(build_incident_response(&mut tx, organisation_id, incident).await?),
         None => None,
     };
-    let hold = hold(&mut tx, organisation_id, &replay, evaluation, at).await?;
-    let corrected = record::correction_at(&mut tx, organisation_id, monitor_id, at).await?;
+    let suppression = load_suppression(&mut tx, organisation_id, &replay, evaluation, at).await?;
+    let correction = record::correction_at(&mut tx, organisation_id, monitor_id, at).await?;
     drop(tx);
 
-    let deleted = super::notifications::beyond_retention(&api, at, now);
-    let unknown = unknown(&read, (forgotten && !is_job).then_some(days));
+    let retention_notice = super::notifications::retention_summary(&api, at, now);
+    let caveats = describe_missing_data(&load_stats, (results_unavailable && !is_heartbeat).then_some(retention_days));
     let rebuilt_from = match rebuilt {
-        Some(_) if stored.is_none() => rebuilt_from(&history, &read, span),
+        Some(_) if stored.is_none() => describe_replay_inputs(&history, &load_stats, span),
         _ => Vec::new(),
     };
 
     Ok(Json(types::MomentExplanation {
-        summary: deleted.unwrap_or_else(|| summary(&history, &replay, evaluation, &then, at)),
+        summary: retention_notice.unwrap_or_else(|| build_summary(&history, &replay, evaluation, &snapshot, at)),
         at: ApiTimestamp::from(at),
-        source: match (stored, forgotten) {
+        source: match (stored, results_unavailable) {
             (Some(_), _) => ExplanationSource::Stored.into(),
             (None, false) => ExplanationSource::Rebuilt.into(),
             (None, true) => ExplanationSource::Forgotten.into(),
         },
-        decided_at: then.decided.as_ref().map(|(at, _)| ApiTimestamp::from(*at)),
+        decided_at: snapshot.last_decision.as_ref().map(|(at, _)| ApiTimestamp::from(*at)),
         rebuilt_from,
-        corrected: corrected.map(|(correction, at)| correction.describe(at)),
-        unknown,
-        monitor: monitor(monitor_id, &history, at),
+        corrected: correction.map(|(correction, at)| correction.describe(at)),
+        unknown: caveats,
+        monitor: monitor_at(monitor_id, &history, at),
         vote: evaluation.map(views::vote_count),
-        seats: if forgotten { Vec::new() } else { seats(&replay) },
-        hold,
+        seats: if results_unavailable { Vec::new() } else { region_states(&replay) },
+        hold: suppression,
         checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
         bursts: confirmation.rounds.into_iter().map(FromStored::from_stored).collect(),
         not_asked: confirmation.skipped.into_iter().map(FromStored::from_stored).collect(),
-        intents: then.intents.into_iter().map(types::PlannedNotification::from_stored).collect(),
-        deliveries: then
+        intents: snapshot.intents.into_iter().map(types::PlannedNotification::from_stored).collect(),
+        deliveries: snapshot
             .deliveries
             .into_iter()
-            .map(|delivery| views::delivery(delivery, &then.channels))
+            .map(|delivery| views::delivery_response(delivery, &snapshot.channels))
             .collect(),
         incident,
-        group: then.group,
+        group: snapshot.group,
     }))
 }
 
-fn moment(text: Option<&str>, now: Timestamp) -> Result<Timestamp, Problem> {
+fn parse_requested_time(text: Option<&str>, now: Timestamp) -> Result<Timestamp, Problem> {
     let Some(text) = text else { return Ok(now) };
-    let at = timestamp::parse(text).ok_or_else(|| Problem::field("at", timestamp::RULE))?;
+    let at = timestamp::parse(text).ok_or_else(|| Problem::invalid_field("at", timestamp::INVALID_TIMESTAMP_MESSAGE))?;
     if at > now.as_millis() {
-        Err(Problem::field("at", "must not be in the future"))
+        Err(Problem::invalid_field("at", "must not be in the future"))
     } else {
         Ok(Timestamp::from_millis(at))
     }
 }
 
-async fn checks(
+async fn load_checks(
     tx: &mut Tx,
     span: MonitorSpan,
-    seats: &[MonitorRegion],
+    regions: &[MonitorRegion],
 ) -> Result<Vec<Check>, StoreError> {
-    let mut found = Vec::new();
-    for seat in seats {
-        let mut of_region = history::load_checks(tx, span, &seat.region, CHECKS).await?;
-        of_region.reverse();
-        found.extend(of_region);
+    let mut all_checks = Vec::new();
+    for region in regions {
+        let mut region_checks = history::load_checks(tx, span, &region.region, MAX_CHECKS_PER_REGION).await?;
+        region_checks.reverse();
+        all_checks.extend(region_checks);
     }
-    Ok(found)
+    Ok(all_checks)
 }
 
 /// Loads the silence or maintenance window that suppressed the monitor's notifications at time
 /// `at`.
-async fn hold(
+async fn load_suppression(
     tx: &mut Tx,
     organisation_id: OrganisationId,
     replay: &Replay<'_>,
@@ -174,51 +174,51 @@ async fn hold(
         verdict: evaluation.verdict,
         scope,
     };
-    let hold = matching_suppression(&suppressions, &facts, at);
-    Ok(hold.map(|hold| types::MomentSuppression {
-        kind: hold.kind.as_str().to_owned(),
-        id: hold.id.as_uuid(),
-        name: hold.name,
-        until: ApiTimestamp::from(hold.until),
+    let suppression = matching_suppression(&suppressions, &facts, at);
+    Ok(suppression.map(|suppression| types::MomentSuppression {
+        kind: suppression.kind.as_str().to_owned(),
+        id: suppression.id.as_uuid(),
+        name: suppression.name,
+        until: ApiTimestamp::from(suppression.until),
     }))
 }
 
-fn summary(
+fn build_summary(
     history: &History,
     replay: &Replay<'_>,
     evaluation: Option<&Evaluation>,
-    then: &Then,
+    snapshot: &IncidentSnapshot,
     at: Timestamp,
 ) -> String {
-    let named = history.revisions.iter().rfind(|revision| revision.created_at <= at);
-    let name = named.map_or("the monitor", |revision| &revision.spec.name);
-    let (spec, seats) = (replay.spec(), replay.regions());
-    explain_notification_state(&MonitorAtTime { name, spec, evaluation, regions: seats, notification_state: then.told() })
+    let revision = history.revisions.iter().rfind(|revision| revision.created_at <= at);
+    let name = revision.map_or("the monitor", |revision| &revision.spec.name);
+    let (spec, regions) = (replay.spec(), replay.regions());
+    explain_notification_state(&MonitorAtTime { name, spec, evaluation, regions, notification_state: snapshot.notification_state() })
 }
 
-fn monitor(id: MonitorId, history: &History, at: Timestamp) -> types::MomentMonitor {
+fn monitor_at(id: MonitorId, history: &History, at: Timestamp) -> types::MomentMonitor {
     let revision = history.revision_at(at);
     let spec: Option<&MonitorSpec> = revision.map(|revision| &revision.spec);
-    let last = history.revisions.last().map(|revision| revision.spec.name.clone());
+    let latest_name = history.revisions.last().map(|revision| revision.spec.name.clone());
     types::MomentMonitor {
         id: id.as_uuid(),
-        name: spec.map(|spec| spec.name.clone()).or(last).unwrap_or_default(),
+        name: spec.map(|spec| spec.name.clone()).or(latest_name).unwrap_or_default(),
         revision: revision.map(|revision| revision.number),
         enabled: spec.is_some_and(|spec| spec.enabled),
         policy: spec.map(|spec| spec.policy.clone().into()),
     }
 }
 
-fn seats(replay: &Replay<'_>) -> Vec<types::MomentRegion> {
-    let seats = replay.regions().iter().zip(replay.agent_ids());
-    seats
-        .map(|(seat, holder)| {
-            let through = seat.assignment.as_ref().and_then(|held| held.complete_through);
-            let row = seat.row.as_ref();
+fn region_states(replay: &Replay<'_>) -> Vec<types::MomentRegion> {
+    let regions = replay.regions().iter().zip(replay.agent_ids());
+    regions
+        .map(|(region, agent_id)| {
+            let complete_through = region.assignment.as_ref().and_then(|assignment| assignment.complete_through);
+            let row = region.row.as_ref();
             types::MomentRegion {
-                region: seat.region.clone(),
-                agent_id: holder.map(str::to_owned),
-                complete_through: through.map(ApiTimestamp::from),
+                region: region.region.clone(),
+                agent_id: agent_id.map(str::to_owned),
+                complete_through: complete_through.map(ApiTimestamp::from),
                 failures: row.map_or(0, |row| row.failures),
                 successes: row.map_or(0, |row| row.successes),
                 streak_began: row.and_then(|row| row.streak_started_at).map(ApiTimestamp::from),
@@ -227,32 +227,32 @@ fn seats(replay: &Replay<'_>) -> Vec<types::MomentRegion> {
         .collect()
 }
 
-fn rebuilt_from(history: &History, read: &InputStats, span: MonitorSpan) -> Vec<String> {
-    let mut said = vec![format!(
+fn describe_replay_inputs(history: &History, load_stats: &InputStats, span: MonitorSpan) -> Vec<String> {
+    let mut descriptions = vec![format!(
         "{} checks and {} ranges of missed checks since {}, as far as they had arrived by then",
-        read.results,
-        read.missed_ranges,
+        load_stats.results,
+        load_stats.missed_ranges,
         format_utc(span.from)
     )];
     if let Some(revision) = history.revision_at(span.until) {
         let since = format_utc(revision.created_at);
-        said.push(format!("revision {} of the monitor, of {since}", revision.number));
+        descriptions.push(format!("revision {} of the monitor, of {since}", revision.number));
     }
-    said.push(format!("{} assignments of that time", history.assignments.len()));
-    said.push("the time up to which each agent had sent its results".to_owned());
-    said
+    descriptions.push(format!("{} assignments of that time", history.assignments.len()));
+    descriptions.push("the time up to which each agent had sent its results".to_owned());
+    descriptions
 }
 
-fn unknown(read: &InputStats, forgotten_after: Option<u32>) -> Vec<String> {
-    let mut said = vec!["Whether the control plane was running then is not stored.".to_owned()];
-    if let Some(days) = forgotten_after {
-        said.push(format!("Results are deleted after {days} days, also those of that time."));
+fn describe_missing_data(load_stats: &InputStats, expired_after_days: Option<u32>) -> Vec<String> {
+    let mut caveats = vec!["Whether the control plane was running then is not stored.".to_owned()];
+    if let Some(days) = expired_after_days {
+        caveats.push(format!("Results are deleted after {days} days, also those of that time."));
     }
-    if read.results as usize >= EXPLAIN_RESULTS {
-        said.push(format!("Only the first {EXPLAIN_RESULTS} checks were read."));
+    if load_stats.results as usize >= MAX_EXPLAIN_RESULTS {
+        caveats.push(format!("Only the first {MAX_EXPLAIN_RESULTS} checks were read."));
     }
-    if read.undated > 0 {
-        said.push(format!("{} checks without a known time are left out.", read.undated));
+    if load_stats.undated > 0 {
+        caveats.push(format!("{} checks without a known time are left out.", load_stats.undated));
     }
-    said
+    caveats
 }

@@ -1,7 +1,7 @@
 //! Reconstructs a monitor's incident and notification state at a point in time.
 
-use super::group::group;
-use super::incident::channels_of;
+use super::group::load_group_at;
+use super::incident::load_delivery_channels;
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Evaluation, Verdict};
@@ -18,118 +18,118 @@ use hyperverge_control_store::history::{
 use hyperverge_control_store::incidents::{self, Event, Incident};
 
 /// Maximum number of timeline events to load, starting from the most recent.
-const EVENTS: i64 = 200;
+const MAX_EVENTS: i64 = 200;
 
 /// The state of a monitor's open incident at a point in time.
 #[derive(Default)]
-pub(super) struct Then {
+pub(super) struct IncidentSnapshot {
     pub(super) incident: Option<Incident>,
     /// The timestamp and result of the latest decision based on region states.
-    pub(super) decided: Option<(Timestamp, Evaluation)>,
+    pub(super) last_decision: Option<(Timestamp, Evaluation)>,
     pub(super) intents: Vec<StoredIntent>,
     pub(super) group: Option<types::ExplainedGroup>,
     pub(super) deliveries: Vec<IncidentDelivery>,
     pub(super) channels: Vec<Channel>,
-    told: Was,
+    notification_state: OwnedNotificationState,
 }
 
 /// An owned version of [`NotificationState`].
 #[derive(Debug, Default)]
-enum Was {
+enum OwnedNotificationState {
     #[default]
     NoIncident,
     Paged(String),
-    Waits(String),
-    Quietly(String),
-    Nobody(String),
+    Pending(String),
+    SentLowPriority(String),
+    NotSent(String),
 }
 
-impl Then {
-    pub(super) fn told(&self) -> NotificationState<'_> {
-        match &self.told {
-            Was::NoIncident => NotificationState::NoIncident,
-            Was::Paged(at) => NotificationState::Notified { at },
-            Was::Waits(why) => NotificationState::Delayed { reason: why },
-            Was::Quietly(at) => NotificationState::LowPriority { at },
-            Was::Nobody(why) => NotificationState::NotNotified { reason: why },
+impl IncidentSnapshot {
+    pub(super) fn notification_state(&self) -> NotificationState<'_> {
+        match &self.notification_state {
+            OwnedNotificationState::NoIncident => NotificationState::NoIncident,
+            OwnedNotificationState::Paged(at) => NotificationState::Notified { at },
+            OwnedNotificationState::Pending(reason) => NotificationState::Delayed { reason },
+            OwnedNotificationState::SentLowPriority(at) => NotificationState::LowPriority { at },
+            OwnedNotificationState::NotSent(reason) => NotificationState::NotNotified { reason },
         }
     }
 }
 
 /// Loads the state of the incident that was open at the end of `span`.
-pub(super) async fn then(tx: &mut Tx, span: MonitorSpan) -> Result<Then, Problem> {
+pub(super) async fn load_snapshot(tx: &mut Tx, span: MonitorSpan) -> Result<IncidentSnapshot, Problem> {
     let MonitorSpan { organisation_id, monitor_id, until: at, .. } = span;
-    let found = history::incident_at(tx, organisation_id, monitor_id, at).await?;
-    let Some(id) = found else { return Ok(Then::default()) };
+    let incident_id = history::incident_at(tx, organisation_id, monitor_id, at).await?;
+    let Some(id) = incident_id else { return Ok(IncidentSnapshot::default()) };
 
     let incident = incidents::get(tx, organisation_id, id).await?;
-    let events = incidents::latest_events(tx, organisation_id, id, at, EVENTS).await?;
+    let events = incidents::latest_events(tx, organisation_id, id, at, MAX_EVENTS).await?;
     let mut intents = history::load_intents(tx, organisation_id, id).await?;
     intents.retain(|intent| intent.created_at <= at);
 
-    let over = incident.as_ref().and_then(|incident| incident.resolved_at);
-    let mut told = history::incident_deliveries(tx, organisation_id, id, over, at).await?;
-    told.retain(|telling| telling.created_at <= at);
-    let known = channels_of(tx, organisation_id, &told).await?;
+    let resolved_at = incident.as_ref().and_then(|incident| incident.resolved_at);
+    let mut deliveries = history::incident_deliveries(tx, organisation_id, id, resolved_at, at).await?;
+    deliveries.retain(|delivery| delivery.created_at <= at);
+    let channels = load_delivery_channels(tx, organisation_id, &deliveries).await?;
     let group = match &incident {
-        Some(incident) => group(tx, organisation_id, incident, at).await?,
+        Some(incident) => load_group_at(tx, organisation_id, incident, at).await?,
         None => None,
     };
 
-    let was = was_told(&events, &intents, (&told, &known, group.as_ref()), at);
-    let decided = events
+    let notification_state = notification_state_at(&events, &intents, (&deliveries, &channels, group.as_ref()), at);
+    let last_decision = events
         .iter()
         .rev()
         .find_map(|event| stored_planner_input(&event.evidence).map(|input| (event.at, input.evaluation)));
-    Ok(Then { incident, decided, intents, group, deliveries: told, channels: known, told: was })
+    Ok(IncidentSnapshot { incident, last_decision, intents, group, deliveries, channels, notification_state })
 }
 
-fn was_told(
+fn notification_state_at(
     events: &[Event],
     intents: &[StoredIntent],
-    (told, channels, group): (&[IncidentDelivery], &[Channel], Option<&types::ExplainedGroup>),
+    (deliveries, channels, group): (&[IncidentDelivery], &[Channel], Option<&types::ExplainedGroup>),
     at: Timestamp,
-) -> Was {
-    let queued = || told.iter().filter(|one| announces_opening(&one.delivery.notice));
-    let began = || queued().filter(|one| one.delivery.was_accepted_by(at));
-    let when = |one: &IncidentDelivery| {
-        let lead = one.group_lead_id.and_then(|_| group.map(|group| group.lead.name.as_str()));
-        let with = lead.map(|lead| format!(" with {lead}, which leads its group"));
-        format!("{}{}", format_utc(one.created_at), with.unwrap_or_default())
+) -> OwnedNotificationState {
+    let queued = || deliveries.iter().filter(|entry| announces_opening(&entry.delivery.notice));
+    let accepted = || queued().filter(|entry| entry.delivery.was_accepted_by(at));
+    let describe_delivery = |entry: &IncidentDelivery| {
+        let lead = entry.group_lead_id.and_then(|_| group.map(|group| group.lead.name.as_str()));
+        let group_suffix = lead.map(|lead| format!(" with {lead}, which leads its group"));
+        format!("{}{}", format_utc(entry.created_at), group_suffix.unwrap_or_default())
     };
 
-    if let Some(first) = began().find(|one| !one.is_low_priority) {
-        return Was::Paged(when(first));
+    if let Some(first) = accepted().find(|entry| !entry.is_low_priority) {
+        return OwnedNotificationState::Paged(describe_delivery(first));
     }
 
     // Use the last event's verdict, because events record the verdict that applied when they
     // occurred.
     let verdict = events.last().map_or(Verdict::Unknown, |event| event.verdict);
-    if let Some(waits) = waiting(intents, verdict, at) {
-        return Was::Waits(why_it_waits(waits, events, at));
+    if let Some(pending) = find_pending_intent(intents, verdict, at) {
+        return OwnedNotificationState::Pending(pending_reason(pending, events, at));
     }
 
-    let unaccepted = queued().rfind(|one| !one.is_low_priority || verdict != Verdict::Down);
-    if let Some(one) = unaccepted.filter(|one| !one.is_low_priority || began().next().is_none()) {
-        return not_accepted(&one.delivery, channels, at);
+    let unaccepted = queued().rfind(|entry| !entry.is_low_priority || verdict != Verdict::Down);
+    if let Some(entry) = unaccepted.filter(|entry| !entry.is_low_priority || accepted().next().is_none()) {
+        return undelivered_state(&entry.delivery, channels, at);
     }
 
-    match began().next() {
+    match accepted().next() {
         // A low-priority notification doesn't report an outage, so it only counts if the monitor
         // was not down.
-        Some(first) if verdict != Verdict::Down => Was::Quietly(when(first)),
-        _ => Was::Nobody(why_nobody(events, intents, at)),
+        Some(first) if verdict != Verdict::Down => OwnedNotificationState::SentLowPriority(describe_delivery(first)),
+        _ => OwnedNotificationState::NotSent(not_sent_reason(events, intents, at)),
     }
 }
 
 /// Returns the notification state for a delivery that had not been accepted by time `at`.
-fn not_accepted(delivery: &Delivery, channels: &[Channel], at: Timestamp) -> Was {
+fn undelivered_state(delivery: &Delivery, channels: &[Channel], at: Timestamp) -> OwnedNotificationState {
     let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
     let name = channel.map_or("a deleted channel", |channel| &channel.name);
     let error = delivery.last_error.as_ref().map(|error| format!(" ({error})")).unwrap_or_default();
-    match delivery.settled_at.is_some_and(|when| when <= at) {
-        true => Was::Nobody(format!("{name} could not be reached{error}")),
-        false => Was::Waits(format!("{name} had not accepted it yet{error}")),
+    match delivery.settled_at.is_some_and(|settled_at| settled_at <= at) {
+        true => OwnedNotificationState::NotSent(format!("{name} could not be reached{error}")),
+        false => OwnedNotificationState::Pending(format!("{name} had not accepted it yet{error}")),
     }
 }
 
@@ -137,21 +137,21 @@ fn not_accepted(delivery: &Delivery, channels: &[Channel], at: Timestamp) -> Was
 ///
 /// Low-priority notifications are ignored while the verdict is up, because they are then only sent
 /// through routes.
-pub(super) fn waiting(
+pub(super) fn find_pending_intent(
     intents: &[StoredIntent],
     verdict: Verdict,
     at: Timestamp,
 ) -> Option<&StoredIntent> {
-    let waits = intents.iter().filter(|intent| intent.settled_at.is_none_or(|when| when > at));
-    let counts = waits.filter(|intent| !intent.quiet || verdict != Verdict::Up);
-    counts.min_by_key(|intent| intent.quiet)
+    let pending = intents.iter().filter(|intent| intent.settled_at.is_none_or(|settled_at| settled_at > at));
+    let relevant = pending.filter(|intent| !intent.quiet || verdict != Verdict::Up);
+    relevant.min_by_key(|intent| intent.quiet)
 }
 
 /// Explains why a notification was still pending at time `at`.
-fn why_it_waits(intent: &StoredIntent, events: &[Event], at: Timestamp) -> String {
-    let held = events.iter().rev().find_map(|event| held_by(event, intent.event_number));
-    match (held, &intent.suppression_reason) {
-        (Some(why), _) => why,
+fn pending_reason(intent: &StoredIntent, events: &[Event], at: Timestamp) -> String {
+    let recorded_reason = events.iter().rev().find_map(|event| suppression_reason(event, intent.event_number));
+    match (recorded_reason, &intent.suppression_reason) {
+        (Some(reason), _) => reason,
         (None, None) if intent.due_at > at => {
             format!("other incidents with the same cause may begin until {}", format_utc(intent.due_at))
         }
@@ -162,31 +162,31 @@ fn why_it_waits(intent: &StoredIntent, events: &[Event], at: Timestamp) -> Strin
 }
 
 /// If `event` suppressed the notification for `event_number`, returns the reason.
-fn held_by(event: &Event, number: i64) -> Option<String> {
+fn suppression_reason(event: &Event, event_number: i64) -> Option<String> {
     if event.kind != "held" {
         return None;
     }
     let plan: Plan = serde_json::from_value(event.evidence.get("plan")?.clone()).ok()?;
-    plan.suppressions.into_iter().find(|hold| hold.events.contains(&number)).map(|hold| hold.explanation)
+    plan.suppressions.into_iter().find(|suppression| suppression.events.contains(&event_number)).map(|suppression| suppression.explanation)
 }
 
-fn why_nobody(events: &[Event], intents: &[StoredIntent], at: Timestamp) -> String {
-    let by_then = |intent: &&StoredIntent| intent.settled_at.is_some_and(|when| when <= at);
-    let newest = intents.iter().rev().filter(|intent| intent.kind != "resolved").find(by_then);
-    let outcome = newest.and_then(|intent| intent.outcome.clone());
-    let reasons = events.iter().rev().find_map(|event| {
+fn not_sent_reason(events: &[Event], intents: &[StoredIntent], at: Timestamp) -> String {
+    let is_settled = |intent: &&StoredIntent| intent.settled_at.is_some_and(|settled_at| settled_at <= at);
+    let latest = intents.iter().rev().filter(|intent| intent.kind != "resolved").find(is_settled);
+    let outcome = latest.and_then(|intent| intent.outcome.clone());
+    let last_reason = events.iter().rev().find_map(|event| {
         let reasons: Vec<String> =
             serde_json::from_value(event.evidence.get("reasons")?.clone()).ok()?;
         reasons.last().cloned()
     });
-    outcome.or(reasons).unwrap_or_else(|| "it needed no notification".to_owned())
+    outcome.or(last_reason).unwrap_or_else(|| "it needed no notification".to_owned())
 }
 
 /// Returns a replacement summary if `at` is outside the retention period.
 ///
 /// Notifications and revisions that old may have been deleted, so the normal summary could wrongly
 /// claim that nobody was notified.
-pub(super) fn beyond_retention(api: &Api, at: Timestamp, now: Timestamp) -> Option<String> {
+pub(super) fn retention_summary(api: &Api, at: Timestamp, now: Timestamp) -> Option<String> {
     let days = api.shared.settings().retention.history_days();
     (now - at > TimeDelta::from_days(i64::from(days))).then(|| {
         format!(

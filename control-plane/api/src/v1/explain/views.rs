@@ -22,11 +22,11 @@ pub(super) fn vote_count(evaluation: &Evaluation) -> types::VoteCount {
         up: evaluation.up,
         silent: evaluation.no_data,
         arithmetic: evaluation.describe_votes(),
-        votes: explain_votes(&evaluation.regions).into_iter().map(vote).collect(),
+        votes: explain_votes(&evaluation.regions).into_iter().map(vote_response).collect(),
     }
 }
 
-fn vote(vote: Vote) -> types::Vote {
+fn vote_response(vote: Vote) -> types::Vote {
     types::Vote {
         region: vote.region,
         state: vote.state.into(),
@@ -71,18 +71,18 @@ impl FromStored<StoredIntent> for types::PlannedNotification {
     }
 }
 
-pub(super) fn delivery(
-    telling: IncidentDelivery,
+pub(super) fn delivery_response(
+    entry: IncidentDelivery,
     channels: &[Channel],
 ) -> types::ExplainedDelivery {
-    let IncidentDelivery { delivery, group_lead_id: through, is_low_priority: quiet, .. } = telling;
+    let IncidentDelivery { delivery, group_lead_id, is_low_priority, .. } = entry;
     let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
     types::ExplainedDelivery {
         id: delivery.id.as_uuid(),
-        through: through.map(IncidentId::as_uuid),
+        through: group_lead_id.map(IncidentId::as_uuid),
         event: delivery.notice.event_number,
         kind: delivery.notice.kind.as_str().to_owned(),
-        quiet,
+        quiet: is_low_priority,
         channel_id: delivery.channel_id.as_uuid(),
         channel: channel.map(|channel| channel.name.clone()),
         recipient: delivery.recipient,

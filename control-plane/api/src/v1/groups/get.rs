@@ -1,6 +1,6 @@
 //! `GET /groups/{id}`.
 
-use super::{GroupView, views};
+use super::{GroupView, build_responses};
 use crate::caller::Viewer;
 use crate::input::Id;
 use crate::limits;
@@ -23,6 +23,6 @@ pub(super) async fn get(
     let mut tx = api.shared.store.read().await?;
     let group =
         groups::get(&mut tx, organisation, id).await?.ok_or_else(|| Problem::not_found("group"))?;
-    let mut views = views(&mut tx, organisation, vec![group], limits::GROUP_MEMBERS).await?;
+    let mut views = build_responses(&mut tx, organisation, vec![group], limits::MAX_GROUP_MEMBERS).await?;
     views.pop().map(Json).ok_or_else(|| Problem::not_found("group"))
 }

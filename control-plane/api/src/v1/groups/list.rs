@@ -1,6 +1,6 @@
 //! `GET /groups`.
 
-use super::{GroupView, views};
+use super::{GroupView, build_responses};
 use crate::caller::Viewer;
 use crate::input::Params;
 use crate::limits;
@@ -34,13 +34,13 @@ pub(super) async fn list(
     Params(query): Params<GroupsQuery>,
 ) -> Result<Paged<GroupView>, Problem> {
     let states = [("open", true), ("resolved", false)];
-    let open = named::word("state", query.state.as_deref(), &states)?;
+    let is_open = named::parse_choice("state", query.state.as_deref(), &states)?;
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let (before, rows) = (page.after_id()?, page.rows()?);
+    let (before, rows) = (page.cursor_id()?, page.fetch_limit()?);
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    let found = groups::list_page(&mut tx, organisation, open, before, rows).await?;
-    let Page { items, next_cursor } = Paged::new(found, &page, |group| group.id.to_string())?.0;
-    let items = views(&mut tx, organisation, items, limits::GROUP_MEMBERS_IN_LIST).await?;
+    let stored_groups = groups::list_page(&mut tx, organisation, is_open, before, rows).await?;
+    let Page { items, next_cursor } = Paged::new(stored_groups, &page, |group| group.id.to_string())?.0;
+    let items = build_responses(&mut tx, organisation, items, limits::MAX_GROUP_MEMBERS_IN_LIST).await?;
     Ok(Paged(Page { items, next_cursor }))
 }

@@ -4,7 +4,7 @@
 mod get;
 mod list;
 
-use super::incidents::{group_cause, subject};
+use super::incidents::{group_cause, incident_subject};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{GroupId, OrganisationId};
@@ -48,11 +48,11 @@ struct GroupView {
 }
 
 /// Converts groups to API responses, each listing up to `max_members` incidents.
-async fn views(
+async fn build_responses(
     tx: &mut Tx,
     organisation: OrganisationId,
     groups: Vec<StoredGroup>,
-    most: i64,
+    max_members: i64,
 ) -> Result<Vec<GroupView>, Problem> {
     let ids: Vec<GroupId> = groups.iter().map(|group| group.id).collect();
     if ids.is_empty() {
@@ -61,21 +61,21 @@ async fn views(
 
     let sizes = groups::load_sizes(tx, organisation, ids.clone()).await?;
     let mut members: BTreeMap<GroupId, Vec<types::GroupMember>> = BTreeMap::new();
-    for incident in incidents::list_earliest_in_groups(tx, organisation, ids, most).await? {
+    for incident in incidents::list_earliest_in_groups(tx, organisation, ids, max_members).await? {
         if let Some(group) = incident.group_id {
-            members.entry(group).or_default().push(member(incident));
+            members.entry(group).or_default().push(to_group_member(incident));
         }
     }
 
-    let leads = groups.iter().map(|group| group.lead_incident_id).collect();
-    let unaccepted = alerts::find_undelivered(tx, organisation, leads).await?;
-    let shown = groups.into_iter().map(|mut group| {
+    let lead_ids = groups.iter().map(|group| group.lead_incident_id).collect();
+    let unaccepted = alerts::find_undelivered(tx, organisation, lead_ids).await?;
+    let responses = groups.into_iter().map(|mut group| {
         group.paged &= !unaccepted.contains(&group.lead_incident_id);
         let size = sizes.get(&group.id).copied().unwrap_or_default();
         let members = members.remove(&group.id).unwrap_or_default();
         GroupView::new(group, size, members)
     });
-    Ok(shown.collect())
+    Ok(responses.collect())
 }
 
 impl GroupView {
@@ -96,7 +96,7 @@ impl GroupView {
     }
 }
 
-pub(super) fn member(incident: Incident) -> types::GroupMember {
+pub(super) fn to_group_member(incident: Incident) -> types::GroupMember {
     types::GroupMember {
         id: incident.id.as_uuid(),
         end: incident.details.end.map(Into::into),
@@ -107,6 +107,6 @@ pub(super) fn member(incident: Incident) -> types::GroupMember {
         started_at: ApiTimestamp::from(incident.started_at),
         resolved_at: incident.resolved_at.map(ApiTimestamp::from),
         recovered_at: incident.recovered_at.or(incident.resolved_at).map(ApiTimestamp::from),
-        subject: subject(incident.subject_kind, incident.subject_id, incident.subject_name),
+        subject: incident_subject(incident.subject_kind, incident.subject_id, incident.subject_name),
     }
 }

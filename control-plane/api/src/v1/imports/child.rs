@@ -1,8 +1,8 @@
 //! The converter child process, which reads one request from stdin and writes the result or an
 //! error to stdout.
 
-use super::{ImportFile, ImportFormat, ImportOmission, ImportRequest, ImportResult, Refusal};
-use crate::limits::{IMPORT_FILES, IMPORT_MEMORY, IMPORT_NAME_BYTES, IMPORT_TIME};
+use super::{ImportFile, ImportFormat, ImportOmission, ImportRequest, ImportResult, ImportError};
+use crate::limits::{MAX_IMPORT_FILES, IMPORT_MEMORY_LIMIT, MAX_IMPORT_FILE_NAME_BYTES, IMPORT_TIMEOUT};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use hyperverge_import::upload::{self, File, Format};
 use hyperverge_import::{openapi, postman};
@@ -12,12 +12,12 @@ use std::mem::take;
 
 /// Applies resource limits to the current process, then converts the upload read from stdin.
 pub fn convert_upload() -> io::Result<()> {
-    lower(Resource::Data, IMPORT_MEMORY)?;
+    lower_rlimit(Resource::Data, IMPORT_MEMORY_LIMIT)?;
     // The parent normally enforces the timeout. This CPU limit is a fallback in case the parent is
     // killed.
-    lower(Resource::Cpu, IMPORT_TIME.as_secs() + 1)?;
+    lower_rlimit(Resource::Cpu, IMPORT_TIMEOUT.as_secs() + 1)?;
     // Disable core dumps, because uploads may contain secrets.
-    lower(Resource::Core, 0)?;
+    lower_rlimit(Resource::Core, 0)?;
     // Make this process the OOM killer's first choice. Errors are ignored because some hosts don't
     // allow this.
     std::fs::write("/proc/self/oom_score_adj", "1000").ok();
@@ -25,40 +25,40 @@ pub fn convert_upload() -> io::Result<()> {
     let request = serde_json::from_reader(io::stdin().lock())?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut out = BufWriter::new(io::stdout().lock());
-    serde_json::to_writer(&mut out, &runtime.block_on(result(request)))?;
+    serde_json::to_writer(&mut out, &runtime.block_on(convert_request(request)))?;
     out.flush()
 }
 
-fn lower(resource: Resource, most: u64) -> io::Result<()> {
-    let most = Some(getrlimit(resource).current.map_or(most, |present| present.min(most)));
-    Ok(setrlimit(resource, Rlimit { current: most, maximum: most })?)
+fn lower_rlimit(resource: Resource, max: u64) -> io::Result<()> {
+    let limit = Some(getrlimit(resource).current.map_or(max, |current| current.min(max)));
+    Ok(setrlimit(resource, Rlimit { current: limit, maximum: limit })?)
 }
 
-async fn result(mut request: ImportRequest) -> Result<ImportResult, Refusal> {
+async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, ImportError> {
     let (files, variables) = (take(&mut request.files), take(&mut request.variables));
-    if !(1..=IMPORT_FILES).contains(&files.len()) {
-        return Err(Refusal::new("files", format!("must be 1 to {IMPORT_FILES} files")));
+    if !(1..=MAX_IMPORT_FILES).contains(&files.len()) {
+        return Err(ImportError::new("files", format!("must be 1 to {MAX_IMPORT_FILES} files")));
     }
 
-    let format = format(request)?;
-    let files = files.into_iter().enumerate().map(decode).collect::<Result<_, _>>()?;
-    let done = upload::convert(format, files, &variables).await;
-    let done = done.map_err(|why| Refusal::new("files", format!("cannot be imported: {why:#}")))?;
+    let format = parse_format(request)?;
+    let files = files.into_iter().enumerate().map(decode_file).collect::<Result<_, _>>()?;
+    let converted = upload::convert(format, files, &variables).await;
+    let converted = converted.map_err(|error| ImportError::new("files", format!("cannot be imported: {error:#}")))?;
 
-    let listed = |lines: Vec<_>| {
-        lines.into_iter().map(|(name, what)| ImportOmission { name, what }).collect()
+    let to_omissions = |lines: Vec<_>| {
+        lines.into_iter().map(|(name, description)| ImportOmission { name, what: description }).collect()
     };
     Ok(ImportResult {
-        resources: done.resources,
-        left_out: listed(done.left_out),
-        warnings: listed(done.warnings),
-        variables: Vec::from_iter(done.unset),
+        resources: converted.resources,
+        left_out: to_omissions(converted.left_out),
+        warnings: to_omissions(converted.warnings),
+        variables: Vec::from_iter(converted.unset),
     })
 }
 
-fn format(request: ImportRequest) -> Result<Format, Refusal> {
-    let given =
-        |text: Option<String>| text.map(|it| it.trim().to_owned()).filter(|it| !it.is_empty());
+fn parse_format(request: ImportRequest) -> Result<Format, ImportError> {
+    let non_empty =
+        |text: Option<String>| text.map(|value| value.trim().to_owned()).filter(|value| !value.is_empty());
     let ImportRequest {
         tags,
         paths,
@@ -69,7 +69,7 @@ fn format(request: ImportRequest) -> Result<Format, Refusal> {
         all_methods,
         ..
     } = request;
-    let (values, prefix) = (Vec::from_iter(request.values), given(request.prefix));
+    let (values, prefix) = (Vec::from_iter(request.values), non_empty(request.prefix));
 
     Ok(match request.format {
         ImportFormat::UptimeKuma => Format::UptimeKuma,
@@ -85,9 +85,9 @@ fn format(request: ImportRequest) -> Result<Format, Refusal> {
             all_methods,
         }),
         ImportFormat::Openapi => {
-            let base_url = given(request.base_url).as_deref().map(openapi::base_url).transpose();
-            let base_url = base_url.map_err(|why| Refusal::new("base_url", why.to_string()))?;
-            let credentials = given(request.credentials);
+            let base_url = non_empty(request.base_url).as_deref().map(openapi::base_url).transpose();
+            let base_url = base_url.map_err(|error| ImportError::new("base_url", error.to_string()))?;
+            let credentials = non_empty(request.credentials);
             Format::Openapi(openapi::Options {
                 base_url,
                 values,
@@ -104,14 +104,14 @@ fn format(request: ImportRequest) -> Result<Format, Refusal> {
     })
 }
 
-fn decode((index, file): (usize, ImportFile)) -> Result<File, Refusal> {
+fn decode_file((index, file): (usize, ImportFile)) -> Result<File, ImportError> {
     let ImportFile { name, mut content } = file;
-    let refused = |field: &str, rule: &str| Refusal::new(format!("files[{index}].{field}"), rule);
-    if name.len() > IMPORT_NAME_BYTES {
-        return Err(refused("name", &format!("must be at most {IMPORT_NAME_BYTES} bytes")));
+    let field_error = |field: &str, message: &str| ImportError::new(format!("files[{index}].{field}"), message);
+    if name.len() > MAX_IMPORT_FILE_NAME_BYTES {
+        return Err(field_error("name", &format!("must be at most {MAX_IMPORT_FILE_NAME_BYTES} bytes")));
     }
     content.retain(|c| !c.is_ascii_whitespace());
     let content =
-        BASE64_STANDARD.decode(content).map_err(|_| refused("content", "must be Base64"))?;
+        BASE64_STANDARD.decode(content).map_err(|_| field_error("content", "must be Base64"))?;
     Ok(File { name, content })
 }

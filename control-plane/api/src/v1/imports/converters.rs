@@ -1,8 +1,8 @@
 //! Spawns a child process for each upload, and kills it if the request is cancelled.
 
-use super::{ImportRequest, Refusal};
+use super::{ImportRequest, ImportError};
 use crate::Problem;
-use crate::limits::{IMPORT_PROCESSES, IMPORT_RESULT_BYTES, IMPORT_TIME};
+use crate::limits::{MAX_IMPORT_PROCESSES, MAX_IMPORT_RESULT_BYTES, IMPORT_TIMEOUT};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_import::upload::TOO_LARGE;
 use serde_json::value::RawValue;
@@ -16,56 +16,56 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 use tokio::sync::Semaphore;
 
-type Conversion = Result<Box<RawValue>, Refusal>;
+type ConversionResult = Result<Box<RawValue>, ImportError>;
 
 /// Limits concurrent conversions. Each organisation may only run one at a time, so that it can't
 /// starve the others.
 #[derive(Debug)]
-pub(crate) struct Converters {
-    places: Semaphore,
-    turns: Mutex<BTreeMap<OrganisationId, Weak<Semaphore>>>,
+pub(crate) struct ConverterPool {
+    process_permits: Semaphore,
+    organisation_semaphores: Mutex<BTreeMap<OrganisationId, Weak<Semaphore>>>,
 }
 
-impl Default for Converters {
+impl Default for ConverterPool {
     fn default() -> Self {
-        Self { places: Semaphore::new(IMPORT_PROCESSES), turns: Mutex::default() }
+        Self { process_permits: Semaphore::new(MAX_IMPORT_PROCESSES), organisation_semaphores: Mutex::default() }
     }
 }
 
-impl Converters {
+impl ConverterPool {
     pub(super) async fn run(
         &self,
-        program: &Path,
+        binary: &Path,
         organisation: OrganisationId,
         request: ImportRequest,
-    ) -> Result<Conversion, Problem> {
+    ) -> Result<ConversionResult, Problem> {
         let input = serde_json::to_vec(&request).map_err(Problem::internal)?;
         drop(request);
 
-        let turn = self.turn_of(organisation);
-        let _turn = turn.acquire().await.map_err(Problem::internal)?;
-        let _place = self.places.acquire().await.map_err(Problem::internal)?;
+        let semaphore = self.organisation_semaphore(organisation);
+        let _organisation_permit = semaphore.acquire().await.map_err(Problem::internal)?;
+        let _process_permit = self.process_permits.acquire().await.map_err(Problem::internal)?;
 
-        let done = tokio::time::timeout(IMPORT_TIME, convert(program, input)).await;
-        let done = done.unwrap_or(Ok(None)).map_err(Problem::internal)?;
-        let too_large = || Refusal::new("files", format!("cannot be imported: {TOO_LARGE}"));
-        Ok(done.unwrap_or_else(|| Err(too_large())))
+        let result = tokio::time::timeout(IMPORT_TIMEOUT, convert_in_child(binary, input)).await;
+        let result = result.unwrap_or(Ok(None)).map_err(Problem::internal)?;
+        let too_large = || ImportError::new("files", format!("cannot be imported: {TOO_LARGE}"));
+        Ok(result.unwrap_or_else(|| Err(too_large())))
     }
 
-    fn turn_of(&self, organisation: OrganisationId) -> Arc<Semaphore> {
-        let mut turns = self.turns.lock().unwrap_or_else(PoisonError::into_inner);
-        turns.retain(|_, turn| turn.strong_count() > 0);
-        turns.get(&organisation).and_then(Weak::upgrade).unwrap_or_else(|| {
-            let turn = Arc::new(Semaphore::new(1));
-            turns.insert(organisation, Arc::downgrade(&turn));
-            turn
+    fn organisation_semaphore(&self, organisation: OrganisationId) -> Arc<Semaphore> {
+        let mut semaphores = self.organisation_semaphores.lock().unwrap_or_else(PoisonError::into_inner);
+        semaphores.retain(|_, semaphore| semaphore.strong_count() > 0);
+        semaphores.get(&organisation).and_then(Weak::upgrade).unwrap_or_else(|| {
+            let semaphore = Arc::new(Semaphore::new(1));
+            semaphores.insert(organisation, Arc::downgrade(&semaphore));
+            semaphore
         })
     }
 }
 
 /// Runs a conversion in a child process. Returns `None` if the child exceeds a resource limit.
-async fn convert(program: &Path, input: Vec<u8>) -> io::Result<Option<Conversion>> {
-    let mut command = Command::new(program);
+async fn convert_in_child(binary: &Path, input: Vec<u8>) -> io::Result<Option<ConversionResult>> {
+    let mut command = Command::new(binary);
     command.arg("convert-upload").env_clear().kill_on_drop(true);
     // Discard stderr, because crash messages may contain parts of the upload.
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
@@ -79,9 +79,9 @@ async fn convert(program: &Path, input: Vec<u8>) -> io::Result<Option<Conversion
 
     let mut output = Vec::new();
     if let Some(stdout) = child.stdout.take() {
-        stdout.take(IMPORT_RESULT_BYTES).read_to_end(&mut output).await?;
+        stdout.take(MAX_IMPORT_RESULT_BYTES).read_to_end(&mut output).await?;
     }
-    if output.len() as u64 == IMPORT_RESULT_BYTES {
+    if output.len() as u64 == MAX_IMPORT_RESULT_BYTES {
         return Ok(None);
     }
 

@@ -7,12 +7,12 @@ mod child;
 mod converters;
 
 pub use child::convert_upload;
-pub(crate) use converters::Converters;
+pub(crate) use converters::ConverterPool;
 
-use crate::admission::Memory;
+use crate::admission::RequestMemory;
 use crate::caller::Editor;
 use crate::input::JsonBody;
-use crate::limits::IMPORT_BYTES;
+use crate::limits::MAX_IMPORT_BYTES;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::{Request, State};
@@ -123,14 +123,15 @@ struct ImportOmission {
 
 /// An error that prevented the upload from being converted.
 #[derive(Serialize, Deserialize)]
-struct Refusal {
+struct ImportError {
     field: String,
-    rule: String,
+    #[serde(rename = "rule")]
+message: String,
 }
 
-impl Refusal {
-    fn new(field: impl Into<String>, rule: impl Into<String>) -> Self {
-        Self { field: field.into(), rule: rule.into() }
+impl ImportError {
+    fn new(field: impl Into<String>, message: impl Into<String>) -> Self {
+        Self { field: field.into(), message: message.into() }
     }
 }
 
@@ -143,8 +144,8 @@ async fn convert(
     Editor(caller): Editor,
     request: Request,
 ) -> Result<Json<Box<RawValue>>, Problem> {
-    let _memory = Memory::of(&request, &api);
-    let request: ImportRequest = JsonBody::receive(request, &api, IMPORT_BYTES).await?.read()?;
+    let _memory_guard = RequestMemory::for_request(&request, &api);
+    let request: ImportRequest = JsonBody::receive(request, &api, MAX_IMPORT_BYTES).await?.parse()?;
     let converted = api.converters.run(&api.shared.executable, caller.organisation, request).await?;
-    converted.map(Json).map_err(|Refusal { field, rule }| Problem::field(field, rule))
+    converted.map(Json).map_err(|ImportError { field, message }| Problem::invalid_field(field, message))
 }

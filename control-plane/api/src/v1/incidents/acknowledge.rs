@@ -1,6 +1,6 @@
 //! `POST` and `DELETE /incidents/{id}/acknowledge`.
 
-use super::view;
+use super::build_incident_response;
 use crate::caller::Editor;
 use crate::input::Id;
 use crate::{Api, Problem};
@@ -28,10 +28,10 @@ pub(super) async fn acknowledge(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     incidents::acknowledge(&mut tx, organisation, id, caller.user, now).await?;
-    let incident = unresolved(&mut tx, organisation, id).await?;
-    let about = ("incident", id, incident.subject_name.as_str());
-    audit::record_action(&mut tx, &caller, "acknowledged", about).await?;
-    let view = view(&mut tx, organisation, incident).await?;
+    let incident = load_unresolved(&mut tx, organisation, id).await?;
+    let audit_target = ("incident", id, incident.subject_name.as_str());
+    audit::record_action(&mut tx, &caller, "acknowledged", audit_target).await?;
+    let view = build_incident_response(&mut tx, organisation, incident).await?;
     tx.commit().await?;
     Ok(Json(view))
 }
@@ -50,18 +50,18 @@ pub(super) async fn unacknowledge(
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
     let is_changed = incidents::unacknowledge(&mut tx, organisation, id, caller.user, now).await?;
-    let incident = unresolved(&mut tx, organisation, id).await?;
+    let incident = load_unresolved(&mut tx, organisation, id).await?;
     if is_changed {
-        let about = ("incident", id, incident.subject_name.as_str());
-        audit::record_action(&mut tx, &caller, "unacknowledged", about).await?;
+        let audit_target = ("incident", id, incident.subject_name.as_str());
+        audit::record_action(&mut tx, &caller, "unacknowledged", audit_target).await?;
     }
-    let view = view(&mut tx, organisation, incident).await?;
+    let view = build_incident_response(&mut tx, organisation, incident).await?;
     tx.commit().await?;
     Ok(Json(view))
 }
 
 /// Loads an incident, returning an error unless it is open or leads a group with an open member.
-async fn unresolved(
+async fn load_unresolved(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: IncidentId,

@@ -1,8 +1,8 @@
 //! `GET` and `POST /incidents/{id}/comments`.
 
-use super::people::People;
+use super::people::UserEmails;
 use crate::caller::{Editor, Viewer};
-use crate::create::{Begun, Create, CreateRequest};
+use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::input::{Id, JsonBody, Params};
 use crate::limits;
 use crate::page::{Page, PageQuery, Paged};
@@ -42,25 +42,25 @@ pub(super) async fn comment(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let types::NewComment { text } = body.read()?;
-    require_text(&text)?;
+    let types::NewComment { text } = body.parse()?;
+    validate_comment_text(&text)?;
 
-    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
-        Begun::Fresh(create) => create,
-        Begun::Replayed(response) => return Ok(response),
+    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(create) => create,
+        BeginOutcome::Replayed(response) => return Ok(response),
     };
 
     let (organisation, now) = (caller.organisation, create.now);
-    let written = comments::insert(&mut create.tx, organisation, id, caller.user, &text, now)
+    let inserted = comments::insert(&mut create.tx, organisation, id, caller.user, &text, now)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
-    if comments::count(&mut create.tx, organisation, id).await? > limits::COMMENTS {
-        let limit = limits::COMMENTS;
+    if comments::count(&mut create.tx, organisation, id).await? > limits::MAX_COMMENTS {
+        let limit = limits::MAX_COMMENTS;
         return Err(Problem::conflict(format!("an incident may have at most {limit} comments")));
     }
 
-    let people = People::of(&mut create.tx, organisation, [caller.user]).await?;
-    create.finish(&api, &CommentView::new(written, &people)).await
+    let users = UserEmails::load(&mut create.tx, organisation, [caller.user]).await?;
+    create.finish(&api, &CommentView::new(inserted, &users)).await
 }
 
 /// Lists the comments on an incident, oldest first.
@@ -73,35 +73,35 @@ pub(super) async fn comments(
     Id(id): Id<IncidentId>,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<CommentView>, Problem> {
-    let (organisation, after, rows) = (caller.organisation, query.after_number()?, query.rows()?);
+    let (organisation, after, rows) = (caller.organisation, query.cursor_number()?, query.fetch_limit()?);
     let mut tx = api.shared.store.read().await?;
     incidents::get(&mut tx, organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
-    let found = comments::list_page(&mut tx, organisation, id, after, rows).await?;
-    let authors: Vec<_> = found.iter().map(|comment| comment.author_id).collect();
-    let people = People::of(&mut tx, organisation, authors).await?;
-    let page = Paged::new(found, &query, |comment| comment.number.to_string())?;
-    Ok(page.map(|comment| CommentView::new(comment, &people)))
+    let items = comments::list_page(&mut tx, organisation, id, after, rows).await?;
+    let authors: Vec<_> = items.iter().map(|comment| comment.author_id).collect();
+    let users = UserEmails::load(&mut tx, organisation, authors).await?;
+    let page = Paged::new(items, &query, |comment| comment.number.to_string())?;
+    Ok(page.map(|comment| CommentView::new(comment, &users)))
 }
 
 impl CommentView {
-    fn new(comment: Comment, people: &People) -> Self {
+    fn new(comment: Comment, users: &UserEmails) -> Self {
         Self {
             number: comment.number,
-            author: people.person(comment.author_id),
+            author: users.user_response(comment.author_id),
             at: ApiTimestamp::from(comment.created_at),
             text: comment.text,
         }
     }
 }
 
-fn require_text(text: &str) -> Result<(), Problem> {
-    let control = |c: char| c.is_control() && !matches!(c, '\n' | '\r' | '\t');
-    let fits = text.chars().count() <= limits::COMMENT_CHARS && !text.trim().is_empty();
-    if fits && !text.chars().any(control) {
+fn validate_comment_text(text: &str) -> Result<(), Problem> {
+    let is_forbidden_char = |c: char| c.is_control() && !matches!(c, '\n' | '\r' | '\t');
+    let has_valid_length = text.chars().count() <= limits::MAX_COMMENT_CHARS && !text.trim().is_empty();
+    if has_valid_length && !text.chars().any(is_forbidden_char) {
         return Ok(());
     }
-    let limit = limits::COMMENT_CHARS;
-    Err(Problem::field("text", format!("must be 1 to {limit} characters of plain text")))
+    let limit = limits::MAX_COMMENT_CHARS;
+    Err(Problem::invalid_field("text", format!("must be 1 to {limit} characters of plain text")))
 }

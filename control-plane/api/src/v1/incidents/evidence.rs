@@ -3,7 +3,7 @@
 use crate::caller::Viewer;
 use crate::input::Id;
 use crate::v1::monitors::results::result_view;
-use crate::v1::monitors::results::trace_url;
+use crate::v1::monitors::results::load_trace_url;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -25,18 +25,18 @@ pub(super) async fn evidence(
     let mut tx = api.shared.store.read().await?;
     let incident = incidents::get(&mut tx, caller.organisation, id).await?;
     let incident = incident.ok_or_else(|| Problem::not_found("incident"))?;
-    Ok(Json(view(&mut tx, caller.organisation, &incident).await?))
+    Ok(Json(load_evidence(&mut tx, caller.organisation, &incident).await?))
 }
 
-pub(super) async fn view(
+pub(super) async fn load_evidence(
     tx: &mut Tx,
     organisation: OrganisationId,
     incident: &Incident,
 ) -> Result<IncidentEvidence, Problem> {
-    let found = results::find_evidence(tx, organisation, incident).await?;
-    let (failed, healthy) = found.map(|found| (found.failed, found.healthy)).unzip();
+    let checks = results::find_evidence(tx, organisation, incident).await?;
+    let (failed, healthy) = checks.map(|checks| (checks.failed, checks.healthy)).unzip();
     let trace_url = match incident.monitor_id() {
-        Some(id) => trace_url(tx, organisation, id).await?,
+        Some(id) => load_trace_url(tx, organisation, id).await?,
         None => None,
     };
     let [failed, healthy] =

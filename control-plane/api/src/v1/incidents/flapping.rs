@@ -1,7 +1,7 @@
 //! Reports the settling period of flapping incidents, and handles `POST /incidents/{id}/resolve`,
 //! which ends that period early.
 
-use super::view;
+use super::build_incident_response;
 use crate::caller::Editor;
 use crate::input::Id;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
@@ -27,21 +27,21 @@ pub(super) async fn resolve(
     Editor(caller): Editor,
     Id(id): Id<IncidentId>,
 ) -> Result<Json<types::Incident>, Problem> {
-    let (organisation, unknown) = (caller.organisation, || Problem::not_found("incident"));
+    let (organisation, not_found) = (caller.organisation, || Problem::not_found("incident"));
     let mut tx = api.shared.store.begin().await?;
-    let incident = incidents::get(&mut tx, organisation, id).await?.ok_or_else(unknown)?;
+    let incident = incidents::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
     if incident.resolved_at.is_some() {
         return Err(Problem::conflict("the incident is resolved"));
     }
 
-    let by = incidents::describe_actor(&mut tx, organisation, caller.user).await?;
-    let wait = api.shared.settings().correlator.group_wait();
-    let summary = evaluation::resolve_flapping(&mut tx, organisation, &incident, &by, wait).await?;
-    let summary = summary.map_err(|refusal| Problem::conflict(refusal.to_string()))?;
+    let resolved_by = incidents::describe_actor(&mut tx, organisation, caller.user).await?;
+    let group_wait = api.shared.settings().correlator.group_wait();
+    let summary = evaluation::resolve_flapping(&mut tx, organisation, &incident, &resolved_by, group_wait).await?;
+    let summary = summary.map_err(|error| Problem::conflict(error.to_string()))?;
     audit::record_action(&mut tx, &caller, "resolved", ("incident", id, &incident.subject_name)).await?;
 
-    let incident = incidents::get(&mut tx, organisation, id).await?.ok_or_else(unknown)?;
-    let view = view(&mut tx, organisation, incident).await?;
+    let incident = incidents::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
+    let view = build_incident_response(&mut tx, organisation, incident).await?;
     tx.commit().await?;
 
     summary.record_metrics(&api.shared.metrics);
@@ -50,30 +50,30 @@ pub(super) async fn resolve(
 }
 
 /// Loads the flapping status of each open, flapping incident, keyed by incident ID.
-pub(super) async fn of(
+pub(super) async fn load_statuses(
     tx: &mut Tx,
     organisation: OrganisationId,
     incidents: &[Incident],
 ) -> Result<BTreeMap<IncidentId, types::Flapping>, StoreError> {
-    let flapping = incidents.iter().filter(|it| it.flaps && it.resolved_at.is_none());
+    let flapping = incidents.iter().filter(|incident| incident.flaps && incident.resolved_at.is_none());
     let ids: Vec<MonitorId> = flapping.clone().filter_map(Incident::monitor_id).collect();
     if ids.is_empty() {
         return Ok(BTreeMap::new());
     }
 
-    let open = incidents::list_open_for_monitors(tx, organisation, &ids).await?;
+    let open_incidents = incidents::list_open_for_monitors(tx, organisation, &ids).await?;
     let states = states::load_verdicts(tx, organisation, ids.clone()).await?;
     let specs = monitors::latest_specs(tx, organisation, ids).await?;
 
-    let wait = |incident: &Incident| {
+    let flapping_status = |incident: &Incident| {
         let monitor_id = incident.monitor_id()?;
         let Flap { changes, within, settle } = specs.get(&monitor_id)?.policy.flap;
         let resolves_at = states.get(&monitor_id)?.settle_until.map(ApiTimestamp::from);
         // A warning incident is suspended while the same monitor has an open outage.
-        let rests =
-            open.iter().any(|it| it.subject_id == incident.subject_id && it.track > incident.track);
-        (!rests && (changes > 0 || resolves_at.is_some()))
+        let is_suspended =
+            open_incidents.iter().any(|other| other.subject_id == incident.subject_id && other.track > incident.track);
+        (!is_suspended && (changes > 0 || resolves_at.is_some()))
             .then_some((incident.id, types::Flapping { changes, within, settle, resolves_at }))
     };
-    Ok(flapping.filter_map(wait).collect())
+    Ok(flapping.filter_map(flapping_status).collect())
 }

@@ -32,20 +32,20 @@ pub(super) async fn follow_ups(
     }
 
     // Compute the forecast on a blocking thread, because a group can have thousands of members.
-    let answer = tokio::task::spawn_blocking(move || {
-        let found = forecast(snapshot, &recipients, id, now);
+    let task = tokio::task::spawn_blocking(move || {
+        let upcoming = forecast(snapshot, &recipients, id, now);
         types::IncidentFollowUps {
-            unacknowledged: found.unacknowledged,
-            acknowledged: found.acknowledged,
-            suppression: found.suppression.map(FromStored::from_stored),
-            escalation: found.escalation.map(|it| view(it, &recipients)),
-            reminder: found.reminder.map(|it| view(it, &recipients)),
+            unacknowledged: upcoming.unacknowledged,
+            acknowledged: upcoming.acknowledged,
+            suppression: upcoming.suppression.map(FromStored::from_stored),
+            escalation: upcoming.escalation.map(|escalation| to_response(escalation, &recipients)),
+            reminder: upcoming.reminder.map(|reminder| to_response(reminder, &recipients)),
         }
     });
-    answer.await.map(Json).map_err(Problem::internal)
+    task.await.map(Json).map_err(Problem::internal)
 }
 
-fn view(follow_up: FollowUp, recipients: &RecipientResolver) -> types::FollowUp {
+fn to_response(follow_up: FollowUp, recipients: &RecipientResolver) -> types::FollowUp {
     let FollowUp { at, channels, route, step } = follow_up;
     let mut channels: Vec<_> =
         channels.iter().filter_map(|id| recipients.channels.get(id)).collect();

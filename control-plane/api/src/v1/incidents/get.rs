@@ -1,6 +1,6 @@
 //! `GET /incidents/{id}`.
 
-use super::view;
+use super::build_incident_response;
 use crate::caller::Viewer;
 use crate::from_stored::FromStored;
 use crate::input::Id;
@@ -25,7 +25,7 @@ pub(super) async fn get(
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
     let now = tx.now().await?;
-    let traced = traces::list_for_incidents(&mut tx, caller.organisation, vec![id], now).await?;
-    let paths = traced.into_values().flatten().map(FromStored::from_stored).collect();
-    Ok(Json(types::Incident { paths, ..view(&mut tx, caller.organisation, incident).await? }))
+    let traceroutes = traces::list_for_incidents(&mut tx, caller.organisation, vec![id], now).await?;
+    let paths = traceroutes.into_values().flatten().map(FromStored::from_stored).collect();
+    Ok(Json(types::Incident { paths, ..build_incident_response(&mut tx, caller.organisation, incident).await? }))
 }

@@ -1,6 +1,6 @@
 //! `GET /incidents`.
 
-use super::views;
+use super::build_responses;
 use crate::caller::Viewer;
 use crate::input::Params;
 use crate::page::{Page, PageQuery, Paged};
@@ -54,49 +54,49 @@ pub(super) async fn list(
     Viewer(caller): Viewer,
     Params(query): Params<IncidentsQuery>,
 ) -> Result<Paged<types::Incident>, Problem> {
-    let mut filter = filter(&query)?;
+    let mut filter = parse_filter(&query)?;
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let (before, rows) = (page.after_id()?, page.rows()?);
+    let (before, rows) = (page.cursor_id()?, page.fetch_limit()?);
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    let monitor = named::monitor(&mut tx, organisation, query.monitor.as_deref()).await?;
+    let monitor = named::resolve_monitor_id(&mut tx, organisation, query.monitor.as_deref()).await?;
     filter.subject = monitor.map(|id| (SubjectKind::Monitor, id.to_string()));
-    let found = incidents::list_page(&mut tx, organisation, &filter, before, rows).await?;
+    let matches = incidents::list_page(&mut tx, organisation, &filter, before, rows).await?;
     let Page { items, next_cursor } =
-        Paged::new(found, &page, |incident| incident.id.to_string())?.0;
-    Ok(Paged(Page { items: views(&mut tx, organisation, items).await?, next_cursor }))
+        Paged::new(matches, &page, |incident| incident.id.to_string())?.0;
+    Ok(Paged(Page { items: build_responses(&mut tx, organisation, items).await?, next_cursor }))
 }
 
-fn filter(query: &IncidentsQuery) -> Result<Filter, Problem> {
+fn parse_filter(query: &IncidentsQuery) -> Result<Filter, Problem> {
     let (resolved, state) = match query.state.as_deref() {
         Some("unresolved") => (Some(false), None),
         state => {
-            let rule = "must be open, acknowledged, resolved or unresolved";
-            (None, word::<IncidentState>("state", state, rule)?)
+            let message = "must be open, acknowledged, resolved or unresolved";
+            (None, parse_enum_param::<IncidentState>("state", state, message)?)
         }
     };
     Ok(Filter {
         resolved,
         state,
         subject: None,
-        subject_kind: word(
+        subject_kind: parse_enum_param(
             "subject",
             query.subject.as_deref(),
             "must be monitor, agent, region, database, channel or secret",
         )?,
-        scope: word("scope", query.scope.as_deref(), "must be local, regional or global")?,
-        severity: word("severity", query.severity.as_deref(), "must be critical, warning or info")?,
+        scope: parse_enum_param("scope", query.scope.as_deref(), "must be local, regional or global")?,
+        severity: parse_enum_param("severity", query.severity.as_deref(), "must be critical, warning or info")?,
         group: query.group.map(GroupId::from_uuid),
-        since: time("since", query.since.as_deref())?,
-        until: time("until", query.until.as_deref())?,
+        since: parse_time_param("since", query.since.as_deref())?,
+        until: parse_time_param("until", query.until.as_deref())?,
     })
 }
 
-fn word<T: FromStr>(field: &str, text: Option<&str>, rule: &str) -> Result<Option<T>, Problem> {
-    text.map(|text| text.parse().map_err(|_| Problem::field(field, rule))).transpose()
+fn parse_enum_param<T: FromStr>(field: &str, text: Option<&str>, message: &str) -> Result<Option<T>, Problem> {
+    text.map(|text| text.parse().map_err(|_| Problem::invalid_field(field, message))).transpose()
 }
 
-fn time(field: &str, text: Option<&str>) -> Result<Option<Timestamp>, Problem> {
-    let read = |text: &str| text.parse::<ApiTimestamp>().map(Timestamp::from);
-    text.map(|text| read(text).map_err(|rule| Problem::field(field, rule))).transpose()
+fn parse_time_param(field: &str, text: Option<&str>) -> Result<Option<Timestamp>, Problem> {
+    let parse = |text: &str| text.parse::<ApiTimestamp>().map(Timestamp::from);
+    text.map(|text| parse(text).map_err(|error| Problem::invalid_field(field, error))).transpose()
 }

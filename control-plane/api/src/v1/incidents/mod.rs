@@ -21,7 +21,7 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::incidents::Incident;
 use hyperverge_control_store::{Tx, alerts};
-use people::People;
+use people::UserEmails;
 use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -40,7 +40,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(post_mortem::post_mortem))
 }
 
-pub(super) fn subject(kind: SubjectKind, id: String, name: String) -> types::IncidentSubject {
+pub(super) fn incident_subject(kind: SubjectKind, id: String, name: String) -> types::IncidentSubject {
     types::IncidentSubject { kind: kind.as_str().to_owned(), id, name }
 }
 
@@ -58,48 +58,48 @@ fn group_reference(group: StoredGroup) -> types::GroupReference {
 }
 
 /// Converts incidents to API responses, loading the related users and groups.
-async fn views(
+async fn build_responses(
     tx: &mut Tx,
     organisation: OrganisationId,
     incidents: Vec<Incident>,
 ) -> Result<Vec<types::Incident>, Problem> {
-    let handlers = incidents.iter().filter_map(|incident| incident.acknowledged_by);
-    let people = People::of(tx, organisation, handlers).await?;
-    let named: BTreeSet<GroupId> =
+    let acknowledger_ids = incidents.iter().filter_map(|incident| incident.acknowledged_by);
+    let users = UserEmails::load(tx, organisation, acknowledger_ids).await?;
+    let group_ids: BTreeSet<GroupId> =
         incidents.iter().filter_map(|incident| incident.group_id).collect();
-    let groups = match named.is_empty() {
+    let groups = match group_ids.is_empty() {
         true => Vec::new(),
-        false => groups::get_many(tx, organisation, named.into_iter().collect()).await?,
+        false => groups::get_many(tx, organisation, group_ids.into_iter().collect()).await?,
     };
-    let receptions =
-        alerts::load_delivery_statuses(tx, organisation, incidents.iter().map(|it| it.id).collect()).await?;
-    let mut flapping = flapping::of(tx, organisation, &incidents).await?;
+    let delivery_states =
+        alerts::load_delivery_statuses(tx, organisation, incidents.iter().map(|incident| incident.id).collect()).await?;
+    let mut flapping = flapping::load_statuses(tx, organisation, &incidents).await?;
 
-    let view = |incident: Incident| {
-        let mut of_channels = receptions.get(&incident.id).into_iter().flat_map(|it| it.values());
+    let to_response = |incident: Incident| {
+        let mut channel_states = delivery_states.get(&incident.id).into_iter().flat_map(|by_channel| by_channel.values());
         let notified =
-            incident.has_legacy_announcement() || of_channels.any(|it| *it == AlertDeliveryStatus::Accepted);
-        let of_it = |group: &&StoredGroup| Some(group.id) == incident.group_id;
-        let group = groups.iter().find(of_it).cloned().map(group_reference);
+            incident.has_legacy_announcement() || channel_states.any(|state| *state == AlertDeliveryStatus::Accepted);
+        let is_incident_group = |group: &&StoredGroup| Some(group.id) == incident.group_id;
+        let group = groups.iter().find(is_incident_group).cloned().map(group_reference);
         let flapping = flapping.remove(&incident.id);
-        types::Incident { flapping, ..incident_view(incident, &people, group, notified) }
+        types::Incident { flapping, ..incident_view(incident, &users, group, notified) }
     };
-    Ok(incidents.into_iter().map(view).collect())
+    Ok(incidents.into_iter().map(to_response).collect())
 }
 
 /// Converts an incident to an API response.
-pub(super) async fn view(
+pub(super) async fn build_incident_response(
     tx: &mut Tx,
     organisation: OrganisationId,
     incident: Incident,
 ) -> Result<types::Incident, Problem> {
-    let mut views = views(tx, organisation, vec![incident]).await?;
+    let mut views = build_responses(tx, organisation, vec![incident]).await?;
     views.pop().ok_or_else(|| Problem::not_found("incident"))
 }
 
 fn incident_view(
     incident: Incident,
-    people: &People,
+    users: &UserEmails,
     group: Option<types::GroupReference>,
     notified: bool,
 ) -> types::Incident {
@@ -111,16 +111,16 @@ fn incident_view(
         verdict: incident.verdict.into(),
         scope: incident.scope.into(),
         severity: incident.severity.into(),
-        subject: subject(incident.subject_kind, incident.subject_id, incident.subject_name),
+        subject: incident_subject(incident.subject_kind, incident.subject_id, incident.subject_name),
         summary: incident.summary,
-        regions: incident.regions.into_iter().map(region).collect(),
+        regions: incident.regions.into_iter().map(region_response).collect(),
         started_at: ApiTimestamp::from(incident.started_at),
         opened_at: ApiTimestamp::from(incident.opened_at),
         resolved_at: incident.resolved_at.map(ApiTimestamp::from),
         acknowledged_at: incident.acknowledged_at.map(ApiTimestamp::from),
         acknowledged_by: incident
             .acknowledged_by
-            .map(|id| types::Person { name: incident.acknowledged_as, ..people.person(id) }),
+            .map(|id| types::Person { name: incident.acknowledged_as, ..users.user_response(id) }),
         cause: incident.cause,
         delivery_error: incident.details.delivery_error,
         group,
@@ -131,7 +131,7 @@ fn incident_view(
     }
 }
 
-fn region(region: NoticeRegion) -> types::IncidentRegion {
+fn region_response(region: NoticeRegion) -> types::IncidentRegion {
     types::IncidentRegion {
         region: region.region,
         state: region.state,

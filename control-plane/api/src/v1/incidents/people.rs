@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 
 /// Email addresses keyed by user ID.
 #[derive(Debug, Default)]
-pub(super) struct People(BTreeMap<UserId, String>);
+pub(super) struct UserEmails(BTreeMap<UserId, String>);
 
-impl People {
+impl UserEmails {
     /// Loads the email addresses of the given users.
-    pub(super) async fn of(
+    pub(super) async fn load(
         tx: &mut Tx,
         organisation: OrganisationId,
         ids: impl IntoIterator<Item = UserId>,
@@ -27,12 +27,12 @@ impl People {
     }
 
     /// Returns the API representation of a user.
-    pub(super) fn person(&self, id: UserId) -> types::Person {
+    pub(super) fn user_response(&self, id: UserId) -> types::Person {
         types::Person { id: id.as_uuid(), email: self.0.get(&id).cloned(), name: None }
     }
 
     /// Returns the user's email address, or a placeholder if the user has been removed.
-    pub(super) fn name(&self, id: UserId) -> String {
+    pub(super) fn display_name(&self, id: UserId) -> String {
         self.0.get(&id).cloned().unwrap_or_else(|| "a removed person".to_owned())
     }
 }

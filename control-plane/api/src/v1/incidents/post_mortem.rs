@@ -1,6 +1,6 @@
 //! `GET /incidents/{id}/post-mortem`.
 
-use super::people::People;
+use super::people::UserEmails;
 use crate::caller::Viewer;
 use crate::input::Id;
 use crate::limits;
@@ -36,37 +36,37 @@ pub(super) async fn post_mortem(
     let incident = incidents::get(&mut tx, organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
-    let record = record(&mut tx, organisation, incident).await?;
-    let markdown = render(&record, now);
+    let data = load_post_mortem_data(&mut tx, organisation, incident).await?;
+    let markdown = render(&data, now);
     Ok(([(CONTENT_TYPE, "text/markdown; charset=utf-8")], markdown).into_response())
 }
 
-async fn record(
+async fn load_post_mortem_data(
     tx: &mut Tx,
     organisation: OrganisationId,
     incident: Incident,
 ) -> Result<PostMortemData, Problem> {
     let id = incident.id;
-    let mut cut = Vec::new();
-    let limit = limits::POST_MORTEM_EVENTS;
+    let mut truncated_sections = Vec::new();
+    let limit = limits::MAX_POST_MORTEM_EVENTS;
     let mut events = incidents::timeline(tx, organisation, id, 0, limit + 1).await?;
     if events.len() > usize::try_from(limit).unwrap_or(usize::MAX) {
         events.pop();
-        cut.push("events");
+        truncated_sections.push("events");
     }
 
-    let written = comments::list_page(tx, organisation, id, 0, limits::COMMENTS).await?;
-    let deliveries = deliveries(tx, organisation, &incident, &events, &mut cut).await?;
-    let authors = written.iter().map(|comment| comment.author_id);
-    let people = People::of(tx, organisation, authors.chain(incident.acknowledged_by)).await?;
+    let stored_comments = comments::list_page(tx, organisation, id, 0, limits::MAX_COMMENTS).await?;
+    let deliveries = load_deliveries(tx, organisation, &incident, &events, &mut truncated_sections).await?;
+    let authors = stored_comments.iter().map(|comment| comment.author_id);
+    let users = UserEmails::load(tx, organisation, authors.chain(incident.acknowledged_by)).await?;
     let target =
         notices::monitor_target(tx, organisation, incident.subject_kind, &incident.subject_id).await?;
     let group = match incident.group_id {
-        Some(group) => shared_cause(tx, organisation, group, &mut cut).await?,
+        Some(group) => load_group(tx, organisation, group, &mut truncated_sections).await?,
         None => None,
     };
-    let evidence = super::evidence::view(tx, organisation, &incident).await?.comparison();
-    let flapping = super::flapping::of(tx, organisation, std::slice::from_ref(&incident)).await?;
+    let evidence = super::evidence::load_evidence(tx, organisation, &incident).await?.comparison();
+    let flapping = super::flapping::load_statuses(tx, organisation, std::slice::from_ref(&incident)).await?;
 
     Ok(PostMortemData {
         id: id.to_string(),
@@ -81,55 +81,55 @@ async fn record(
         started_at: incident.started_at,
         opened_at: incident.opened_at,
         resolved_at: incident.recovered_at.or(incident.resolved_at),
-        is_settling: flapping.get(&id).is_some_and(|it| it.resolves_at.is_some()),
+        is_settling: flapping.get(&id).is_some_and(|status| status.resolves_at.is_some()),
         acknowledged: incident.acknowledged_at.map(|at| {
-            let by = incident.acknowledged_by.map(|id| people.name(id));
-            (at, incident.acknowledged_as.clone().or(by).unwrap_or_default())
+            let user_name = incident.acknowledged_by.map(|id| users.display_name(id));
+            (at, incident.acknowledged_as.clone().or(user_name).unwrap_or_default())
         }),
-        events: events.into_iter().map(event).collect(),
+        events: events.into_iter().map(to_post_mortem_event).collect(),
         evidence,
         deliveries,
-        comments: written
+        comments: stored_comments
             .into_iter()
             .map(|comment| Comment {
                 at: comment.created_at,
-                author: people.name(comment.author_id),
+                author: users.display_name(comment.author_id),
                 text: comment.text,
             })
             .collect(),
         group,
-        truncated_sections: cut,
+        truncated_sections,
     })
 }
 
-async fn shared_cause(
+async fn load_group(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: GroupId,
-    cut: &mut Vec<&'static str>,
+    truncated_sections: &mut Vec<&'static str>,
 ) -> Result<Option<Group>, Problem> {
     let Some(group) = groups::get(tx, organisation, id).await? else { return Ok(None) };
-    let most = limits::GROUP_MEMBERS;
-    let mut members = incidents::list_earliest_in_groups(tx, organisation, vec![id], most + 1).await?;
-    if members.len() > usize::try_from(most).unwrap_or(usize::MAX) {
+    let max_members = limits::MAX_GROUP_MEMBERS;
+    let mut members = incidents::list_earliest_in_groups(tx, organisation, vec![id], max_members + 1).await?;
+    if members.len() > usize::try_from(max_members).unwrap_or(usize::MAX) {
         members.pop();
-        cut.push("incidents of its group");
+        truncated_sections.push("incidents of its group");
     }
 
-    let member = |incident: Incident| Member {
+    let to_member = |incident: Incident| Member {
         name: incident.subject_name,
         state: incident.state.to_string(),
         scope: incident.scope.to_string(),
         started_at: incident.started_at,
         resolved_at: incident.recovered_at.or(incident.resolved_at),
     };
-    let members = members.into_iter().map(member).collect();
+    let members = members.into_iter().map(to_member).collect();
     Ok(Some(Group { summary: group.summary, members }))
 }
 
-fn event(event: Event) -> post_mortem::Event {
+fn to_post_mortem_event(event: Event) -> post_mortem::Event {
     post_mortem::Event {
-        regions: regions(&event.evidence),
+        regions: regions_from_evidence(&event.evidence),
         number: event.number,
         at: event.at,
         kind: event.kind,
@@ -141,47 +141,47 @@ fn event(event: Event) -> post_mortem::Event {
 
 /// Extracts the region states from a decision's stored input. Returns an empty list if they are
 /// missing or were written by an incompatible version.
-fn regions(evidence: &serde_json::Value) -> Vec<RegionView> {
+fn regions_from_evidence(evidence: &serde_json::Value) -> Vec<RegionView> {
     let stored = &evidence["input"]["evaluation"]["regions"];
     serde_json::from_value(stored.clone()).unwrap_or_default()
 }
 
-async fn deliveries(
+async fn load_deliveries(
     tx: &mut Tx,
     organisation: OrganisationId,
     incident: &Incident,
     events: &[Event],
-    cut: &mut Vec<&'static str>,
+    truncated_sections: &mut Vec<&'static str>,
 ) -> Result<Vec<DeliveryRecord>, Problem> {
-    let over = incident.resolved_at;
-    let made =
-        history::incident_deliveries(tx, organisation, incident.id, over, Timestamp::MAX).await?;
-    if made.len() >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX) {
-        cut.push("notices");
+    let resolved_at = incident.resolved_at;
+    let entries =
+        history::incident_deliveries(tx, organisation, incident.id, resolved_at, Timestamp::MAX).await?;
+    if entries.len() >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX) {
+        truncated_sections.push("notices");
     }
 
-    let mut names: BTreeMap<ChannelId, String> = BTreeMap::new();
-    for id in made.iter().map(|one| one.delivery.channel_id).collect::<BTreeSet<_>>() {
+    let mut channel_names: BTreeMap<ChannelId, String> = BTreeMap::new();
+    for id in entries.iter().map(|entry| entry.delivery.channel_id).collect::<BTreeSet<_>>() {
         let channel = channels::get(tx, organisation, id).await?;
-        names.extend(channel.map(|channel| (id, channel.name)));
+        channel_names.extend(channel.map(|channel| (id, channel.name)));
     }
 
-    let mut deliveries = Vec::with_capacity(made.len());
-    for IncidentDelivery { delivery, created_at: at, group_lead_id: through, .. } in made {
-        let channel = names.get(&delivery.channel_id).cloned();
+    let mut deliveries = Vec::with_capacity(entries.len());
+    for IncidentDelivery { delivery, created_at, group_lead_id, .. } in entries {
+        let channel = channel_names.get(&delivery.channel_id).cloned();
         let mut channel = channel.unwrap_or_else(|| "a deleted channel".to_owned());
-        if through.is_some() {
+        if group_lead_id.is_some() {
             channel.push_str(", with its group");
         }
         // Attribute a group notification to this incident's latest event at the time of the
         // notification.
-        let newest = events.iter().rfind(|event| event.at <= at).map_or(0, |event| event.number);
+        let latest_event = events.iter().rfind(|event| event.at <= created_at).map_or(0, |event| event.number);
         deliveries.push(DeliveryRecord {
-            event_number: through.map_or(delivery.notice.event_number, |_| newest),
+            event_number: group_lead_id.map_or(delivery.notice.event_number, |_| latest_event),
             kind: delivery.notice.kind.to_string(),
             channel,
             recipient: delivery.recipient,
-            created_at: at,
+            created_at,
             state: delivery.state.to_string(),
             settled_at: delivery.settled_at,
             error: delivery.last_error,

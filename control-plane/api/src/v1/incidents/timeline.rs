@@ -20,7 +20,7 @@ pub(super) async fn timeline(
     Id(id): Id<IncidentId>,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::IncidentEvent>, Problem> {
-    let (organisation, after, rows) = (caller.organisation, query.after_number()?, query.rows()?);
+    let (organisation, after, rows) = (caller.organisation, query.cursor_number()?, query.fetch_limit()?);
     let mut tx = api.shared.store.read().await?;
     incidents::get(&mut tx, organisation, id)
         .await?

@@ -10,8 +10,8 @@
 
 use super::MaintenanceWindowChange;
 use crate::input::JsonBody;
-use crate::v1::apply::{Applied, Put};
-use crate::v1::suppressions::{self, Change, New, first_time};
+use crate::v1::apply::{ManagedResource, UpsertOutcome};
+use crate::v1::suppressions::{self, SuppressionChange, NewSuppression, first_period};
 use crate::{Api, Problem, resource, returned};
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Changes;
@@ -28,35 +28,35 @@ use serde_json::json;
 
 pub(in crate::v1) struct MaintenanceWindows;
 
-impl Applied for MaintenanceWindows {
+impl ManagedResource for MaintenanceWindows {
     type Id = SuppressionId;
 
-    async fn put(
+    async fn upsert(
         tx: &mut Tx,
         _: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<SuppressionId>,
-    ) -> Result<Put, Problem> {
+        existing_id: Option<SuppressionId>,
+    ) -> Result<UpsertOutcome, Problem> {
         let new =
-            body.copied(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
-        let new: New = new.into_result(Vec::new()).map_err(Problem::invalid)?;
+            body.parse_create(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
+        let new: NewSuppression = new.into_result(Vec::new()).map_err(Problem::invalid)?;
         let (name, now) = (new.text.trim().to_owned(), tx.now().await?);
 
-        let present = MAINTENANCE_WINDOWS.lock_optional(tx, caller.organisation, present).await?;
-        let (kept, other) = match present {
-            Some(row) if has_schedule(&row, &new) => (Some(row), None),
+        let existing = MAINTENANCE_WINDOWS.lock_optional(tx, caller.organisation, existing_id).await?;
+        let (matching, superseded) = match existing {
+            Some(row) if has_same_schedule(&row, &new) => (Some(row), None),
             other => (None, other),
         };
 
-        if is_over(&new, now) {
-            let Some(row) = kept else {
-                return Ok(Put { id: None, name, is_new: false, changes: Changes::new() });
+        if has_expired(&new, now) {
+            let Some(row) = matching else {
+                return Ok(UpsertOutcome { id: None, name, is_new: false, changes: Changes::new() });
             };
             let (id, changes) =
                 (Some(row.id()), [("state".to_owned(), json!(["active", "expired"]))]);
-            suppressions::end_row::<types::MaintenanceWindow>(tx, caller, row).await?;
-            return Ok(Put {
+            suppressions::expire_locked::<types::MaintenanceWindow>(tx, caller, row).await?;
+            return Ok(UpsertOutcome {
                 id: id.map(SuppressionId::as_uuid),
                 name,
                 is_new: false,
@@ -64,26 +64,26 @@ impl Applied for MaintenanceWindows {
             });
         }
 
-        let change = match &kept {
-            Some(row) => change_of_file(tx, caller.organisation, row, &body).await,
+        let change = match &matching {
+            Some(row) => change_from_file(tx, caller.organisation, row, &body).await,
             None => Err(Problem::not_found("maintenance window")),
         };
-        if let Some(row) = other.clone() {
-            suppressions::end_row::<types::MaintenanceWindow>(tx, caller, row).await?;
+        if let Some(row) = superseded.clone() {
+            suppressions::expire_locked::<types::MaintenanceWindow>(tx, caller, row).await?;
         }
 
-        let new = || Ok(Draft { value: New { text: name.clone(), ..new }, problems: Vec::new() });
-        let put = resource::put::<types::MaintenanceWindow>(
+        let new_draft = || Ok(Draft { value: NewSuppression { text: name.clone(), ..new }, problems: Vec::new() });
+        let outcome = resource::upsert::<types::MaintenanceWindow>(
             (tx, caller),
             name.clone(),
-            kept,
-            (new, |_| change),
+            matching,
+            (new_draft, |_| change),
         )
         .await?;
-        Ok(Put { is_new: put.is_new && other.is_none(), ..put })
+        Ok(UpsertOutcome { is_new: outcome.is_new && superseded.is_none(), ..outcome })
     }
 
-    async fn end(
+    async fn delete(
         tx: &mut Tx,
         caller: Caller,
         id: SuppressionId,
@@ -91,30 +91,30 @@ impl Applied for MaintenanceWindows {
         let window = MAINTENANCE_WINDOWS.lock(tx, caller.organisation, id).await?;
         let Some(window) = window else { return Ok(None) };
         let name = window.suppression.text.clone();
-        let is_over =
-            !suppressions::end_row::<types::MaintenanceWindow>(tx, caller, window).await?;
-        Ok((!is_over).then_some(name))
+        let already_ended =
+            !suppressions::expire_locked::<types::MaintenanceWindow>(tx, caller, window).await?;
+        Ok((!already_ended).then_some(name))
     }
 }
 
 /// Returns `true` if the window has already ended.
 ///
 /// Returns `false` for a window that ends before it starts, so that validation can reject it later.
-pub(super) fn is_over(new: &New, now: Timestamp) -> bool {
-    let last = new.repeats.as_ref().map_or(Some(new.ends_at), |repeats| repeats.until);
-    last.is_some_and(|last| Timestamp::from(last) <= now)
+pub(super) fn has_expired(new: &NewSuppression, now: Timestamp) -> bool {
+    let final_end = new.repeats.as_ref().map_or(Some(new.ends_at), |repeats| repeats.until);
+    final_end.is_some_and(|end| Timestamp::from(end) <= now)
         && new.starts_at.is_none_or(|start| start.0 < new.ends_at.0)
 }
 
 /// Returns `true` if applying `new` at the time `row` was created would have produced the same
 /// schedule and labels.
-fn has_schedule(row: &StoredSuppression, new: &New) -> bool {
-    let endless = |repeats: Recurrence| Recurrence { until: NEVER, ..repeats };
-    let (repeats, stored) = (new.repeats.clone().map(Recurrence::from).map(endless), &row.suppression);
-    let first = first_time(new, repeats.as_ref(), row.created_at);
-    first.start == stored.starts_at
-        && (repeats.is_none() || first.end == stored.ends_at)
-        && repeats == row.repeats.clone().map(endless)
+fn has_same_schedule(row: &StoredSuppression, new: &NewSuppression) -> bool {
+    let without_end = |repeats: Recurrence| Recurrence { until: NEVER, ..repeats };
+    let (repeats, stored) = (new.repeats.clone().map(Recurrence::from).map(without_end), &row.suppression);
+    let first_occurrence = first_period(new, repeats.as_ref(), row.created_at);
+    first_occurrence.start == stored.starts_at
+        && (repeats.is_none() || first_occurrence.end == stored.ends_at)
+        && repeats == row.repeats.clone().map(without_end)
         && new.matchers.labels == stored.matchers.labels
 }
 
@@ -122,14 +122,14 @@ fn has_schedule(row: &StoredSuppression, new: &New) -> bool {
 ///
 /// A renamed monitor can still be referenced by its old name, unless another monitor now has that
 /// name.
-async fn change_of_file(
+async fn change_from_file(
     tx: &mut Tx,
     organisation: OrganisationId,
     row: &StoredSuppression,
     body: &JsonBody,
-) -> Result<Draft<Change>, Problem> {
-    let (_, draft) = body.returned(&returned::MAINTENANCE_WINDOW, row.id())?;
-    let mut draft: Draft<Change> = draft.map(MaintenanceWindowChange::into);
+) -> Result<Draft<SuppressionChange>, Problem> {
+    let (_, draft) = body.parse_update(&returned::MAINTENANCE_WINDOW, row.id())?;
+    let mut draft: Draft<SuppressionChange> = draft.map(MaintenanceWindowChange::into);
     draft.value.is_from_file = true;
 
     // Keep the stored times. They are derived from the times in the file, but may be later.
@@ -138,15 +138,15 @@ async fn change_of_file(
         draft.value.ends_at = None;
     }
 
-    let Some(wanted) = &mut draft.value.matchers else { return Ok(draft) };
-    let present = &row.suppression.matchers.monitors;
-    let other = wanted.monitors.iter().take(MAX_SUPPRESSION_MONITORS);
-    let other: Vec<String> = other.filter(|name| !present.contains(name)).cloned().collect();
-    let known = monitors::ids_by_name(tx, organisation, other.clone()).await?;
-    for name in other.iter().filter(|name| !known.contains_key(*name)) {
-        let successor = row.name_changes.current_name(name);
-        if present.iter().any(|one| one == successor) {
-            replace_name(&mut wanted.monitors, name, successor);
+    let Some(matchers) = &mut draft.value.matchers else { return Ok(draft) };
+    let stored_names = &row.suppression.matchers.monitors;
+    let requested_names = matchers.monitors.iter().take(MAX_SUPPRESSION_MONITORS);
+    let added_names: Vec<String> = requested_names.filter(|name| !stored_names.contains(name)).cloned().collect();
+    let existing_monitors = monitors::ids_by_name(tx, organisation, added_names.clone()).await?;
+    for name in added_names.iter().filter(|name| !existing_monitors.contains_key(*name)) {
+        let current_name = row.name_changes.current_name(name);
+        if stored_names.iter().any(|stored_name| stored_name == current_name) {
+            replace_name(&mut matchers.monitors, name, current_name);
         }
     }
     Ok(draft)

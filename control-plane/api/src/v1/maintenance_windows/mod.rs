@@ -5,7 +5,7 @@ mod replace;
 
 pub(super) use applied::MaintenanceWindows;
 
-use super::suppressions::{self, Change, Extras, New, SuppressionView, SuppressionsQuery};
+use super::suppressions::{self, SuppressionChange, KindSpecificFields, NewSuppression, SuppressionView, SuppressionsQuery};
 use crate::caller::{Editor, Viewer};
 use crate::create::CreateRequest;
 use crate::input::{Id, JsonBody, Params};
@@ -33,12 +33,12 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 impl SuppressionView for types::MaintenanceWindow {
     const KIND: SuppressionKind = SuppressionKind::Maintenance;
 
-    fn new(name: String, shared: types::Suppression, extras: Extras) -> Self {
-        let Extras { repeats, next_starts_at, .. } = extras;
-        Self { name, shared, repeats: repeats.map(Into::into), next_starts_at }
+    fn new(name: String, common: types::Suppression, extras: KindSpecificFields) -> Self {
+        let KindSpecificFields { repeats, next_starts_at, .. } = extras;
+        Self { name, shared: common, repeats: repeats.map(Into::into), next_starts_at }
     }
 
-    fn shared(&self) -> &types::Suppression {
+    fn common_fields(&self) -> &types::Suppression {
         &self.shared
     }
 
@@ -63,7 +63,7 @@ struct MaintenanceWindowChange {
     repeats: Option<types::Repeats>,
 }
 
-impl From<types::NewMaintenanceWindow> for New {
+impl From<types::NewMaintenanceWindow> for NewSuppression {
     fn from(new: types::NewMaintenanceWindow) -> Self {
         Self {
             text: new.name,
@@ -76,7 +76,7 @@ impl From<types::NewMaintenanceWindow> for New {
     }
 }
 
-impl From<MaintenanceWindowChange> for Change {
+impl From<MaintenanceWindowChange> for SuppressionChange {
     fn from(change: MaintenanceWindowChange) -> Self {
         Self {
             text: change.name,
@@ -113,7 +113,7 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = body.copied(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
+    let new = body.parse_create(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
     resource::create::<types::MaintenanceWindow>(&api, caller, request, &body.0, new).await
 }
 
@@ -142,9 +142,9 @@ async fn patch(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (seen, change) = body.returned(&returned::MAINTENANCE_WINDOW, id)?;
+    let (body_revision, change) = body.parse_update(&returned::MAINTENANCE_WINDOW, id)?;
     let change = change.map(MaintenanceWindowChange::into);
-    resource::change::<types::MaintenanceWindow>(&api, caller, id, &preconditions, (seen, change))
+    resource::update::<types::MaintenanceWindow>(&api, caller, id, &preconditions, (body_revision, change))
         .await
 }
 
@@ -160,5 +160,5 @@ async fn delete(
     Id(id): Id<SuppressionId>,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
-    suppressions::end::<types::MaintenanceWindow>(&api, caller, id, &preconditions).await
+    suppressions::expire::<types::MaintenanceWindow>(&api, caller, id, &preconditions).await
 }

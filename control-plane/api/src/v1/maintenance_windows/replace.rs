@@ -1,12 +1,12 @@
 //! `POST /maintenance-windows/{id}/replace`: updates any field, following the same rules as
 //! applying a configuration file.
 
-use super::applied::{MaintenanceWindows, is_over};
+use super::applied::{MaintenanceWindows, has_expired};
 use crate::caller::Editor;
 use crate::input::{Id, JsonBody};
 use crate::precondition::IfMatch;
-use crate::v1::apply::Applied;
-use crate::v1::suppressions::New;
+use crate::v1::apply::ManagedResource;
+use crate::v1::suppressions::NewSuppression;
 use crate::{Api, Problem, resource, returned};
 use axum::extract::State;
 use axum::response::Response;
@@ -28,25 +28,25 @@ pub(super) async fn replace(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (seen, new) = body.returned::<NewMaintenanceWindow>(&returned::MAINTENANCE_WINDOW, id)?;
-    let new = New::from(new.into_result(Vec::new()).map_err(Problem::invalid)?);
+    let (body_revision, new) = body.parse_update::<NewMaintenanceWindow>(&returned::MAINTENANCE_WINDOW, id)?;
+    let new = NewSuppression::from(new.into_result(Vec::new()).map_err(Problem::invalid)?);
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<MaintenanceWindow>(&mut tx, caller, id, &preconditions).await?;
-    seen.require(row.revision)?;
+    body_revision.require(row.revision)?;
 
     let now = tx.now().await?;
     if row.expires_at() <= now {
         return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
     }
-    if is_over(&new, now) {
+    if has_expired(&new, now) {
         let field = if new.repeats.is_some() { "repeats.until" } else { "ends_at" };
-        return Err(Problem::field(field, "must be in the future"));
+        return Err(Problem::invalid_field(field, "must be in the future"));
     }
 
-    let put = MaintenanceWindows::put(&mut tx, &api, caller, body, Some(id)).await?;
-    let successor = put.id.map_or(id, SuppressionId::from_uuid);
-    sources::transfer(&mut tx, caller.organisation, id, successor).await?;
+    let outcome = MaintenanceWindows::upsert(&mut tx, &api, caller, body, Some(id)).await?;
+    let new_id = outcome.id.map_or(id, SuppressionId::from_uuid);
+    sources::transfer(&mut tx, caller.organisation, id, new_id).await?;
     tx.commit().await?;
     api.shared.wake.correlator.notify_one();
-    resource::get::<MaintenanceWindow>(&api, caller, successor).await
+    resource::get::<MaintenanceWindow>(&api, caller, new_id).await
 }

@@ -6,7 +6,7 @@ mod second_factor;
 mod sessions;
 
 use crate::caller::Viewer;
-use crate::v1::auth::{Code, require_code};
+use crate::v1::auth::{CodeOutcome, require_code};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -42,8 +42,8 @@ async fn me(
     let mut tx = api.shared.store.read().await?;
     let name = organisations::name(&mut tx, caller.organisation).await?.unwrap_or_default();
     let organisation = types::Organisation { id: caller.organisation.as_uuid(), name };
-    let (whose, oidc) = ((caller.organisation, caller.user), &api.shared.settings().oidc);
-    let account = accounts::get(&mut tx, whose).await?;
+    let (user_key, oidc) = ((caller.organisation, caller.user), &api.shared.settings().oidc);
+    let account = accounts::get(&mut tx, user_key).await?;
     let token =
         api_tokens::get(&mut tx, caller.organisation, ApiTokenId::from_uuid(caller.user.as_uuid()))
             .await?;
@@ -54,14 +54,14 @@ async fn me(
         second_factor: account.as_ref().is_some_and(|account| account.has_second_factor),
         has_password: account.as_ref().is_some_and(|account| account.has_password),
         provider: has_provider.then(|| oidc.name.clone()),
-        linked: identities::find_by_user(&mut tx, &oidc.issuer, whose).await?.is_some(),
+        linked: identities::find_by_user(&mut tx, &oidc.issuer, user_key).await?.is_some(),
         email: account.map(|account| account.user.email).unwrap_or_default(),
         role: caller.role.into(),
         organisation,
     }))
 }
 
-async fn own(api: &Api, caller: &Caller) -> Result<User, Problem> {
+async fn load_current_user(api: &Api, caller: &Caller) -> Result<User, Problem> {
     let mut tx = api.shared.store.read().await?;
     let user = users::get(&mut tx, caller.organisation, caller.user).await?;
     user.ok_or_else(|| Problem::not_found("person"))
@@ -78,28 +78,28 @@ async fn require_password(
 ) -> Result<(), Problem> {
     let origin = AttemptOrigin { account: user.email.clone(), network: caller.network, is_known: true };
     let now = hyperverge_control_base::clock::monotonic();
-    api.throttle.try_attempt(&origin, now).map_err(Problem::too_many_requests)?;
+    api.sign_in_throttle.try_attempt(&origin, now).map_err(Problem::too_many_requests)?;
 
     let mut tx = api.shared.store.read().await?;
-    let stored = users::find_by_email(&mut tx, &user.email).await?.map(|(_, stored)| stored);
+    let password_hash = users::find_by_email(&mut tx, &user.email).await?.map(|(_, password_hash)| password_hash);
     drop(tx);
-    if !api.passwords.verify(password, stored, true).await? {
-        api.throttle.record_failure(&origin, hyperverge_control_base::clock::monotonic());
-        return Err(Problem::field(field, "is not your present password"));
+    if !api.passwords.verify(password, password_hash, true).await? {
+        api.sign_in_throttle.record_failure(&origin, hyperverge_control_base::clock::monotonic());
+        return Err(Problem::invalid_field(field, "is not your present password"));
     }
 
-    api.throttle.record_success(&origin);
+    api.sign_in_throttle.record_success(&origin);
     Ok(())
 }
 
 /// Verifies a 2FA code if the account has two-factor authentication enabled.
 async fn require_second_factor(api: &Api, user: &User, code: Option<&str>) -> Result<(), Problem> {
     match require_code(api, user, code).await? {
-        Code::Good => Ok(()),
-        Code::Missing => Err(Problem::field(
+        CodeOutcome::Accepted => Ok(()),
+        CodeOutcome::Missing => Err(Problem::invalid_field(
             "code",
             "is needed: the six digits of your authenticator, or a recovery code",
         )),
-        Code::Wrong => Err(Problem::field("code", "is wrong, or was used before")),
+        CodeOutcome::Invalid => Err(Problem::invalid_field("code", "is wrong, or was used before")),
     }
 }

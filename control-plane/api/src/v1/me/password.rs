@@ -1,6 +1,6 @@
 //! `POST /me/password`.
 
-use crate::caller::SignedIn;
+use crate::caller::SignedInUser;
 use crate::input::JsonBody;
 use crate::{Api, Problem};
 use axum::extract::State;
@@ -25,19 +25,19 @@ pub(super) struct PasswordChange {
     request_body = PasswordChange, responses((status = 204)))]
 pub(super) async fn change(
     State(api): State<Api>,
-    SignedIn { caller, family }: SignedIn,
+    SignedInUser { caller, session_id }: SignedInUser,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
-    let PasswordChange { old, new } = body.read()?;
-    password::validate(&new).map_err(|problem| Problem::field("new", problem.rule))?;
-    let user = super::own(&api, &caller).await?;
+    let PasswordChange { old, new } = body.parse()?;
+    password::validate(&new).map_err(|problem| Problem::invalid_field("new", problem.rule))?;
+    let user = super::load_current_user(&api, &caller).await?;
     super::require_password(&api, &caller, &user, old, "old").await?;
 
     let password_hash = api.passwords.hash(new).await?;
     let mut tx = api.shared.store.begin().await?;
-    access::change_password(&mut tx, &user, &password_hash, Some(family)).await?;
-    let about = ("person", user.id, user.email.as_str());
-    audit::record_action(&mut tx, &caller, "changed the password of", about).await?;
+    access::change_password(&mut tx, &user, &password_hash, Some(session_id)).await?;
+    let audit_target = ("person", user.id, user.email.as_str());
+    audit::record_action(&mut tx, &caller, "changed the password of", audit_target).await?;
     tx.commit().await?;
     spawn_account_email(&api.shared, AccountEmail::password_changed(&user));
     Ok(StatusCode::NO_CONTENT)

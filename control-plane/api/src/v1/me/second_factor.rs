@@ -1,9 +1,9 @@
 //! Endpoints for enabling and disabling two-factor authentication (2FA).
 
-use super::{own, require_password, require_second_factor};
-use crate::caller::SignedIn;
+use super::{load_current_user, require_password, require_second_factor};
+use crate::caller::SignedInUser;
 use crate::input::JsonBody;
-use crate::v1::auth::count_code;
+use crate::v1::auth::record_code_attempt;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -28,7 +28,8 @@ pub(super) struct NewSecondFactor {
 /// Your password, required so that nobody can change your authenticator from an unattended browser.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct OwnPassword {
+#[schema(as = OwnPassword)]
+pub(super) struct PasswordConfirmation {
     #[schema(format = Password)]
     password: String,
 }
@@ -36,7 +37,8 @@ pub(super) struct OwnPassword {
 /// A code from your authenticator app.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct FirstCode {
+#[schema(as = FirstCode)]
+pub(super) struct ConfirmSecondFactor {
     #[schema(example = "287082")]
     code: String,
 }
@@ -50,59 +52,59 @@ pub(super) struct RecoveryCodes {
 /// Generates a secret for your authenticator app. To finish enabling two-factor authentication,
 /// send a code to `POST /me/second-factor/confirm`.
 #[utoipa::path(post, path = "/me/second-factor", tag = "auth", operation_id = "begin_second_factor",
-    request_body = OwnPassword, responses((status = 200, body = NewSecondFactor)))]
+    request_body = PasswordConfirmation, responses((status = 200, body = NewSecondFactor)))]
 pub(super) async fn begin(
     State(api): State<Api>,
-    SignedIn { caller, .. }: SignedIn,
+    SignedInUser { caller, .. }: SignedInUser,
     body: JsonBody,
 ) -> Result<Json<NewSecondFactor>, Problem> {
-    let OwnPassword { password } = body.read()?;
-    let user = own(&api, &caller).await?;
+    let PasswordConfirmation { password } = body.parse()?;
+    let user = load_current_user(&api, &caller).await?;
     require_password(&api, &caller, &user, password, "password").await?;
 
-    let whose = (user.organisation, user.id);
+    let user_key = (user.organisation, user.id);
     let mut tx = api.shared.store.begin().await?;
-    let present = second_factors::get(&mut tx, &api.shared.keys, whose).await?;
-    if matches!(present, Some((_, Some(_)))) {
+    let existing = second_factors::get(&mut tx, &api.shared.keys, user_key).await?;
+    if matches!(existing, Some((_, Some(_)))) {
         return Err(Problem::conflict("you have a second factor already; remove it first"));
     }
 
     let factor = TotpSecret::generate(&mut hyperverge_control_base::clock::rng());
-    second_factors::set_secret(&mut tx, &api.shared.keys, whose, &factor).await?;
+    second_factors::set_secret(&mut tx, &api.shared.keys, user_key, &factor).await?;
     tx.commit().await?;
 
     let url = factor.provisioning_url(&user.email);
     let qr = QrCode::encode_text(&url, QrCodeEcc::Medium).map_err(Problem::internal)?;
-    let row = |y| (0..qr.size()).map(|x| if qr.get_module(x, y) { '1' } else { '0' }).collect();
-    let qr = (0..qr.size()).map(row).collect();
+    let render_row = |y| (0..qr.size()).map(|x| if qr.get_module(x, y) { '1' } else { '0' }).collect();
+    let qr = (0..qr.size()).map(render_row).collect();
     Ok(Json(NewSecondFactor { secret: factor.to_base32(), url, qr }))
 }
 
 /// Enables two-factor authentication and returns recovery codes.
 #[utoipa::path(post, path = "/me/second-factor/confirm", tag = "auth", operation_id = "confirm_second_factor",
-    request_body = FirstCode, responses((status = 200, body = RecoveryCodes)))]
+    request_body = ConfirmSecondFactor, responses((status = 200, body = RecoveryCodes)))]
 pub(super) async fn confirm(
     State(api): State<Api>,
-    SignedIn { caller, .. }: SignedIn,
+    SignedInUser { caller, .. }: SignedInUser,
     body: JsonBody,
 ) -> Result<Json<RecoveryCodes>, Problem> {
-    let FirstCode { code } = body.read()?;
-    let user = own(&api, &caller).await?;
-    let whose = (user.organisation, user.id);
+    let ConfirmSecondFactor { code } = body.parse()?;
+    let user = load_current_user(&api, &caller).await?;
+    let user_key = (user.organisation, user.id);
     let mut tx = api.shared.store.begin().await?;
-    let (factor, used) = second_factors::get(&mut tx, &api.shared.keys, whose)
+    let (factor, last_used_step) = second_factors::get(&mut tx, &api.shared.keys, user_key)
         .await?
         .ok_or_else(|| Problem::conflict("there is no second factor to confirm"))?;
-    if used.is_some() {
+    if last_used_step.is_some() {
         return Err(Problem::conflict("the second factor is already on"));
     }
 
-    let wrong =
-        || Problem::field("code", "is not the present code; check the clock of your authenticator");
-    let attempt = count_code(&api, &user)?;
-    let step = factor.verify(&code, hyperverge_control_base::clock::wall()).ok_or_else(wrong)?;
-    api.throttle.record_success(&attempt);
-    second_factors::mark_step_used(&mut tx, whose, step).await?;
+    let invalid_code =
+        || Problem::invalid_field("code", "is not the present code; check the clock of your authenticator");
+    let attempt = record_code_attempt(&api, &user)?;
+    let step = factor.verify(&code, hyperverge_control_base::clock::wall()).ok_or_else(invalid_code)?;
+    api.sign_in_throttle.record_success(&attempt);
+    second_factors::mark_step_used(&mut tx, user_key, step).await?;
 
     let codes = generate_recovery_codes(&mut hyperverge_control_base::clock::rng());
     let hashes = codes.iter().map(|code| hash_recovery_code(code)).collect();
@@ -116,10 +118,10 @@ pub(super) async fn confirm(
     .await?;
     tx.commit().await?;
 
-    let what = "To sign in with your password, you also need a code of your authenticator.";
-    let mail =
-        AccountEmail::security_notice(&user, "Your HyperVerge account has a second factor", what);
-    spawn_account_email(&api.shared, mail);
+    let message = "To sign in with your password, you also need a code of your authenticator.";
+    let email =
+        AccountEmail::security_notice(&user, "Your HyperVerge account has a second factor", message);
+    spawn_account_email(&api.shared, email);
     Ok(Json(RecoveryCodes { recovery_codes: codes }))
 }
 
@@ -128,11 +130,11 @@ pub(super) async fn confirm(
     request_body = RemoveSecondFactor, responses((status = 204)))]
 pub(super) async fn remove(
     State(api): State<Api>,
-    SignedIn { caller, .. }: SignedIn,
+    SignedInUser { caller, .. }: SignedInUser,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
-    let RemoveSecondFactor { password, code } = body.read()?;
-    let user = own(&api, &caller).await?;
+    let RemoveSecondFactor { password, code } = body.parse()?;
+    let user = load_current_user(&api, &caller).await?;
     require_password(&api, &caller, &user, password, "password").await?;
     require_second_factor(&api, &user, Some(&code)).await?;
 
@@ -142,10 +144,10 @@ pub(super) async fn remove(
         .await?;
     tx.commit().await?;
 
-    let what = "Your password alone signs in to your account.";
-    let mail =
-        AccountEmail::security_notice(&user, "Your second factor for HyperVerge was removed", what);
-    spawn_account_email(&api.shared, mail);
+    let message = "Your password alone signs in to your account.";
+    let email =
+        AccountEmail::security_notice(&user, "Your second factor for HyperVerge was removed", message);
+    spawn_account_email(&api.shared, email);
     Ok(StatusCode::NO_CONTENT)
 }
 

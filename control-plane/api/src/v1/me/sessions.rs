@@ -1,6 +1,6 @@
 //! Endpoints for listing and revoking the authenticated user's sessions.
 
-use crate::caller::SignedIn;
+use crate::caller::SignedInUser;
 use crate::input::Id;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
@@ -34,19 +34,19 @@ struct Session {
     responses((status = 200, body = Sessions)))]
 pub(super) async fn list(
     State(api): State<Api>,
-    SignedIn { caller, family }: SignedIn,
+    SignedInUser { caller, session_id }: SignedInUser,
 ) -> Result<Json<Sessions>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let found = login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
-    let session = |one: login_sessions::ActiveSession| Session {
-        id: one.family.as_uuid(),
-        client: one.client,
-        began_at: ApiTimestamp::from(one.began_at),
-        seen_at: ApiTimestamp::from(one.seen_at),
-        current: one.family == family,
+    let sessions = login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
+    let to_response = |stored: login_sessions::ActiveSession| Session {
+        id: stored.family.as_uuid(),
+        client: stored.client,
+        began_at: ApiTimestamp::from(stored.began_at),
+        seen_at: ApiTimestamp::from(stored.seen_at),
+        current: stored.family == session_id,
     };
-    Ok(Json(Sessions { items: found.into_iter().map(session).collect() }))
+    Ok(Json(Sessions { items: sessions.into_iter().map(to_response).collect() }))
 }
 
 /// Revokes all of your sessions, including the current session.
@@ -54,12 +54,12 @@ pub(super) async fn list(
     responses((status = 204)))]
 pub(super) async fn end_all(
     State(api): State<Api>,
-    SignedIn { caller, .. }: SignedIn,
+    SignedInUser { caller, .. }: SignedInUser,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let none = SessionId::nil();
-    login_sessions::revoke_other_sessions(&mut tx, caller.organisation, caller.user, none, now).await?;
+    let keep_none = SessionId::nil();
+    login_sessions::revoke_other_sessions(&mut tx, caller.organisation, caller.user, keep_none, now).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -69,13 +69,13 @@ pub(super) async fn end_all(
     params(("id" = Uuid, Path, description = "The session")), responses((status = 204)))]
 pub(super) async fn end(
     State(api): State<Api>,
-    SignedIn { caller, .. }: SignedIn,
+    SignedInUser { caller, .. }: SignedInUser,
     Id(id): Id<SessionId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let found = login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
-    if !found.iter().any(|one| one.family == id) {
+    let sessions = login_sessions::list_for_user(&mut tx, caller.organisation, caller.user, now).await?;
+    if !sessions.iter().any(|session| session.family == id) {
         return Err(Problem::not_found("session"));
     }
     login_sessions::revoke_family(&mut tx, caller.organisation, id, now).await?;

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 /// capabilities.
 ///
 /// A missing capability is not an error, because the agents can be upgraded later.
-pub(super) async fn warnings(
+pub(super) async fn collect_warnings(
     tx: &mut Tx,
     organisation: OrganisationId,
     spec: &MonitorSpec,

@@ -1,11 +1,11 @@
 //! Applies monitors defined in configuration files.
 
-use super::NewMonitors;
-use super::delete::end;
-use super::judge;
-use super::put::revise;
+use super::MonitorBatch;
+use super::delete::delete_locked;
+use super::validate_draft;
+use super::put::update_locked;
 use crate::input::JsonBody;
-use crate::v1::apply::{Applied, Put};
+use crate::v1::apply::{ManagedResource, UpsertOutcome};
 use crate::{Api, Problem, returned};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::{Caller, Role};
@@ -19,8 +19,8 @@ use hyperverge_protocol::monitor::MonitorSpec;
 pub(in crate::v1) struct Monitors;
 
 impl Monitors {
-    pub(in crate::v1) fn draft(body: &JsonBody) -> Result<Draft<MonitorSpec>, Problem> {
-        body.copied(&returned::MONITOR)
+    pub(in crate::v1) fn parse_draft(body: &JsonBody) -> Result<Draft<MonitorSpec>, Problem> {
+        body.parse_create(&returned::MONITOR)
     }
 
     /// Returns `true` if the stored monitor already matches `draft`.
@@ -30,33 +30,33 @@ impl Monitors {
         monitor: &Monitor,
         draft: Draft<MonitorSpec>,
     ) -> bool {
-        monitor.decrypt_spec(&api.shared.keys, caller.organisation).is_ok_and(|present| {
-            let draft = judge(draft, Some(&present));
-            draft.problems.is_empty() && draft.value == present
+        monitor.decrypt_spec(&api.shared.keys, caller.organisation).is_ok_and(|current_spec| {
+            let draft = validate_draft(draft, Some(&current_spec));
+            draft.problems.is_empty() && draft.value == current_spec
         })
     }
 }
 
-impl Applied for Monitors {
+impl ManagedResource for Monitors {
     type Id = MonitorId;
 
-    async fn put(
+    async fn upsert(
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<MonitorId>,
-    ) -> Result<Put, Problem> {
-        let draft = Self::draft(&body)?;
+        existing_id: Option<MonitorId>,
+    ) -> Result<UpsertOutcome, Problem> {
+        let draft = Self::parse_draft(&body)?;
         let name = draft.value.name.clone();
-        let known = match present {
+        let existing = match existing_id {
             Some(id) => monitors::get(tx, caller.organisation, id).await?,
             None => None,
         };
-        let Some(monitor) = known else {
-            let mut new = NewMonitors::default();
-            let put = new.add(tx, api, caller, draft).await?;
-            return new.write(tx, api, caller).await.map(|_| put);
+        let Some(monitor) = existing else {
+            let mut batch = MonitorBatch::default();
+            let outcome = batch.add(tx, api, caller, draft).await?;
+            return batch.flush(tx, api, caller).await.map(|_| outcome);
         };
 
         let id = Some(monitor.id);
@@ -66,7 +66,7 @@ impl Applied for Monitors {
             && draft.problems.is_empty()
             && redact(&draft.value) == monitor.spec
         {
-            return Ok(Put {
+            return Ok(UpsertOutcome {
                 id: id.map(MonitorId::as_uuid),
                 name,
                 is_new: false,
@@ -74,8 +74,8 @@ impl Applied for Monitors {
             });
         }
 
-        let revised = revise(tx, api, caller, monitor, |_| Ok(draft)).await?;
-        Ok(Put {
+        let revised = update_locked(tx, api, caller, monitor, |_| Ok(draft)).await?;
+        Ok(UpsertOutcome {
             id: id.map(MonitorId::as_uuid),
             name,
             is_new: false,
@@ -83,11 +83,11 @@ impl Applied for Monitors {
         })
     }
 
-    async fn end(tx: &mut Tx, caller: Caller, id: MonitorId) -> Result<Option<String>, Problem> {
+    async fn delete(tx: &mut Tx, caller: Caller, id: MonitorId) -> Result<Option<String>, Problem> {
         let Some(monitor) = monitors::lock(tx, caller.organisation, id).await? else {
             return Ok(None);
         };
-        end(tx, &caller, &monitor).await?;
+        delete_locked(tx, &caller, &monitor).await?;
         Ok(Some(monitor.spec.name))
     }
 }

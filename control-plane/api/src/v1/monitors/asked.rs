@@ -2,7 +2,7 @@
 //! NDJSON stream.
 
 use super::preview::PreviewReader;
-use crate::limits::TRIAL_POLL;
+use crate::limits::TRIAL_POLL_INTERVAL;
 use crate::{Api, Problem};
 use axum::body::Body;
 use futures_util::stream;
@@ -21,108 +21,108 @@ use prost::Message;
 use std::time::{Duration, Instant};
 
 /// The content type for newline-delimited JSON.
-pub(super) const LINES: &str = "application/x-ndjson";
+pub(super) const NDJSON_CONTENT_TYPE: &str = "application/x-ndjson";
 
-pub(super) fn absent(region: String, why: impl Into<String>) -> types::MissingRegion {
-    types::MissingRegion { region, why: why.into() }
+pub(super) fn missing_region(region: String, reason: impl Into<String>) -> types::MissingRegion {
+    types::MissingRegion { region, why: reason.into() }
 }
 
 /// Returns `true` if the `Accept` header includes newline-delimited JSON.
-pub(super) fn takes_lines(headers: &HeaderMap) -> bool {
+pub(super) fn accepts_ndjson(headers: &HeaderMap) -> bool {
     let accepted = headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
-    accepted.into_iter().any(|accepted| accepted.contains(LINES))
+    accepted.into_iter().any(|accepted| accepted.contains(NDJSON_CONTENT_TYPE))
 }
 
 /// An on-demand check that is waiting for results from agents.
-pub(super) struct Asked {
+pub(super) struct PendingCheck {
     pub(super) api: Api,
     pub(super) organisation: OrganisationId,
     pub(super) id: TrialId,
     pub(super) quorum: Quorum,
     pub(super) trace_url: Option<String>,
     /// Regions with no agent able to run the check.
-    pub(super) missing: Vec<types::MissingRegion>,
-    pub(super) began: Instant,
-    pub(super) wait: Duration,
+    pub(super) missing_regions: Vec<types::MissingRegion>,
+    pub(super) started_at: Instant,
+    pub(super) timeout: Duration,
     pub(super) preview: Option<PreviewReader>,
 }
 
 /// The number of results received so far, and whether the check has finished.
 #[derive(Clone, Copy)]
-struct Progress {
-    answers: usize,
-    is_over: bool,
+struct CheckProgress {
+    result_count: usize,
+    is_finished: bool,
 }
 
-impl Asked {
+impl PendingCheck {
     /// Waits until every region has responded or the timeout expires.
-    pub(super) async fn all(self) -> Result<types::Check, Problem> {
-        Ok(self.after(usize::MAX).await?.0)
+    pub(super) async fn wait_for_all(self) -> Result<types::Check, Problem> {
+        Ok(self.wait_for_more(usize::MAX).await?.0)
     }
 
     /// Streams the cumulative results as NDJSON, emitting a line whenever a region responds. The
     /// last line matches the output of [`Self::wait_for_all`].
-    pub(super) fn lines(self) -> Body {
-        let begin = Progress { answers: 0, is_over: false };
-        Body::from_stream(stream::unfold((self, begin), |(asked, before)| async move {
-            if before.is_over {
+    pub(super) fn into_ndjson_stream(self) -> Body {
+        let initial = CheckProgress { result_count: 0, is_finished: false };
+        Body::from_stream(stream::unfold((self, initial), |(check, previous)| async move {
+            if previous.is_finished {
                 return None;
             }
-            let line = asked.after(before.answers).await.and_then(|(view, progress)| {
+            let line = check.wait_for_more(previous.result_count).await.and_then(|(view, progress)| {
                 let line = serde_json::to_string(&view).map_err(Problem::internal)?;
                 Ok((line + "\n", progress))
             });
             match line {
-                Ok((line, progress)) => Some((Ok(line), (asked, progress))),
+                Ok((line, progress)) => Some((Ok(line), (check, progress))),
                 Err(_) => {
-                    let end = Progress { is_over: true, ..before };
-                    Some((Err(std::io::Error::other("the answers cannot be read")), (asked, end)))
+                    let finished = CheckProgress { is_finished: true, ..previous };
+                    Some((Err(std::io::Error::other("the answers cannot be read")), (check, finished)))
                 }
             }
         }))
     }
 
     /// Waits until more than `known_count` results have arrived, or until the check finishes.
-    async fn after(&self, known: usize) -> Result<(types::Check, Progress), Problem> {
+    async fn wait_for_more(&self, known_count: usize) -> Result<(types::Check, CheckProgress), Problem> {
         loop {
             let mut tx = self.api.shared.store.read().await?;
-            let found = trials::list_results(&mut tx, self.organisation, self.id).await?;
+            let responses = trials::list_results(&mut tx, self.organisation, self.id).await?;
             drop(tx);
 
-            let answers = found.iter().filter(|one| one.answer.is_some()).count();
-            let is_over = answers == found.len() || self.began.elapsed() >= self.wait;
-            if is_over || answers > known {
-                let progress = Progress { answers, is_over };
-                let mut check = view(
+            let result_count = responses.iter().filter(|response| response.answer.is_some()).count();
+            let is_finished = result_count == responses.len() || self.started_at.elapsed() >= self.timeout;
+            if is_finished || result_count > known_count {
+                let progress = CheckProgress { result_count, is_finished };
+                let mut check = build_check_response(
                     self.quorum,
                     self.trace_url.as_deref(),
-                    self.missing.clone(),
-                    found,
-                    is_over,
+                    self.missing_regions.clone(),
+                    responses,
+                    is_finished,
                 );
                 if let Some(preview) = &self.preview {
-                    preview.add_to(&mut check, is_over).await?;
+                    preview.attach_to(&mut check, is_finished).await?;
                 }
                 return Ok((check, progress));
             }
-            tokio::time::sleep(TRIAL_POLL).await;
+            tokio::time::sleep(TRIAL_POLL_INTERVAL).await;
         }
     }
 }
 
 /// Builds the API response from the results received so far. `missing` lists the regions that the
 /// check was not sent to.
-pub(super) fn view(
+pub(super) fn build_check_response(
     quorum: Quorum,
     trace_url: Option<&str>,
     mut missing: Vec<types::MissingRegion>,
-    answers: Vec<TrialRegionResult>,
-    is_over: bool,
+    responses: Vec<TrialRegionResult>,
+    is_finished: bool,
 ) -> types::Check {
-    let regions = u32::try_from(answers.len() + missing.len()).unwrap_or(u32::MAX);
+    let region_count = u32::try_from(responses.len() + missing.len()).unwrap_or(u32::MAX);
     let (mut outcomes, mut items) = (Vec::new(), Vec::new());
-    for TrialRegionResult { region, agent_id, answer } in answers {
-        match answer.as_deref().map(read) {
+    for TrialRegionResult { region, agent_id, answer } in responses {
+        match answer.as_deref().map(decode_result) {
             Some(Some((outcome, row))) => {
                 outcomes.push(outcome);
                 items.push(super::results::result_view(
@@ -130,19 +130,19 @@ pub(super) fn view(
                     trace_url,
                 ));
             }
-            Some(None) => missing.push(absent(region, "its agent's answer cannot be read")),
-            None if is_over => {
-                missing.push(absent(region, "its agent did not answer in time"));
+            Some(None) => missing.push(missing_region(region, "its agent's answer cannot be read")),
+            None if is_finished => {
+                missing.push(missing_region(region, "its agent did not answer in time"));
             }
             None => {}
         }
     }
 
-    missing.sort_by(|one, other| one.region.cmp(&other.region));
-    let verdict = predict_verdict(quorum, regions, &outcomes).into();
+    missing.sort_by(|a, b| a.region.cmp(&b.region));
+    let verdict = predict_verdict(quorum, region_count, &outcomes).into();
     types::Check { verdict, items, missing, preview: None }
 }
 
-fn read(answer: &[u8]) -> Option<(Outcome, NewResult)> {
-    parse_result(&ResultRow::decode(answer).ok()?).ok()
+fn decode_result(bytes: &[u8]) -> Option<(Outcome, NewResult)> {
+    parse_result(&ResultRow::decode(bytes).ok()?).ok()
 }

@@ -1,11 +1,11 @@
 //! `POST /monitors/{id}/check`: runs an immediate check from each region and stores the results.
 
-use super::asked::absent;
+use super::asked::missing_region;
 use super::results::result_view;
 use super::trial::{MINUTE, millis};
 use crate::caller::Editor;
 use crate::input::Id;
-use crate::limits::{CHANGE_ARRIVES, CHECKED_RESULTS, CHECKS_A_MINUTE, TRIAL_GRACE, TRIAL_POLL};
+use crate::limits::{REVISION_PROPAGATION_TIMEOUT, MANUAL_CHECK_SEARCH_LIMIT, MAX_MANUAL_CHECKS_PER_MINUTE, TRIAL_GRACE_PERIOD, TRIAL_POLL_INTERVAL};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -31,7 +31,7 @@ pub(super) async fn check(
     Id(id): Id<MonitorId>,
 ) -> Result<Json<types::Check>, Problem> {
     let organisation = caller.organisation;
-    arrived(&api, organisation, id).await?;
+    wait_for_propagation(&api, organisation, id).await?;
     let mut tx = api.shared.store.begin().await?;
     let monitor = monitors::lock(&mut tx, organisation, id)
         .await?
@@ -45,13 +45,13 @@ pub(super) async fn check(
 
     let now = tx.now().await?;
     if confirmations::count_manual_rounds(&mut tx, organisation, now - millis(MINUTE)).await?
-        >= CHECKS_A_MINUTE
+        >= MAX_MANUAL_CHECKS_PER_MINUTE
     {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
 
-    let wait = monitor.spec.timeout().0 + TRIAL_GRACE;
-    let new = NewConfirmation {
+    let timeout = monitor.spec.timeout().0 + TRIAL_GRACE_PERIOD;
+    let request = NewConfirmation {
         id: clock::new_id(),
         monitor_id: id,
         revision: monitor.revision,
@@ -60,66 +60,66 @@ pub(super) async fn check(
         host: monitor.spec.connection_host(),
         max_failures: 1,
         requested_at: now,
-        expires_at: now + millis(wait),
+        expires_at: now + millis(timeout),
     };
-    let burst =
-        confirmations::start_manual_round(&mut tx, organisation, &new, BURST_CAPABILITY).await?;
+    let round_id =
+        confirmations::start_manual_round(&mut tx, organisation, &request, BURST_CAPABILITY).await?;
     let regions = assignments::list_active_regions(&mut tx, organisation).await?;
     tx.commit().await?;
     api.shared.wake.confirmations.notify_one();
 
-    let began = clock::monotonic();
-    let (mut tx, asked) = loop {
+    let start = clock::monotonic();
+    let (mut tx, responded_by_region) = loop {
         let mut tx = api.shared.store.read().await?;
-        let asked = confirmations::load_round_progress(&mut tx, organisation, burst).await?;
-        if asked.values().all(|answered| *answered) || began.elapsed() >= wait {
-            break (tx, asked);
+        let responded_by_region = confirmations::load_round_progress(&mut tx, organisation, round_id).await?;
+        if responded_by_region.values().all(|responded| *responded) || start.elapsed() >= timeout {
+            break (tx, responded_by_region);
         }
         drop(tx);
-        tokio::time::sleep(TRIAL_POLL).await;
+        tokio::time::sleep(TRIAL_POLL_INTERVAL).await;
     };
 
-    let found = results::list_page(&mut tx, organisation, id, None, None, CHECKED_RESULTS).await?;
+    let recent_results = results::list_page(&mut tx, organisation, id, None, None, MANUAL_CHECK_SEARCH_LIMIT).await?;
     // A region may check several times to confirm a failure. Results are sorted newest first, so
     // keep each region's first entry.
-    let mut seen = BTreeMap::new();
-    for result in found.into_iter().filter(|result| result.position.burst_id == burst) {
-        seen.entry(result.region.clone()).or_insert(result);
+    let mut latest_by_region = BTreeMap::new();
+    for result in recent_results.into_iter().filter(|result| result.position.burst_id == round_id) {
+        latest_by_region.entry(result.region.clone()).or_insert(result);
     }
 
-    let watched = assignment::Monitor::from_spec(id, monitor.revision, &monitor.spec);
-    let named = regions.into_iter().filter(|it| watched.runs_in(it)).map(|it| it.name);
-    let missing: Vec<_> = named
-        .filter(|name| !seen.contains_key(name))
+    let assigned_monitor = assignment::Monitor::from_spec(id, monitor.revision, &monitor.spec);
+    let region_names = regions.into_iter().filter(|region| assigned_monitor.runs_in(region)).map(|region| region.name);
+    let missing: Vec<_> = region_names
+        .filter(|name| !latest_by_region.contains_key(name))
         .map(|name| {
-            let why = match asked.contains_key(&name) {
+            let reason = match responded_by_region.contains_key(&name) {
                 true => "its agent did not answer in time",
                 false => "no agent checks it there",
             };
-            absent(name, why)
+            missing_region(name, reason)
         })
         .collect();
 
-    let outcomes: Vec<_> = seen.values().map(|result| history::decode_outcome(result.outcome)).collect();
-    let count = u32::try_from(seen.len() + missing.len()).unwrap_or(u32::MAX);
-    let verdict = predict_verdict(monitor.spec.policy.quorum, count, &outcomes).into();
+    let outcomes: Vec<_> = latest_by_region.values().map(|result| history::decode_outcome(result.outcome)).collect();
+    let region_count = u32::try_from(latest_by_region.len() + missing.len()).unwrap_or(u32::MAX);
+    let verdict = predict_verdict(monitor.spec.policy.quorum, region_count, &outcomes).into();
     let trace_url = monitor.spec.trace_url.as_deref();
-    let items = seen.into_values().map(|it| result_view(it, trace_url)).collect();
+    let items = latest_by_region.into_values().map(|result| result_view(result, trace_url)).collect();
     Ok(Json(types::Check { verdict, items, missing, preview: None }))
 }
 
 /// Waits for a recent monitor change to reach the agents, because they can only check monitors that
 /// they have received.
-async fn arrived(api: &Api, organisation: OrganisationId, id: MonitorId) -> Result<(), Problem> {
-    let began = clock::monotonic();
-    while began.elapsed() < CHANGE_ARRIVES {
+async fn wait_for_propagation(api: &Api, organisation: OrganisationId, id: MonitorId) -> Result<(), Problem> {
+    let start = clock::monotonic();
+    while start.elapsed() < REVISION_PROPAGATION_TIMEOUT {
         let mut tx = api.shared.store.read().await?;
         let since = tx.now().await? - millis(MINUTE);
         if !assignments::is_change_propagating(&mut tx, organisation, id, since).await? {
             break;
         }
         drop(tx);
-        tokio::time::sleep(TRIAL_POLL).await;
+        tokio::time::sleep(TRIAL_POLL_INTERVAL).await;
     }
     Ok(())
 }

@@ -1,8 +1,8 @@
 //! `POST /monitors`.
 
-use super::{ability, heartbeat, judge, name_taken, references, secrets, wake};
+use super::{ability, heartbeat, validate_draft, map_name_conflict, references, secrets, wake_background_tasks};
 use crate::caller::Editor;
-use crate::create::{Begun, Create, CreateRequest};
+use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::from_stored::FromStored;
 use crate::input::{JsonBody, Params};
 use crate::{Api, Problem, returned};
@@ -39,27 +39,27 @@ pub(super) async fn create(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let original = match query.clone_of {
-        Some(id) => original(&api, caller, MonitorId::from_uuid(id)).await?,
+        Some(id) => load_clone_source(&api, caller, MonitorId::from_uuid(id)).await?,
         None => None,
     };
-    let draft = judge(body.copied(&returned::MONITOR)?, original.as_ref());
+    let draft = validate_draft(body.parse_create(&returned::MONITOR)?, original.as_ref());
 
-    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
-        Begun::Fresh(create) => create,
-        Begun::Replayed(response) => return Ok(response),
+    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(create) => create,
+        BeginOutcome::Replayed(response) => return Ok(response),
     };
 
     let monitor = insert(&mut create.tx, &api, caller, draft).await?;
-    let warnings = ability::warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
+    let warnings = ability::collect_warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
     let view = types::Monitor { warnings, ..FromStored::from_stored(monitor) };
     let response = create.finish(&api, &view).await?;
-    wake(&api);
+    wake_background_tasks(&api);
     Ok(response)
 }
 
 /// Loads the specification of the monitor being cloned, including secrets. Returns `None` if the
 /// secrets can't be decrypted.
-async fn original(
+async fn load_clone_source(
     api: &Api,
     caller: Caller,
     id: MonitorId,
@@ -67,7 +67,7 @@ async fn original(
     let mut tx = api.shared.store.read().await?;
     let monitor = monitors::get(&mut tx, caller.organisation, id).await?;
     let monitor =
-        monitor.ok_or_else(|| Problem::field("clone_of", "must be the id of a monitor"))?;
+        monitor.ok_or_else(|| Problem::invalid_field("clone_of", "must be the id of a monitor"))?;
     Ok(monitor.decrypt_spec(&api.shared.keys, caller.organisation).ok())
 }
 
@@ -79,48 +79,48 @@ async fn insert(
     draft: Draft<MonitorSpec>,
 ) -> Result<Monitor, Problem> {
     let count = monitors::count(tx, caller.organisation).await?;
-    let (id, spec) = admit(tx, api, caller, draft, count).await?;
-    store(tx, api, caller.organisation, &[(id, &spec)]).await?;
+    let (id, spec) = prepare_monitor(tx, api, caller, draft, count).await?;
+    insert_prepared(tx, api, caller.organisation, &[(id, &spec)]).await?;
     monitors::get(tx, caller.organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))
 }
 
 /// Validates a new monitor, assigns it an ID and records the named secrets that it uses.
 /// `monitor_count` is the organisation's current number of monitors.
-pub(super) async fn admit(
+pub(super) async fn prepare_monitor(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
     draft: Draft<MonitorSpec>,
-    count: i64,
+    monitor_count: i64,
 ) -> Result<(MonitorId, MonitorSpec), Problem> {
     let organisation = caller.organisation;
-    let spec = references::require(tx, organisation, draft, None).await?;
-    let filled = secrets::require(tx, api, caller, &spec, None).await?;
+    let spec = references::validate(tx, organisation, draft, None).await?;
+    let resolved = secrets::resolve(tx, api, caller, &spec, None).await?;
 
     let limit = i64::from(api.shared.settings().limits.monitors);
-    if count >= limit {
+    if monitor_count >= limit {
         let detail = format!("an organisation may have at most {limit} monitors");
         return Err(Problem::conflict(detail));
     }
 
     let id = hyperverge_control_base::clock::new_id();
-    if !filled.secrets.is_empty() {
-        uses::replace(tx, organisation, id, &filled.secrets).await?;
+    if !resolved.secret_ids.is_empty() {
+        uses::replace(tx, organisation, id, &resolved.secret_ids).await?;
     }
     Ok((id, spec))
 }
 
 /// Stores monitors returned by [`prepare_monitor`].
-pub(super) async fn store(
+pub(super) async fn insert_prepared(
     tx: &mut Tx,
     api: &Api,
     organisation: OrganisationId,
-    all: &[(MonitorId, &MonitorSpec)],
+    specs: &[(MonitorId, &MonitorSpec)],
 ) -> Result<(), Problem> {
     let now = tx.now().await?;
-    monitors::insert_all(tx, &api.shared.keys, organisation, all, now).await.map_err(name_taken)?;
-    for &(id, spec) in all {
-        heartbeat::expect(tx, api, (organisation, id), spec, now).await?;
+    monitors::insert_all(tx, &api.shared.keys, organisation, specs, now).await.map_err(map_name_conflict)?;
+    for &(id, spec) in specs {
+        heartbeat::init_state(tx, api, (organisation, id), spec, now).await?;
         if !spec.agree.is_empty() {
             comparisons::set_enabled(tx, (organisation, id), true).await?;
         }

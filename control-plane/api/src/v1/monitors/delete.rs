@@ -1,6 +1,6 @@
 //! `DELETE /monitors/{id}`.
 
-use super::wake;
+use super::wake_background_tasks;
 use crate::caller::Editor;
 use crate::input::Id;
 use crate::precondition::IfMatch;
@@ -16,7 +16,7 @@ use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::{Tx, references};
 
 /// Maximum number of dependent monitors listed in an error message.
-const SHOWN: usize = 5;
+const MAX_NAMES_IN_ERROR: usize = 5;
 
 /// Deletes a monitor. Any open incident is resolved and a notification is sent. Past results and
 /// incidents are kept. Fails if other monitors depend on this monitor. Use
@@ -37,38 +37,38 @@ pub(super) async fn delete(
         .await?
         .ok_or_else(|| Problem::not_found("monitor"))?;
     preconditions.require(monitor.revision)?;
-    end(&mut tx, &caller, &monitor).await?;
+    delete_locked(&mut tx, &caller, &monitor).await?;
     tx.commit().await?;
-    wake(&api);
+    wake_background_tasks(&api);
     api.shared.status_pages.invalidate();
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Deletes a monitor that the caller has already locked.
-pub(super) async fn end(tx: &mut Tx, caller: &Caller, monitor: &Monitor) -> Result<(), Problem> {
+pub(super) async fn delete_locked(tx: &mut Tx, caller: &Caller, monitor: &Monitor) -> Result<(), Problem> {
     let dependents = references::find_dependents(tx, caller.organisation, &monitor.spec.name).await?;
     if !dependents.is_empty() {
-        return Err(needed_by(dependents.iter().map(|(_, name)| &**name)));
+        return Err(has_dependents_error(dependents.iter().map(|(_, name)| &**name)));
     }
-    end_all(tx, caller, std::slice::from_ref(monitor)).await
+    delete_many(tx, caller, std::slice::from_ref(monitor)).await
 }
 
-pub(super) fn needed_by<'a>(dependents: impl Iterator<Item = &'a str>) -> Problem {
-    let names: Vec<&str> = dependents.take(SHOWN).collect();
-    let why = "this monitor is in `depends_on` of other monitors; change them first";
-    Problem::conflict(format!("{why}: {}", names.join(", ")))
+pub(super) fn has_dependents_error<'a>(dependents: impl Iterator<Item = &'a str>) -> Problem {
+    let names: Vec<&str> = dependents.take(MAX_NAMES_IN_ERROR).collect();
+    let message = "this monitor is in `depends_on` of other monitors; change them first";
+    Problem::conflict(format!("{message}: {}", names.join(", ")))
 }
 
 /// Deletes monitors in bulk. The caller must lock them and ensure that no remaining monitor depends
 /// on them.
-pub(super) async fn end_all(tx: &mut Tx, caller: &Caller, all: &[Monitor]) -> Result<(), Problem> {
+pub(super) async fn delete_many(tx: &mut Tx, caller: &Caller, to_delete: &[Monitor]) -> Result<(), Problem> {
     let now = tx.now().await?;
-    let specs: Vec<_> = all.iter().map(|monitor| (monitor.id, &monitor.spec)).collect();
+    let specs: Vec<_> = to_delete.iter().map(|monitor| (monitor.id, &monitor.spec)).collect();
     evaluation::reset_monitors(tx, caller.organisation, &specs, ClosureReason::Deleted, now).await?;
-    monitors::delete_all(tx, caller.organisation, all, now).await?;
-    let acts = all.iter().map(|monitor| {
+    monitors::delete_all(tx, caller.organisation, to_delete, now).await?;
+    let entries = to_delete.iter().map(|monitor| {
         let (id, name) = (monitor.id.to_string(), &*monitor.spec.name);
         AuditEvent { action: "deleted", kind: "monitor", id, name, changes: Diff::default() }
     });
-    Ok(audit::record_all(tx, caller, acts.collect()).await?)
+    Ok(audit::record_all(tx, caller, entries.collect()).await?)
 }

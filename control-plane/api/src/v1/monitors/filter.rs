@@ -1,7 +1,7 @@
 //! Query filters shared by `GET /monitors` and `GET /overview`.
 
 use crate::Problem;
-use crate::limits::{LABEL_FILTERS, SEARCH_CHARS};
+use crate::limits::{MAX_LABEL_FILTERS, MAX_SEARCH_CHARS};
 use crate::page::PageQuery;
 use crate::v1::named;
 use hyperverge_control_core::ids::OrganisationId;
@@ -39,39 +39,39 @@ pub(super) struct MonitorsQuery {
 impl MonitorsQuery {
     /// Returns the pagination parameters and the matching monitors. One extra monitor is included
     /// if there is a next page.
-    pub(super) async fn find(
+    pub(super) async fn load_page(
         self,
         tx: &mut Tx,
         organisation: OrganisationId,
     ) -> Result<(PageQuery, Vec<Monitor>), Problem> {
         let page = PageQuery { limit: self.limit, cursor: self.cursor };
-        let (after, rows) = (page.after()?.unwrap_or_default(), page.rows()?);
+        let (after, rows) = (page.decode_cursor()?.unwrap_or_default(), page.fetch_limit()?);
         let kinds = Kind::ALL.map(|kind| (kind.as_str(), kind));
         let filter = Filter {
-            text: search_text(self.text)?,
-            labels: self.label.as_deref().map(labels).transpose()?.unwrap_or_default(),
-            kind: named::word("kind", self.kind.as_deref(), &kinds)?,
-            state: named::word("state", self.state.as_deref(), &State::ALL)?,
-            region: named::region(tx, organisation, self.region.as_deref()).await?,
+            text: validate_search_text(self.text)?,
+            labels: self.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default(),
+            kind: named::parse_choice("kind", self.kind.as_deref(), &kinds)?,
+            state: named::parse_choice("state", self.state.as_deref(), &State::ALL)?,
+            region: named::resolve_region(tx, organisation, self.region.as_deref()).await?,
         };
 
-        let mut found = match filter.is_empty() {
+        let mut matches = match filter.is_empty() {
             true => monitors::list_page(tx, organisation, &after, rows).await?,
             false => monitors_found::list_page(tx, organisation, &filter, &after, rows).await?,
         };
-        hyperverge_control_store::states::apply_display_verdicts(tx, organisation, &mut found).await?;
-        Ok((page, found))
+        hyperverge_control_store::states::apply_display_verdicts(tx, organisation, &mut matches).await?;
+        Ok((page, matches))
     }
 }
 
-pub(in crate::v1) fn search_text(text: Option<String>) -> Result<Option<String>, Problem> {
-    if text.as_ref().is_some_and(|text| text.chars().count() > SEARCH_CHARS) {
-        return Err(Problem::field("text", format!("must have at most {SEARCH_CHARS} characters")));
+pub(in crate::v1) fn validate_search_text(text: Option<String>) -> Result<Option<String>, Problem> {
+    if text.as_ref().is_some_and(|text| text.chars().count() > MAX_SEARCH_CHARS) {
+        return Err(Problem::invalid_field("text", format!("must have at most {MAX_SEARCH_CHARS} characters")));
     }
     Ok(text.filter(|text| !text.is_empty()))
 }
 
-pub(in crate::v1) fn labels(text: &str) -> Result<Vec<(String, Option<String>)>, Problem> {
+pub(in crate::v1) fn parse_label_filters(text: &str) -> Result<Vec<(String, Option<String>)>, Problem> {
     let labels: Vec<_> = text
         .split(',')
         .map(|label| match label.split_once([':', '=']) {
@@ -79,12 +79,12 @@ pub(in crate::v1) fn labels(text: &str) -> Result<Vec<(String, Option<String>)>,
             None => (label.trim().to_owned(), None),
         })
         .collect();
-    let named = labels.iter().all(|(name, _)| !name.is_empty());
-    match named && labels.len() <= LABEL_FILTERS {
+    let all_have_names = labels.iter().all(|(name, _)| !name.is_empty());
+    match all_have_names && labels.len() <= MAX_LABEL_FILTERS {
         true => Ok(labels),
         false => {
-            let rule = format!("must be 1 to {LABEL_FILTERS} labels such as team:payments");
-            Err(Problem::field("label", rule))
+            let message = format!("must be 1 to {MAX_LABEL_FILTERS} labels such as team:payments");
+            Err(Problem::invalid_field("label", message))
         }
     }
 }
@@ -94,16 +94,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_label_has_a_value_or_any() {
+    fn parses_label_filters_with_optional_values() {
         let label = |name: &str, value: Option<&str>| (name.to_owned(), value.map(str::to_owned));
-        let read = labels("team:payments, env=prod,tier,url:http://a").expect("labels");
+        let parsed = parse_label_filters("team:payments, env=prod,tier,url:http://a").expect("labels");
         let expected = [
             label("team", Some("payments")),
             label("env", Some("prod")),
             label("tier", None),
             label("url", Some("http://a")),
         ];
-        assert_eq!(read, expected);
-        assert!(labels("").is_err() && labels(":payments").is_err() && labels("a,").is_err());
+        assert_eq!(parsed, expected);
+        assert!(parse_label_filters("").is_err() && parse_label_filters(":payments").is_err() && parse_label_filters("a,").is_err());
     }
 }

@@ -27,5 +27,5 @@ pub(super) async fn get(
         .ok_or_else(|| Problem::not_found("monitor"))?;
     states::apply_display_verdicts(&mut tx, caller.organisation, std::slice::from_mut(&mut monitor)).await?;
     let view = types::Monitor::from_stored(monitor);
-    Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
+    Ok(([(ETAG, super::monitor_etag(&view))], Json(view)).into_response())
 }

@@ -29,15 +29,15 @@ pub(super) async fn heartbeat(
 ) -> Result<Json<types::Heartbeat>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    let monitor = with_job(monitors::get(&mut tx, organisation, id).await?)?;
+    let monitor = require_heartbeat_monitor(monitors::get(&mut tx, organisation, id).await?)?;
     let key = heartbeats::load_key(&mut tx, &api.shared.keys, (organisation, id)).await?;
     let now = tx.now().await?;
-    let known = heartbeats::load_states(&mut tx, organisation, vec![id]).await?;
-    let known = known.into_values().next().unwrap_or_default();
+    let states = heartbeats::load_states(&mut tx, organisation, vec![id]).await?;
+    let state = states.into_values().next().unwrap_or_default();
     let reports = heartbeats::list_reports(&mut tx, organisation, id).await?;
     Ok(Json(types::Heartbeat {
-        url: key.filter(|_| caller.role >= Role::Editor).map(|key| url(&api, &key)),
-        due_at: ApiTimestamp::from(job_status(&monitor.spec, &known, now).due_at),
+        url: key.filter(|_| caller.role >= Role::Editor).map(|key| ping_url(&api, &key)),
+        due_at: ApiTimestamp::from(job_status(&monitor.spec, &state, now).due_at),
         reports: reports
             .into_iter()
             .map(|report| types::JobReport {
@@ -61,16 +61,16 @@ pub(super) async fn rotate_key(
     Id(id): Id<MonitorId>,
 ) -> Result<Json<types::NewHeartbeatUrl>, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let monitor = with_job(monitors::lock(&mut tx, caller.organisation, id).await?)?;
-    let key = new_key();
+    let monitor = require_heartbeat_monitor(monitors::lock(&mut tx, caller.organisation, id).await?)?;
+    let key = generate_key();
     heartbeats::set_key(&mut tx, &api.shared.keys, (caller.organisation, id), &key).await?;
     audit::record_action(&mut tx, &caller, "made a new key for", ("monitor", id, &monitor.spec.name))
         .await?;
     tx.commit().await?;
-    Ok(Json(types::NewHeartbeatUrl { url: url(&api, &key) }))
+    Ok(Json(types::NewHeartbeatUrl { url: ping_url(&api, &key) }))
 }
 
-fn with_job(monitor: Option<Monitor>) -> Result<Monitor, Problem> {
+fn require_heartbeat_monitor(monitor: Option<Monitor>) -> Result<Monitor, Problem> {
     match monitor {
         Some(monitor) if monitor.spec.kind == Kind::Heartbeat => Ok(monitor),
         Some(_) => Err(Problem::conflict("only monitors of kind heartbeat have a job")),
@@ -78,16 +78,16 @@ fn with_job(monitor: Option<Monitor>) -> Result<Monitor, Problem> {
     }
 }
 
-fn new_key() -> String {
+fn generate_key() -> String {
     format!("{:032x}", clock::rng().random::<u128>())
 }
 
-fn url(api: &Api, key: &str) -> String {
+fn ping_url(api: &Api, key: &str) -> String {
     format!("{}/ping/{key}", api.shared.settings().server.public_url)
 }
 
 /// Initialises ping tracking for a heartbeat monitor. Does nothing for other kinds of monitor.
-pub(super) async fn expect(
+pub(super) async fn init_state(
     tx: &mut Tx,
     api: &Api,
     job: (OrganisationId, MonitorId),
@@ -97,26 +97,26 @@ pub(super) async fn expect(
     if spec.kind != Kind::Heartbeat {
         return Ok(());
     }
-    heartbeats::register(tx, &api.shared.keys, job, &new_key(), now).await
+    heartbeats::register(tx, &api.shared.keys, job, &generate_key(), now).await
 }
 
 /// Carries a heartbeat monitor's state over to its new specification. Must be called before the
 /// stored monitor is replaced.
-pub(super) async fn edit(
+pub(super) async fn migrate_state(
     tx: &mut Tx,
     api: &Api,
     job: (OrganisationId, MonitorId),
-    after: &MonitorSpec,
+    new_spec: &MonitorSpec,
 ) -> Result<(), StoreError> {
-    if after.kind != Kind::Heartbeat {
+    if new_spec.kind != Kind::Heartbeat {
         return Ok(());
     }
 
-    let wait = api.shared.settings().correlator.group_wait();
+    let group_wait = api.shared.settings().correlator.group_wait();
     let now = tx.now().await?;
-    let Some(LockedJob { spec, ping_state: mut reported, .. }) = lock_job(tx, job, wait, now).await? else {
+    let Some(LockedJob { spec, mut ping_state, .. }) = lock_job(tx, job, group_wait, now).await? else {
         return Ok(());
     };
-    reported.apply_edit(&spec, after, tx.now().await?);
-    heartbeats::save_state(tx, job, &reported).await
+    ping_state.apply_edit(&spec, new_spec, tx.now().await?);
+    heartbeats::save_state(tx, job, &ping_state).await
 }

@@ -18,7 +18,7 @@ pub(super) async fn list(
     Params(query): Params<MonitorsQuery>,
 ) -> Result<Paged<types::Monitor>, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let (query, rows) = query.find(&mut tx, caller.organisation).await?;
+    let (query, rows) = query.load_page(&mut tx, caller.organisation).await?;
     let page = Paged::new(rows, &query, |monitor| monitor.spec.name.clone())?;
     Ok(page.map(types::Monitor::from_stored))
 }

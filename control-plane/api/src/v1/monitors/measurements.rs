@@ -1,9 +1,9 @@
 //! `GET /monitors/{id}/measurements`.
 
-use super::series::{SeriesQuery, Steps};
+use super::series::{SeriesQuery, TimeBuckets};
 use crate::caller::Viewer;
 use crate::input::{Id, Params};
-use crate::limits::MEASURED_CHECKS;
+use crate::limits::MAX_MEASUREMENT_CHECKS;
 use crate::v1::named;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
@@ -57,20 +57,20 @@ pub(super) async fn measurements(
     if !monitors::ever_existed(&mut tx, organisation, id).await? {
         return Err(Problem::not_found("monitor"));
     }
-    named::region(&mut tx, organisation, region).await?;
+    named::resolve_region(&mut tx, organisation, region).await?;
 
-    let Steps { from, step, points } = query.steps(tx.now().await?)?;
+    let TimeBuckets { from, step, points } = query.time_buckets(tx.now().await?)?;
     let range = from.to_micros()..=(from + step * points as i64).to_micros() - Micros::MICROSECOND;
     let regions = series::list_for_monitor(&mut tx, organisation, id, region).await?;
-    let (most, mut series, mut cut_at) = (MEASURED_CHECKS / regions.len().max(1), Vec::new(), None);
-    for one in regions {
+    let (max_checks, mut series, mut truncated_at) = (MAX_MEASUREMENT_CHECKS / regions.len().max(1), Vec::new(), None);
+    for region_series in regions {
         let checks =
-            results::load_range(&mut tx, &one, range.clone(), Direction::NewestFirst, most).await?;
-        cut_at = cut_at.max(checks.get(most - 1).map(|oldest| oldest.row.due.to_millis()));
+            results::load_range(&mut tx, &region_series, range.clone(), Direction::NewestFirst, max_checks).await?;
+        truncated_at = truncated_at.max(checks.get(max_checks - 1).map(|oldest| oldest.row.due.to_millis()));
         let mut chart = MeasurementChart::new(from, step, points);
         checks.iter().filter(|check| !check.is_undated()).for_each(|check| chart.add(&check.row));
-        let view = |(name, values)| SeriesView { name, region: one.region.clone(), values };
-        series.extend(chart.into_means().map(view));
+        let to_view = |(name, values)| SeriesView { name, region: region_series.region.clone(), values };
+        series.extend(chart.into_means().map(to_view));
     }
 
     series.sort_by(|a, b| (&a.name, &a.region).cmp(&(&b.name, &b.region)));
@@ -78,7 +78,7 @@ pub(super) async fn measurements(
     Ok(Json(MeasurementsView {
         step,
         from: ApiTimestamp::from(from),
-        complete_from: cut_at.map(ApiTimestamp::from),
+        complete_from: truncated_at.map(ApiTimestamp::from),
         series,
     }))
 }

@@ -33,11 +33,11 @@ mod trace;
 mod trial;
 
 use crate::from_stored::FromStored;
-use crate::precondition::{etag, etag_in_state, with_source};
+use crate::precondition::{etag, etag_with_state, etag_with_source};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types as types;
-use hyperverge_api_types::Word;
+use hyperverge_api_types::OpenEnum;
 use hyperverge_control_base::feasible;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::secrets::named::validate_monitor;
@@ -50,12 +50,12 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 pub(super) use applied::Monitors;
-pub(super) use new_monitors::NewMonitors;
-pub(super) use patch::merge;
-pub(super) use prune::{Pruned, prune};
-pub(super) use references::unknown_parent;
+pub(super) use new_monitors::MonitorBatch;
+pub(super) use patch::merge_patch;
+pub(super) use prune::{PruneOutcome, prune};
+pub(super) use references::unknown_dependency_error;
 pub(super) use referrers::Referrers;
-pub(super) use renamed_entry::{NameList, rename_entry};
+pub(super) use renamed_entry::{NameListField, rename_in_monitors};
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -90,8 +90,8 @@ impl FromStored<Monitor> for types::Monitor {
             created_at: ApiTimestamp::from(monitor.created_at),
             updated_at: ApiTimestamp::from(monitor.updated_at),
             state: types::MonitorState {
-                verdict: Word::parse(monitor.verdict),
-                scope: monitor.scope.map(Word::parse),
+                verdict: OpenEnum::parse(monitor.verdict),
+                scope: monitor.scope.map(OpenEnum::parse),
             },
             warnings: Vec::new(),
             source: monitor.source,
@@ -101,22 +101,22 @@ impl FromStored<Monitor> for types::Monitor {
 
 /// Returns the monitor's ETag, built from its revision and any known verdict. The verdict is
 /// included because it changes without a new revision.
-fn etag_of(monitor: &types::Monitor) -> HeaderValue {
+fn monitor_etag(monitor: &types::Monitor) -> HeaderValue {
     let types::MonitorState { verdict, scope } = &monitor.state;
     let tag = match scope {
         None if verdict.is(Verdict::Unknown) => etag(monitor.revision),
-        None => etag_in_state(monitor.revision, &verdict.to_string()),
-        Some(scope) => etag_in_state(monitor.revision, &format!("{verdict}-{scope}")),
+        None => etag_with_state(monitor.revision, &verdict.to_string()),
+        Some(scope) => etag_with_state(monitor.revision, &format!("{verdict}-{scope}")),
     };
-    with_source(tag, monitor.source.as_ref())
+    etag_with_source(tag, monitor.source.as_ref())
 }
 
 /// Replaces `__redacted__` placeholders with the secrets from `stored`, then validates all fields.
-fn judge(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<MonitorSpec> {
+fn validate_draft(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<MonitorSpec> {
     let Draft { value: spec, problems } = draft;
     let (value, problems) = match restore(spec.clone(), stored) {
-        Ok(whole) => (whole, problems),
-        Err(broken) => (spec, merge_problems(problems, broken)),
+        Ok(restored) => (restored, problems),
+        Err(errors) => (spec, merge_problems(problems, errors)),
     };
     let problems = validate_monitor(&value, stored, problems);
     let problems = merge_problems(problems, feasible::validate(&value, stored));
@@ -124,16 +124,16 @@ fn judge(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<Monit
 }
 
 /// Maps a unique constraint violation to an error on the `name` field.
-fn name_taken(error: StoreError) -> Problem {
+fn map_name_conflict(error: StoreError) -> Problem {
     match error {
-        StoreError::Conflict => Problem::taken("name", "is the name of another monitor"),
+        StoreError::Conflict => Problem::field_conflict("name", "is the name of another monitor"),
         other => other.into(),
     }
 }
 
 /// Wakes the background tasks that react to monitor changes. Must be called after the transaction
 /// commits.
-fn wake(api: &Api) {
+fn wake_background_tasks(api: &Api) {
     api.shared.wake.planner.notify_one();
     api.shared.wake.correlator.notify_one();
 }

@@ -1,8 +1,8 @@
 //! Creates monitors from configuration files, validating them individually and inserting them in a
 //! batch.
 
-use super::{create, judge};
-use crate::v1::apply::Put;
+use super::{create, validate_draft};
+use crate::v1::apply::UpsertOutcome;
 use crate::{Api, Problem};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
@@ -12,15 +12,15 @@ use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 #[derive(Default)]
-pub(in crate::v1) struct NewMonitors {
+pub(in crate::v1) struct MonitorBatch {
     /// The organisation's total number of monitors, including pending ones. Loaded on first use.
-    count: Option<i64>,
-    waiting: Vec<(MonitorId, MonitorSpec, Diff)>,
+    total_count: Option<i64>,
+    pending: Vec<(MonitorId, MonitorSpec, Diff)>,
 }
 
-impl NewMonitors {
-    pub(in crate::v1) fn has_parent_of(&self, child: &MonitorSpec) -> bool {
-        self.waiting.iter().any(|(_, spec, _)| child.depends_on.contains(&spec.name))
+impl MonitorBatch {
+    pub(in crate::v1) fn contains_dependency_of(&self, child: &MonitorSpec) -> bool {
+        self.pending.iter().any(|(_, spec, _)| child.depends_on.contains(&spec.name))
     }
 
     pub(in crate::v1) async fn add(
@@ -29,39 +29,39 @@ impl NewMonitors {
         api: &Api,
         caller: Caller,
         draft: Draft<MonitorSpec>,
-    ) -> Result<Put, Problem> {
-        let count = match self.count {
+    ) -> Result<UpsertOutcome, Problem> {
+        let count = match self.total_count {
             Some(count) => count,
-            None => *self.count.insert(monitors::count(tx, caller.organisation).await?),
+            None => *self.total_count.insert(monitors::count(tx, caller.organisation).await?),
         };
-        let (id, spec) = create::admit(tx, api, caller, judge(draft, None), count).await?;
-        self.count = Some(count + 1);
+        let (id, spec) = create::prepare_monitor(tx, api, caller, validate_draft(draft, None), count).await?;
+        self.total_count = Some(count + 1);
         let (name, changes) = (spec.name.clone(), Diff::added(&spec));
-        self.waiting.push((id, spec, changes.clone()));
-        Ok(Put { id: Some(id.as_uuid()), name, is_new: true, changes: changes.into() })
+        self.pending.push((id, spec, changes.clone()));
+        Ok(UpsertOutcome { id: Some(id.as_uuid()), name, is_new: true, changes: changes.into() })
     }
 
     /// Inserts the pending monitors and returns their IDs.
-    pub(in crate::v1) async fn write(
+    pub(in crate::v1) async fn flush(
         &mut self,
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
     ) -> Result<Vec<MonitorId>, Problem> {
-        let mut waiting = std::mem::take(&mut self.waiting);
-        if waiting.is_empty() {
+        let mut pending = std::mem::take(&mut self.pending);
+        if pending.is_empty() {
             return Ok(Vec::new());
         }
 
-        let (mut specs, mut acts) = (Vec::new(), Vec::new());
-        for (id, spec, changes) in &mut waiting {
+        let (mut specs, mut audit_entries) = (Vec::new(), Vec::new());
+        for (id, spec, changes) in &mut pending {
             specs.push((*id, &*spec));
             let (id, changes) = (id.to_string(), std::mem::take(changes));
-            acts.push(AuditEvent { action: "created", kind: "monitor", id, name: &spec.name, changes });
+            audit_entries.push(AuditEvent { action: "created", kind: "monitor", id, name: &spec.name, changes });
         }
 
-        create::store(tx, api, caller.organisation, &specs).await?;
-        audit::record_all(tx, &caller, acts).await?;
+        create::insert_prepared(tx, api, caller.organisation, &specs).await?;
+        audit::record_all(tx, &caller, audit_entries).await?;
         Ok(specs.into_iter().map(|(id, _)| id).collect())
     }
 }

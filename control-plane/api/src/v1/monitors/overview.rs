@@ -37,28 +37,28 @@ pub(super) async fn overview(
 ) -> Result<Paged<MonitorOverviewView>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let (query, rows) = query.find(&mut tx, caller.organisation).await?;
+    let (query, rows) = query.load_page(&mut tx, caller.organisation).await?;
     let Page { items, next_cursor } =
         Paged::new(rows, &query, |monitor| monitor.spec.name.clone())?.0;
 
     let ids: Vec<MonitorId> = items.iter().map(|monitor| monitor.id).collect();
-    let seen = states::load_overviews(&mut tx, caller.organisation, &ids, now).await?;
-    let mut seen: BTreeMap<MonitorId, types::MonitorRegions> =
-        seen.into_iter().map(|seen| (seen.monitor_id, FromStored::from_stored(seen))).collect();
+    let overviews = states::load_overviews(&mut tx, caller.organisation, &ids, now).await?;
+    let mut states_by_monitor: BTreeMap<MonitorId, types::MonitorRegions> =
+        overviews.into_iter().map(|overview| (overview.monitor_id, FromStored::from_stored(overview))).collect();
     let items = items.into_iter().filter_map(|monitor| {
-        let seen = seen.remove(&monitor.id)?;
-        Some(view(monitor, seen))
+        let region_states = states_by_monitor.remove(&monitor.id)?;
+        Some(to_response(monitor, region_states))
     });
     Ok(Paged(Page { items: items.collect(), next_cursor }))
 }
 
-fn view(monitor: Monitor, seen: types::MonitorRegions) -> MonitorOverviewView {
+fn to_response(monitor: Monitor, region_states: types::MonitorRegions) -> MonitorOverviewView {
     let Monitor { id, spec, .. } = monitor;
     MonitorOverviewView {
         id: id.as_uuid(),
         name: spec.name,
         target: spec.target,
         enabled: spec.enabled,
-        seen,
+        seen: region_states,
     }
 }

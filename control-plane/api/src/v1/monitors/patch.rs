@@ -1,6 +1,6 @@
 //! `PATCH /monitors/{id}`: a JSON merge patch (RFC 7396) of the specification.
 
-use super::put::replace;
+use super::put::update_monitor;
 use crate::caller::Editor;
 use crate::input::{Id, JsonBody};
 use crate::precondition::IfMatch;
@@ -26,10 +26,10 @@ pub(super) async fn patch(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (seen, patch) = body.returned::<Map<String, Value>>(&returned::MONITOR, id)?;
+    let (body_revision, patch) = body.parse_update::<Map<String, Value>>(&returned::MONITOR, id)?;
     let Draft { value: patch, problems } = patch;
-    replace(&api, caller, id, (&preconditions, seen), |present| {
-        let mut draft = patched(present, patch)?;
+    update_monitor(&api, caller, id, (&preconditions, body_revision), |current| {
+        let mut draft = apply_patch(current, patch)?;
         draft.problems = merge_problems(problems, draft.problems);
         Ok(draft)
     })
@@ -37,12 +37,12 @@ pub(super) async fn patch(
 }
 
 /// Applies a JSON merge patch to a monitor specification.
-pub(super) fn patched(
-    present: &MonitorSpec,
+pub(super) fn apply_patch(
+    current: &MonitorSpec,
     mut patch: Map<String, Value>,
 ) -> Result<Draft<MonitorSpec>, Problem> {
-    let mut target = serde_json::to_value(present).map_err(Problem::internal)?;
-    take_names(&mut patch, &target);
+    let mut target = serde_json::to_value(current).map_err(Problem::internal)?;
+    normalize_keys(&mut patch, &target);
 
     // If the patch switches to a different `auth` method, clear the old method instead of merging
     // the two.
@@ -56,18 +56,18 @@ pub(super) fn patched(
         let schema = patch.get(section).map(|section| &section["schema"]);
         (section, schema.filter(|schema| schema.is_object()).cloned())
     });
-    merge(&mut target, Value::Object(patch));
+    merge_patch(&mut target, Value::Object(patch));
     for (section, schema) in schemas {
         if let Some(schema) = schema {
             target[section]["schema"] = schema;
         }
     }
-    JsonBody(target.to_string().into()).draft()
+    JsonBody(target.to_string().into()).parse_draft()
 }
 
 /// Renames the patch's `url` key to `target`, and changes the case of its header names to match
 /// `current`.
-fn take_names(patch: &mut Map<String, Value>, present: &Value) {
+fn normalize_keys(patch: &mut Map<String, Value>, current: &Value) {
     if let Some(target) = patch.remove("url") {
         patch.entry("target").or_insert(target);
     }
@@ -75,17 +75,17 @@ fn take_names(patch: &mut Map<String, Value>, present: &Value) {
     let http = patch.get_mut("http").and_then(Value::as_object_mut);
     let headers = http.and_then(|http| http.get_mut("headers")).and_then(Value::as_object_mut);
     let Some(headers) = headers else { return };
-    let known = present["http"]["headers"].as_object().into_iter().flat_map(Map::keys);
-    for name in known {
-        let other = headers.keys().find(|key| key.eq_ignore_ascii_case(name) && *key != name);
-        if let Some(other) = other.cloned()
-            && let Some(value) = headers.remove(&other)
+    let existing_names = current["http"]["headers"].as_object().into_iter().flat_map(Map::keys);
+    for name in existing_names {
+        let patch_key = headers.keys().find(|key| key.eq_ignore_ascii_case(name) && *key != name);
+        if let Some(patch_key) = patch_key.cloned()
+            && let Some(value) = headers.remove(&patch_key)
         {
             // A patch that also sets the original spelling to `null` is renaming the header, so
             // keep the value.
-            let present = headers.entry(name.clone()).or_insert(Value::Null);
-            if present.is_null() {
-                *present = value;
+            let entry = headers.entry(name.clone()).or_insert(Value::Null);
+            if entry.is_null() {
+                *entry = value;
             }
         }
     }
@@ -93,7 +93,7 @@ fn take_names(patch: &mut Map<String, Value>, present: &Value) {
 
 /// Applies a JSON merge patch (RFC 7396). Recursion is bounded by the body parser's depth limit of
 /// 128.
-pub(in crate::v1) fn merge(target: &mut Value, patch: Value) {
+pub(in crate::v1) fn merge_patch(target: &mut Value, patch: Value) {
     let Value::Object(patch) = patch else {
         *target = patch;
         return;
@@ -106,7 +106,7 @@ pub(in crate::v1) fn merge(target: &mut Value, patch: Value) {
         if value.is_null() {
             target.remove(&name);
         } else {
-            merge(target.entry(name).or_insert(Value::Null), value);
+            merge_patch(target.entry(name).or_insert(Value::Null), value);
         }
     }
 }
@@ -118,8 +118,8 @@ mod tests {
 
     /// Covers the examples in RFC 7396, appendix A, in which the patch is an object.
     #[test]
-    fn as_the_rfc_shows() {
-        for (mut original, patch, result) in [
+    fn merge_patch_matches_rfc_7396_examples() {
+        for (mut original, patch, expected) in [
             (json!({"a":"b"}), json!({"a":"c"}), json!({"a":"c"})),
             (json!({"a":"b"}), json!({"b":"c"}), json!({"a":"b","b":"c"})),
             (json!({"a":"b"}), json!({"a":null}), json!({})),
@@ -131,8 +131,8 @@ mod tests {
             (json!([1, 2]), json!({"a":"b","c":null}), json!({"a":"b"})),
             (json!({}), json!({"a":{"bb":{"ccc":null}}}), json!({"a":{"bb":{}}})),
         ] {
-            merge(&mut original, patch.clone());
-            assert_eq!(original, result, "{patch}");
+            merge_patch(&mut original, patch.clone());
+            assert_eq!(original, expected, "{patch}");
         }
     }
 }

@@ -1,11 +1,11 @@
 //! `PATCH /monitors`: applies the same update to multiple monitors.
 
-use super::patch::patched;
-use super::put::revise;
-use super::wake;
+use super::patch::apply_patch;
+use super::put::update_locked;
+use super::wake_background_tasks;
 use crate::caller::Editor;
 use crate::input::JsonBody;
-use crate::limits::{BULK_ERRORS, CHANGED_AT_ONCE, CHANGED_MONITORS};
+use crate::limits::{MAX_BULK_ERRORS, BULK_UPDATE_BATCH_SIZE, MAX_BULK_UPDATE_MONITORS};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -22,8 +22,9 @@ use uuid::Uuid;
 /// A request to update monitors in bulk.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(super) struct ManyMonitorsChange {
-    select: SelectMonitors,
+#[schema(as = ManyMonitorsChange)]
+pub(super) struct BulkUpdateRequest {
+    select: MonitorSelector,
     /// The fields to update, in the same format as `PATCH /monitors/{id}`. `name` is not allowed.
     #[schema(value_type = Object, example = json!({ "interval": "60s", "labels": { "team": "payments" } }))]
     change: Map<String, Value>,
@@ -37,7 +38,8 @@ pub(super) struct ManyMonitorsChange {
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 #[derive(Default)]
-struct SelectMonitors {
+#[schema(as = SelectMonitors)]
+struct MonitorSelector {
     #[schema(max_items = 1000)]
     ids: Vec<Uuid>,
     labels: BTreeMap<String, String>,
@@ -45,16 +47,18 @@ struct SelectMonitors {
 
 /// The result of a bulk update.
 #[derive(Default, Serialize, ToSchema)]
-pub(super) struct ManyMonitorsChanged {
+#[schema(as = ManyMonitorsChanged)]
+pub(super) struct BulkUpdateResponse {
     /// The number of monitors that changed.
     changed: u32,
     /// The monitors that were not updated because validation failed.
-    refused: Vec<RefusedMonitor>,
+    refused: Vec<RejectedMonitor>,
 }
 
 /// A monitor that could not be updated.
 #[derive(Serialize, ToSchema)]
-struct RefusedMonitor {
+#[schema(as = RefusedMonitor)]
+struct RejectedMonitor {
     id: Uuid,
     /// The monitor's name, or an empty string if it does not exist.
     name: String,
@@ -66,40 +70,40 @@ struct RefusedMonitor {
 /// Applies the same update to as many as 1,000 monitors. Monitors that fail validation are skipped,
 /// and the rest are still updated.
 #[utoipa::path(patch, path = "/monitors", tag = "monitors", operation_id = "change_monitors",
-    request_body = ManyMonitorsChange, responses((status = 200, body = ManyMonitorsChanged)))]
+    request_body = BulkUpdateRequest, responses((status = 200, body = BulkUpdateResponse)))]
 pub(super) async fn patch_many(
     State(api): State<Api>,
     Editor(caller): Editor,
     body: JsonBody,
-) -> Result<Json<ManyMonitorsChanged>, Problem> {
-    let ManyMonitorsChange { select, change, dry_run } = body.read()?;
+) -> Result<Json<BulkUpdateResponse>, Problem> {
+    let BulkUpdateRequest { select, change, dry_run } = body.parse()?;
     if change.contains_key("name") {
-        return Err(Problem::field("change.name", "must differ for each monitor"));
+        return Err(Problem::invalid_field("change.name", "must differ for each monitor"));
     }
 
-    let ids = select.find(&api, caller.organisation).await?;
-    let mut came = ManyMonitorsChanged::default();
-    let mut listed = 0;
+    let ids = select.resolve_ids(&api, caller.organisation).await?;
+    let mut response = BulkUpdateResponse::default();
+    let mut error_count = 0;
     // Commit in batches to avoid blocking other writers for long.
-    for ids in ids.chunks(CHANGED_AT_ONCE) {
-        let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-        for id in ids {
+    for batch in ids.chunks(BULK_UPDATE_BATCH_SIZE) {
+        let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
+        for id in batch {
             let Some(monitor) = monitors::lock(&mut tx, caller.organisation, *id).await? else {
                 let errors = vec![FieldProblem::new("", "there is no such monitor")];
-                came.refused.push(RefusedMonitor { id: id.as_uuid(), name: String::new(), errors });
+                response.refused.push(RejectedMonitor { id: id.as_uuid(), name: String::new(), errors });
                 continue;
             };
 
             let name = monitor.spec.name.clone();
-            let to = |present: &_| patched(present, change.clone());
-            match revise(&mut tx, &api, caller, monitor, to).await {
-                Ok(revised) => came.changed += u32::from(revised.is_new),
+            let update = |current: &_| apply_patch(current, change.clone());
+            match update_locked(&mut tx, &api, caller, monitor, update).await {
+                Ok(revised) => response.changed += u32::from(revised.is_changed),
                 Err(problem) => {
-                    let mut errors = problem.into_errors()?;
-                    errors.truncate(BULK_ERRORS.saturating_sub(listed).max(1));
+                    let mut errors = problem.into_field_errors()?;
+                    errors.truncate(MAX_BULK_ERRORS.saturating_sub(error_count).max(1));
                     errors.shrink_to_fit();
-                    listed += errors.len();
-                    came.refused.push(RefusedMonitor { id: id.as_uuid(), name, errors });
+                    error_count += errors.len();
+                    response.refused.push(RejectedMonitor { id: id.as_uuid(), name, errors });
                 }
             }
         }
@@ -108,39 +112,39 @@ pub(super) async fn patch_many(
         }
     }
 
-    if came.changed > 0 && !dry_run {
-        wake(&api);
+    if response.changed > 0 && !dry_run {
+        wake_background_tasks(&api);
     }
-    Ok(Json(came))
+    Ok(Json(response))
 }
 
-impl SelectMonitors {
-    async fn find(
+impl MonitorSelector {
+    async fn resolve_ids(
         self,
         api: &Api,
         organisation: OrganisationId,
     ) -> Result<Vec<MonitorId>, Problem> {
-        let most = CHANGED_MONITORS;
+        let max_monitors = MAX_BULK_UPDATE_MONITORS;
         let mut ids: Vec<_> = self.ids.into_iter().map(MonitorId::from_uuid).collect();
         if ids.is_empty() {
             if self.labels.is_empty() {
-                return Err(Problem::field("select", "must have ids or labels"));
+                return Err(Problem::invalid_field("select", "must have ids or labels"));
             }
             let labels = self.labels.into_iter().map(|(name, value)| (name, Some(value))).collect();
             let filter = Filter { labels, ..Filter::default() };
-            let limit = i64::try_from(most + 1).unwrap_or(i64::MAX);
+            let limit = i64::try_from(max_monitors + 1).unwrap_or(i64::MAX);
             let mut tx = api.shared.store.read().await?;
-            let found = monitors_found::list_page(&mut tx, organisation, &filter, "", limit).await?;
-            ids = found.into_iter().map(|monitor| monitor.id).collect();
+            let matches = monitors_found::list_page(&mut tx, organisation, &filter, "", limit).await?;
+            ids = matches.into_iter().map(|monitor| monitor.id).collect();
         }
 
         // Sort the IDs so that concurrent bulk updates take locks in the same order and can't
         // deadlock.
         ids.sort_unstable();
         ids.dedup();
-        match ids.len() <= most {
+        match ids.len() <= max_monitors {
             true => Ok(ids),
-            false => Err(Problem::field("select", format!("must be at most {most} monitors"))),
+            false => Err(Problem::invalid_field("select", format!("must be at most {max_monitors} monitors"))),
         }
     }
 }

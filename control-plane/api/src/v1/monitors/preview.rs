@@ -28,22 +28,22 @@ pub(super) struct PreviewReader {
     pub(super) api: Api,
     pub(super) organisation: OrganisationId,
     pub(super) id: TrialId,
-    pub(super) shows_bodies: bool,
+    pub(super) include_bodies: bool,
 }
 
 impl PreviewReader {
     /// Redacts the check's body samples in the same way as preview bodies, and attaches the preview
     /// once the check has finished.
-    pub(super) async fn add_to(
+    pub(super) async fn attach_to(
         &self,
         check: &mut types::Check,
-        is_over: bool,
+        is_finished: bool,
     ) -> Result<(), Problem> {
         for item in &mut check.items {
-            let is_shown = self.shows_bodies || item.outcome.is(Outcome::Fail);
-            item.sample = if is_shown { item.sample.as_deref().map(redact_response) } else { None };
+            let include_sample = self.include_bodies || item.outcome.is(Outcome::Fail);
+            item.sample = if include_sample { item.sample.as_deref().map(redact_response) } else { None };
         }
-        if !is_over {
+        if !is_finished {
             return Ok(());
         }
 
@@ -51,12 +51,12 @@ impl PreviewReader {
         items.sort_by_key(|item| (!item.outcome.is(Outcome::Fail), item.outcome.is(Outcome::Ok)));
         let (mut tx, keys) = (self.api.shared.store.read().await?, &self.api.shared.keys);
         for item in items {
-            let found = previews::get(&mut tx, keys, self.organisation, self.id, &item.agent_id);
-            if let Some(preview) = found.await? {
-                let answers = preview.answers.into_iter().take(MAX_FLOW_STEPS).map(|it| self.view(it));
+            let lookup = previews::get(&mut tx, keys, self.organisation, self.id, &item.agent_id);
+            if let Some(preview) = lookup.await? {
+                let responses = preview.answers.into_iter().take(MAX_FLOW_STEPS).map(|response| self.convert_response(response));
                 check.preview = Some(types::Preview {
                     region: item.region.clone(),
-                    answers: answers.collect(),
+                    answers: responses.collect(),
                 });
                 break;
             }
@@ -64,16 +64,16 @@ impl PreviewReader {
         Ok(())
     }
 
-    fn view(&self, answer: wire::PreviewAnswer) -> types::PreviewAnswer {
+    fn convert_response(&self, response: wire::PreviewAnswer) -> types::PreviewResponse {
         // Allow some slack, because redaction markers and closing brackets can push a body slightly
         // over the limit.
-        let body = &answer.body[..answer.body.floor_char_boundary(2 * MAX_PREVIEW_BYTES)];
-        types::PreviewAnswer {
-            step: Some(answer.step).filter(|step| !step.is_empty()),
-            status: answer.status,
-            headers: ResponseHeader::from_wire(&answer.headers),
-            body: self.shows_bodies.then(|| redact_response(body)),
-            truncated: answer.truncated,
+        let body = &response.body[..response.body.floor_char_boundary(2 * MAX_PREVIEW_BYTES)];
+        types::PreviewResponse {
+            step: Some(response.step).filter(|step| !step.is_empty()),
+            status: response.status,
+            headers: ResponseHeader::from_wire(&response.headers),
+            body: self.include_bodies.then(|| redact_response(body)),
+            truncated: response.truncated,
         }
     }
 }
@@ -82,12 +82,12 @@ impl Drop for PreviewReader {
     fn drop(&mut self) {
         let (shared, organisation, id) = (self.api.shared.clone(), self.organisation, self.id);
         tokio::spawn(async move {
-            let deleted = async {
+            let cleanup = async {
                 let mut tx = shared.store.begin().await?;
                 previews::delete(&mut tx, organisation, id).await?;
                 tx.commit().await
             };
-            if let Err(error) = deleted.await {
+            if let Err(error) = cleanup.await {
                 let error = telemetry::error_chain(&error);
                 warn!(trial = %id, error, "a preview stays until its trial is deleted");
             }

@@ -1,19 +1,19 @@
 //! Deletes monitors in bulk, skipping any that a remaining monitor depends on.
 
-use super::delete::{end_all, needed_by};
+use super::delete::{delete_many, has_dependents_error};
 use crate::Problem;
-use crate::limits::BULK_BATCH;
+use crate::limits::APPLY_BATCH_SIZE;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_store::{Tx, monitors, references};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The outcome of trying to delete one monitor.
-pub(in crate::v1) struct Pruned {
+pub(in crate::v1) struct PruneOutcome {
     pub(in crate::v1) id: MonitorId,
     pub(in crate::v1) name: String,
     /// The reason why the monitor was not deleted, or `None` if it was.
-    pub(in crate::v1) refusal: Option<Problem>,
+    pub(in crate::v1) error: Option<Problem>,
 }
 
 /// Tries to delete the given monitors, and returns an outcome for each monitor that existed.
@@ -21,39 +21,39 @@ pub(in crate::v1) async fn prune(
     tx: &mut Tx,
     caller: Caller,
     ids: Vec<MonitorId>,
-) -> Result<Vec<Pruned>, Problem> {
+) -> Result<Vec<PruneOutcome>, Problem> {
     let locked = monitors::lock_all(tx, caller.organisation, ids).await?;
-    let parents = references::load_dependencies(tx, caller.organisation).await?;
-    let needed = needed(&parents, locked.iter().map(|(_, name)| name.as_str()).collect());
-    let pruned = locked.into_iter().map(|(id, name)| {
-        let refusal = needed.get(name.as_str()).map(|children| needed_by(children.iter().copied()));
-        Pruned { id, name, refusal }
+    let dependencies = references::load_dependencies(tx, caller.organisation).await?;
+    let required = find_required_monitors(&dependencies, locked.iter().map(|(_, name)| name.as_str()).collect());
+    let outcomes = locked.into_iter().map(|(id, name)| {
+        let error = required.get(name.as_str()).map(|dependents| has_dependents_error(dependents.iter().copied()));
+        PruneOutcome { id, name, error }
     });
-    let pruned: Vec<Pruned> = pruned.collect();
+    let outcomes: Vec<PruneOutcome> = outcomes.collect();
 
-    for batch in pruned.chunks(BULK_BATCH) {
-        let ids = batch.iter().filter(|one| one.refusal.is_none()).map(|one| one.id).collect();
+    for batch in outcomes.chunks(APPLY_BATCH_SIZE) {
+        let ids = batch.iter().filter(|outcome| outcome.error.is_none()).map(|outcome| outcome.id).collect();
         let batch = monitors::get_many(tx, caller.organisation, ids).await?;
-        end_all(tx, &caller, &batch).await?;
+        delete_many(tx, &caller, &batch).await?;
     }
-    Ok(pruned)
+    Ok(outcomes)
 }
 
 /// Maps each monitor that must be kept to the remaining monitors that depend on it.
-fn needed<'a>(
-    parents: &'a BTreeMap<String, Vec<String>>,
-    mut leaving: BTreeSet<&str>,
+fn find_required_monitors<'a>(
+    dependencies: &'a BTreeMap<String, Vec<String>>,
+    mut to_delete: BTreeSet<&str>,
 ) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
-    let mut needed: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    let mut staying: Vec<&String> =
-        parents.keys().filter(|name| !leaving.contains(name.as_str())).collect();
-    while let Some(child) = staying.pop() {
-        for parent in parents.get(child).into_iter().flatten() {
-            needed.entry(parent).or_default().insert(child);
-            if leaving.remove(parent.as_str()) {
-                staying.push(parent);
+    let mut required: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    let mut to_visit: Vec<&String> =
+        dependencies.keys().filter(|name| !to_delete.contains(name.as_str())).collect();
+    while let Some(child) = to_visit.pop() {
+        for parent in dependencies.get(child).into_iter().flatten() {
+            required.entry(parent).or_default().insert(child);
+            if to_delete.remove(parent.as_str()) {
+                to_visit.push(parent);
             }
         }
     }
-    needed
+    required
 }

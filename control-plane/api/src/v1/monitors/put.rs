@@ -1,7 +1,7 @@
 //! `PUT /monitors/{id}`: replaces a monitor.
 
-use super::rename::Rename;
-use super::{ability, heartbeat, judge, name_taken, references, secrets, wake};
+use super::rename::PendingRename;
+use super::{ability, heartbeat, validate_draft, map_name_conflict, references, secrets, wake_background_tasks};
 use crate::caller::Editor;
 use crate::from_stored::FromStored;
 use crate::input::{Id, JsonBody};
@@ -43,17 +43,17 @@ pub(super) async fn put(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (seen, draft) = body.returned(&returned::MONITOR, id)?;
-    replace(&api, caller, id, (&preconditions, seen), |_| Ok(draft)).await
+    let (body_revision, draft) = body.parse_update(&returned::MONITOR, id)?;
+    update_monitor(&api, caller, id, (&preconditions, body_revision), |_| Ok(draft)).await
 }
 
 /// Updates a monitor by calling `change` on its current specification, in which secrets are
 /// redacted. The revision is only incremented if the specification changes.
-pub(super) async fn replace(
+pub(super) async fn update_monitor(
     api: &Api,
     caller: Caller,
     id: MonitorId,
-    (preconditions, seen): (&IfMatch, ClientRevision),
+    (preconditions, body_revision): (&IfMatch, ClientRevision),
     change: impl FnOnce(&MonitorSpec) -> Result<Draft<MonitorSpec>, Problem>,
 ) -> Result<Response, Problem> {
     let organisation = caller.organisation;
@@ -62,62 +62,62 @@ pub(super) async fn replace(
         .await?
         .ok_or_else(|| Problem::not_found("monitor"))?;
     preconditions.require(monitor.revision)?;
-    seen.require(monitor.revision)?;
+    body_revision.require(monitor.revision)?;
 
-    let mut revised = revise(&mut tx, api, caller, monitor, change).await?;
+    let mut outcome = update_locked(&mut tx, api, caller, monitor, change).await?;
     hyperverge_control_store::states::apply_display_verdicts(
         &mut tx,
         organisation,
-        std::slice::from_mut(&mut revised.monitor),
+        std::slice::from_mut(&mut outcome.monitor),
     )
     .await?;
-    if revised.is_new {
+    if outcome.is_changed {
         tx.commit().await?;
-        wake(api);
+        wake_background_tasks(api);
     }
 
     let view =
-        types::Monitor { warnings: revised.warnings, ..FromStored::from_stored(revised.monitor) };
-    Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
+        types::Monitor { warnings: outcome.warnings, ..FromStored::from_stored(outcome.monitor) };
+    Ok(([(ETAG, super::monitor_etag(&view))], Json(view)).into_response())
 }
 
 /// The result of updating a monitor.
-pub(super) struct Revised {
+pub(super) struct UpdateOutcome {
     pub(super) monitor: Monitor,
     warnings: Vec<String>,
     /// Whether the update created a new revision.
-    pub(super) is_new: bool,
+    pub(super) is_changed: bool,
     /// The changes recorded in the audit log.
     pub(super) changes: Diff,
 }
 
 /// Updates a monitor that the caller has already locked. Nothing is written if the new
 /// specification is invalid.
-pub(super) async fn revise(
+pub(super) async fn update_locked(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
     mut monitor: Monitor,
     change: impl FnOnce(&MonitorSpec) -> Result<Draft<MonitorSpec>, Problem>,
-) -> Result<Revised, Problem> {
+) -> Result<UpdateOutcome, Problem> {
     let (id, organisation, keys) = (monitor.id, caller.organisation, &api.shared.keys);
-    let present = monitor.decrypt_spec(keys, organisation).inspect_err(|error| {
+    let current = monitor.decrypt_spec(keys, organisation).inspect_err(|error| {
         let error = telemetry::error_chain(error);
         error!(monitor = %id, error, "the stored secrets cannot be decrypted; enter them again");
     });
-    let present = present.ok();
-    let draft = judge(change(&monitor.spec)?, present.as_ref());
-    if Some(&draft.value) == present.as_ref() && draft.problems.is_empty() {
+    let current = current.ok();
+    let draft = validate_draft(change(&monitor.spec)?, current.as_ref());
+    if Some(&draft.value) == current.as_ref() && draft.problems.is_empty() {
         let changes = Diff::default();
-        return Ok(Revised { monitor, warnings: Vec::new(), is_new: false, changes });
+        return Ok(UpdateOutcome { monitor, warnings: Vec::new(), is_changed: false, changes });
     }
 
-    let spec = references::require(tx, organisation, draft, Some(&monitor.spec)).await?;
-    let stored = present.as_ref().map(|present| (id, present));
-    let filled = secrets::require(tx, api, caller, &spec, stored).await?;
-    let rename = Rename::lock(tx, organisation, &monitor, &spec.name).await?;
+    let spec = references::validate(tx, organisation, draft, Some(&monitor.spec)).await?;
+    let stored = current.as_ref().map(|current| (id, current));
+    let resolved = secrets::resolve(tx, api, caller, &spec, stored).await?;
+    let rename = PendingRename::prepare(tx, organisation, &monitor, &spec.name).await?;
 
-    heartbeat::edit(tx, api, (organisation, id), &spec).await?;
+    heartbeat::migrate_state(tx, api, (organisation, id), &spec).await?;
     let now = tx.now().await?;
     if let Some(ending) = ClosureReason::from_spec_change(&monitor.spec, &spec) {
         evaluation::reset_monitor(tx, organisation, id, &monitor.spec, ending, now).await?;
@@ -125,28 +125,28 @@ pub(super) async fn revise(
 
     let before = monitor.spec.clone();
     monitor.revision += 1;
-    uses::replace(tx, organisation, id, &filled.secrets).await?;
+    uses::replace(tx, organisation, id, &resolved.secret_ids).await?;
     monitors::replace(tx, keys, organisation, id, monitor.revision, &spec, now)
         .await
-        .map_err(name_taken)?;
+        .map_err(map_name_conflict)?;
     if let Some(rename) = rename {
-        rename.follow(&mut Context { tx, caller, now }, keys).await?;
+        rename.update_references(&mut Context { tx, caller, now }, keys).await?;
     }
-    heartbeat::expect(tx, api, (organisation, id), &spec, now).await?;
+    heartbeat::init_state(tx, api, (organisation, id), &spec, now).await?;
     comparisons::set_enabled(tx, (organisation, id), !spec.agree.is_empty()).await?;
     let monitor =
         monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))?;
 
     // Detect secret changes separately, because the diff redacts secrets on both sides.
     let mut changes = Diff::between(&before, &monitor.spec);
-    let with_old_secrets = restore(redact(&spec), present.as_ref());
+    let with_old_secrets = restore(redact(&spec), current.as_ref());
     if changes.is_empty() || with_old_secrets.is_ok_and(|old| old != spec) {
         changes.add_secret_change("secrets");
     }
 
     let (id, name) = (id.to_string(), &monitor.spec.name);
-    let act = AuditEvent { action: "changed", kind: "monitor", id, name, changes: changes.clone() };
-    audit::record(tx, &caller, act).await?;
-    let warnings = ability::warnings(tx, organisation, &monitor.spec).await?;
-    Ok(Revised { monitor, warnings, is_new: true, changes })
+    let entry = AuditEvent { action: "changed", kind: "monitor", id, name, changes: changes.clone() };
+    audit::record(tx, &caller, entry).await?;
+    let warnings = ability::collect_warnings(tx, organisation, &monitor.spec).await?;
+    Ok(UpdateOutcome { monitor, warnings, is_changed: true, changes })
 }

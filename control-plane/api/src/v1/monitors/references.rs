@@ -14,7 +14,7 @@ use hyperverge_protocol::problem::FieldProblem;
 ///
 /// Circular dependencies are allowed, because the first monitor to go down still sends a
 /// notification.
-pub(super) async fn require(
+pub(super) async fn validate(
     tx: &mut Tx,
     organisation: OrganisationId,
     draft: Draft<MonitorSpec>,
@@ -23,42 +23,42 @@ pub(super) async fn require(
     let spec = &draft.value;
     let mut problems = Vec::new();
     if !spec.runs_in_all_regions() {
-        for (index, name) in names(&spec.regions, limits::MAX_REGIONS) {
-            let rule = match regions::find_by_name(tx, organisation, name).await? {
+        for (index, name) in valid_names(&spec.regions, limits::MAX_REGIONS) {
+            let message = match regions::find_by_name(tx, organisation, name).await? {
                 Some(region) if region.retired_at.is_none() => continue,
                 Some(_) => "names a retired region",
                 None => "names a region that does not exist",
             };
-            problems.push(FieldProblem::new(format!("regions[{index}]"), rule));
+            problems.push(FieldProblem::new(format!("regions[{index}]"), message));
         }
     }
 
     for index in channels::lock_by_names(tx, organisation, &spec.notify).await? {
-        let rule = "names a channel that does not exist";
-        problems.push(FieldProblem::new(format!("notify[{index}]"), rule));
+        let message = "names a channel that does not exist";
+        problems.push(FieldProblem::new(format!("notify[{index}]"), message));
     }
 
-    let parents = || names(&spec.depends_on, limits::MAX_DEPENDENCIES);
+    let dependencies = || valid_names(&spec.depends_on, limits::MAX_DEPENDENCIES);
     let is_new = |name: &&String| stored.is_none_or(|stored| !stored.depends_on.contains(name));
-    let new = parents().map(|(_, name)| name).filter(is_new).cloned().collect();
-    references::lock_referenced_monitors(tx, organisation, new).await?;
-    for (index, name) in parents() {
+    let added = dependencies().map(|(_, name)| name).filter(is_new).cloned().collect();
+    references::lock_referenced_monitors(tx, organisation, added).await?;
+    for (index, name) in dependencies() {
         // A monitor that is being renamed can't depend on its old name, which will no longer exist.
-        let is_given_up = stored.is_some_and(|stored| stored.name == *name && spec.name != *name);
-        if is_given_up || monitors::find_by_name(tx, organisation, name).await?.is_none() {
-            problems.push(unknown_parent(index));
+        let is_old_name = stored.is_some_and(|stored| stored.name == *name && spec.name != *name);
+        if is_old_name || monitors::find_by_name(tx, organisation, name).await?.is_none() {
+            problems.push(unknown_dependency_error(index));
         }
     }
 
     draft.into_result(problems).map_err(Problem::invalid)
 }
 
-pub(in crate::v1) fn unknown_parent(index: usize) -> FieldProblem {
+pub(in crate::v1) fn unknown_dependency_error(index: usize) -> FieldProblem {
     FieldProblem::new(format!("depends_on[{index}]"), "names a monitor that does not exist")
 }
 
 /// Iterates over the well-formed names and their indices. Malformed names have already been
 /// reported in the draft's errors.
-fn names(list: &[String], most: usize) -> impl Iterator<Item = (usize, &String)> {
-    list.iter().take(most).enumerate().filter(|(_, name)| is_slug(name))
+fn valid_names(list: &[String], limit: usize) -> impl Iterator<Item = (usize, &String)> {
+    list.iter().take(limit).enumerate().filter(|(_, name)| is_slug(name))
 }

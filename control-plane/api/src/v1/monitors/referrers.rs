@@ -3,7 +3,7 @@
 
 use crate::caller::Viewer;
 use crate::input::Id;
-use crate::limits::LISTED_DEPENDENTS;
+use crate::limits::MAX_LISTED_DEPENDENTS;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -31,12 +31,12 @@ pub(super) async fn references(
     let monitor = monitors::get(&mut tx, organisation, id).await?;
     let name = monitor.ok_or_else(|| Problem::not_found("monitor"))?.spec.name;
 
-    let referrers = Referrers::read(&mut tx, organisation, Some(&name)).await?;
+    let referrers = Referrers::load(&mut tx, organisation, Some(&name)).await?;
     let dependents = stored::find_dependents(&mut tx, organisation, &name).await?;
-    let truncated = dependents.len() > LISTED_DEPENDENTS;
-    let dependents = dependents.into_iter().take(LISTED_DEPENDENTS);
-    let dependents = dependents.map(|(id, name)| reference("monitor", id, name));
-    let items = referrers.of(&name).cloned().chain(dependents).collect();
+    let truncated = dependents.len() > MAX_LISTED_DEPENDENTS;
+    let dependents = dependents.into_iter().take(MAX_LISTED_DEPENDENTS);
+    let dependents = dependents.map(|(id, name)| new_reference("monitor", id, name));
+    let items = referrers.for_monitor(&name).cloned().chain(dependents).collect();
     Ok(Json(MonitorReferences { items, truncated }))
 }
 
@@ -46,48 +46,48 @@ pub(in crate::v1) struct Referrers(Vec<(MonitorReference, BTreeSet<String>)>);
 impl Referrers {
     /// Loads the resources that might reference the monitor called `name`, or all resources if
     /// `name` is `None`.
-    pub(in crate::v1) async fn read(
+    pub(in crate::v1) async fn load(
         tx: &mut Tx,
         organisation: OrganisationId,
         name: Option<&str>,
     ) -> Result<Self, StoreError> {
         let now = tx.now().await?;
-        let found = stored::find_candidates(tx, organisation, name, now).await?;
-        let pages = found.pages.into_iter().map(|row| {
+        let candidates = stored::find_candidates(tx, organisation, name, now).await?;
+        let pages = candidates.pages.into_iter().map(|row| {
             let monitors = row.page.monitor_names();
-            (reference("status-page", row.id, row.page.name), monitors)
+            (new_reference("status-page", row.id, row.page.name), monitors)
         });
-        let suppressions = found.suppressions.into_iter().map(|row| {
-            let one = row.suppression;
-            let kind = match one.kind {
+        let suppressions = candidates.suppressions.into_iter().map(|row| {
+            let suppression = row.suppression;
+            let kind = match suppression.kind {
                 SuppressionKind::Silence => "silence",
                 SuppressionKind::Maintenance => "maintenance-window",
             };
-            (reference(kind, one.id, one.text), one.matchers.monitors.into_iter().collect())
+            (new_reference(kind, suppression.id, suppression.text), suppression.matchers.monitors.into_iter().collect())
         });
 
-        let mut all = Self(pages.chain(suppressions).collect());
-        all.add::<ObjectiveSpec>("objective", definitions::find(tx, organisation, name).await?);
-        all.add::<ScheduleSpec>(
+        let mut referrers = Self(pages.chain(suppressions).collect());
+        referrers.add::<ObjectiveSpec>("objective", definitions::find(tx, organisation, name).await?);
+        referrers.add::<ScheduleSpec>(
             "report-schedule",
             definitions::find(tx, organisation, name).await?,
         );
-        Ok(all)
+        Ok(referrers)
     }
 
     fn add<S: Spec>(&mut self, kind: &str, rows: Vec<Definition<S>>) {
         for Definition { id, mut spec, .. } in rows {
             let monitors = spec.monitors_mut().drain(..).collect();
-            self.0.push((reference(kind, id, spec.name().to_owned()), monitors));
+            self.0.push((new_reference(kind, id, spec.name().to_owned()), monitors));
         }
     }
 
     /// Returns the resources that reference the monitor called `name`.
-    pub(in crate::v1) fn of(&self, name: &str) -> impl Iterator<Item = &MonitorReference> {
-        self.0.iter().filter(move |(_, names)| names.contains(name)).map(|(one, _)| one)
+    pub(in crate::v1) fn for_monitor(&self, name: &str) -> impl Iterator<Item = &MonitorReference> {
+        self.0.iter().filter(move |(_, names)| names.contains(name)).map(|(resource, _)| resource)
     }
 }
 
-fn reference(kind: &str, id: impl ids::Id, name: String) -> MonitorReference {
+fn new_reference(kind: &str, id: impl ids::Id, name: String) -> MonitorReference {
     MonitorReference { kind: kind.to_owned(), id: id.as_uuid(), name }
 }

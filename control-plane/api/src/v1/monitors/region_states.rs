@@ -11,12 +11,12 @@ use prost::Message;
 use std::time::Duration;
 
 impl FromStored<MonitorRegions> for types::MonitorRegions {
-    fn from_stored(seen: MonitorRegions) -> Self {
+    fn from_stored(regions: MonitorRegions) -> Self {
         Self {
-            verdict: seen.verdict.into(),
-            scope: seen.scope.map(Into::into),
-            since: ApiTimestamp::from(seen.since),
-            items: seen.items.into_iter().map(types::RegionState::from_stored).collect(),
+            verdict: regions.verdict.into(),
+            scope: regions.scope.map(Into::into),
+            since: ApiTimestamp::from(regions.since),
+            items: regions.items.into_iter().map(types::RegionState::from_stored).collect(),
         }
     }
 }
@@ -35,26 +35,26 @@ impl FromStored<RegionItem> for types::RegionState {
             ),
             reason: item.reason,
             message: item.message,
-            no_vote: item.no_vote_reason.map(|why| why.description().to_owned()),
-            duration: item.phases.map(|phases| millis(phases.total())),
-            phases: item.phases.map(phases),
-            details: item.details.as_deref().and_then(read_details),
+            no_vote: item.no_vote_reason.map(|reason| reason.description().to_owned()),
+            duration: item.phases.map(|phases| to_millis(phases.total())),
+            phases: item.phases.map(phases_in_millis),
+            details: item.details.as_deref().and_then(decode_details),
         }
     }
 }
 
-pub(super) fn phases(phases: Phases) -> types::Phases {
+pub(super) fn phases_in_millis(phases: Phases) -> types::Phases {
     types::Phases {
-        resolve: phases.resolve.map(millis),
-        connect: phases.connect.map(millis),
-        tls: phases.tls.map(millis),
-        processing: phases.processing.map(millis),
-        transfer: phases.transfer.map(millis),
+        resolve: phases.resolve.map(to_millis),
+        connect: phases.connect.map(to_millis),
+        tls: phases.tls.map(to_millis),
+        processing: phases.processing.map(to_millis),
+        transfer: phases.transfer.map(to_millis),
     }
 }
 
 /// Decodes stored check details, returning `None` if this version doesn't understand them.
-pub(super) fn read_details(stored: &[u8]) -> Option<types::Embedded<Details>> {
+pub(super) fn decode_details(stored: &[u8]) -> Option<types::Embedded<Details>> {
     let mut details = wire::Details::decode(stored).ok()?;
 
     // Failure details aren't part of this field, so it is null if nothing else was recorded.
@@ -65,6 +65,6 @@ pub(super) fn read_details(stored: &[u8]) -> Option<types::Embedded<Details>> {
     Some(Details::from_wire(&details).into())
 }
 
-fn millis(duration: Duration) -> f64 {
+fn to_millis(duration: Duration) -> f64 {
     duration.as_secs_f64() * 1e3
 }

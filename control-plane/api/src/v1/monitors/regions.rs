@@ -21,8 +21,8 @@ pub(super) async fn regions(
 ) -> Result<Json<types::MonitorRegions>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let seen = states::load_overview(&mut tx, caller.organisation, id, now)
+    let region_states = states::load_overview(&mut tx, caller.organisation, id, now)
         .await?
         .ok_or_else(|| Problem::not_found("monitor"))?;
-    Ok(Json(FromStored::from_stored(seen)))
+    Ok(Json(FromStored::from_stored(region_states)))
 }

@@ -5,7 +5,7 @@
 
 use crate::Problem;
 use crate::resource::{self, Context};
-use crate::v1::definitions::follow_rename;
+use crate::v1::definitions::propagate_rename;
 use hyperverge_api_types as types;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::audit::{Diff, Field};
@@ -19,17 +19,17 @@ use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, Stor
 use hyperverge_control_store::{Record, Tx, references, states};
 
 /// A pending rename whose affected monitors have been locked.
-pub(super) struct Rename {
-    monitor: MonitorId,
+pub(super) struct PendingRename {
+    monitor_id: MonitorId,
     from: String,
     to: String,
     dependents: Vec<Monitor>,
 }
 
-impl Rename {
+impl PendingRename {
     /// Prepares to rename a monitor that the caller has already locked. Returns `None` if the name
     /// is unchanged.
-    pub(super) async fn lock(
+    pub(super) async fn prepare(
         tx: &mut Tx,
         organisation: OrganisationId,
         monitor: &Monitor,
@@ -40,92 +40,92 @@ impl Rename {
             return Ok(None);
         }
 
-        let found = references::find_dependents(tx, organisation, &from).await?;
-        let mut ids: Vec<MonitorId> = found.into_iter().map(|(id, _)| id).collect();
+        let candidates = references::find_dependents(tx, organisation, &from).await?;
+        let mut ids: Vec<MonitorId> = candidates.into_iter().map(|(id, _)| id).collect();
         // Lock in ID order, as bulk updates do, to avoid deadlocks.
         ids.sort_unstable();
         let mut dependents = Vec::new();
         for id in &ids {
             let locked = monitors::lock(tx, organisation, *id).await?;
-            dependents.extend(locked.filter(|one| one.spec.depends_on.contains(&from)));
+            dependents.extend(locked.filter(|dependent| dependent.spec.depends_on.contains(&from)));
         }
 
         // Lock the monitor states to block the correlator, so that it never sees a mix of old and
         // new names.
         ids.push(monitor.id);
         states::lock(tx, organisation, ids).await?;
-        Ok(Some(Self { monitor: monitor.id, from, to: to.to_owned(), dependents }))
+        Ok(Some(Self { monitor_id: monitor.id, from, to: to.to_owned(), dependents }))
     }
 
     /// Updates all references to the monitor. `ctx.now` must be the timestamp of the monitor's new
     /// revision.
-    pub(super) async fn follow(self, at: &mut Context<'_>, keys: &Keys) -> Result<(), Problem> {
-        let (organisation, names) = (at.caller.organisation, (&*self.from, &*self.to));
+    pub(super) async fn update_references(self, ctx: &mut Context<'_>, keys: &Keys) -> Result<(), Problem> {
+        let (organisation, names) = (ctx.caller.organisation, (&*self.from, &*self.to));
         for dependent in &self.dependents {
-            self.in_dependent(at, keys, dependent).await?;
+            self.update_dependent(ctx, keys, dependent).await?;
         }
-        let found = references::find_candidates(at.tx, organisation, Some(&self.from), at.now).await?;
-        for row in &found.suppressions {
-            self.in_suppression(at, row).await?;
+        let candidates = references::find_candidates(ctx.tx, organisation, Some(&self.from), ctx.now).await?;
+        for row in &candidates.suppressions {
+            self.update_suppression(ctx, row).await?;
         }
-        for row in &found.pages {
-            self.in_page(at, row.id).await?;
+        for row in &candidates.pages {
+            self.update_status_page(ctx, row.id).await?;
         }
-        follow_rename::<_, types::Objective>(at, names).await?;
-        follow_rename::<_, types::ReportSchedule>(at, names).await?;
-        Ok(references::rename_open_incidents(at.tx, organisation, self.monitor, names).await?)
+        propagate_rename::<_, types::Objective>(ctx, names).await?;
+        propagate_rename::<_, types::ReportSchedule>(ctx, names).await?;
+        Ok(references::rename_open_incidents(ctx.tx, organisation, self.monitor_id, names).await?)
     }
 
-    async fn in_dependent(
+    async fn update_dependent(
         &self,
-        at: &mut Context<'_>,
+        ctx: &mut Context<'_>,
         keys: &Keys,
         dependent: &Monitor,
     ) -> Result<(), Problem> {
-        let (organisation, id, name) = (at.caller.organisation, dependent.id, &dependent.spec.name);
+        let (organisation, id, name) = (ctx.caller.organisation, dependent.id, &dependent.spec.name);
         let mut spec = dependent.decrypt_spec(keys, organisation).map_err(|_| {
-            let rule = format!(
+            let message = format!(
                 "is in `depends_on` of {name}, whose secrets cannot be decrypted; enter them again"
             );
-            Problem::taken("name", rule)
+            Problem::field_conflict("name", message)
         })?;
 
         let before = spec.depends_on.clone();
         replace_name(&mut spec.depends_on, &self.from, &self.to);
         let revision = dependent.revision + 1;
-        monitors::replace(at.tx, keys, organisation, id, revision, &spec, at.now).await?;
+        monitors::replace(ctx.tx, keys, organisation, id, revision, &spec, ctx.now).await?;
 
         let changes =
             Diff::between(&Field::DependsOn(&before), &Field::DependsOn(&spec.depends_on));
-        let act = AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
-        Ok(audit::record(at.tx, &at.caller, act).await?)
+        let entry = AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
+        Ok(audit::record(ctx.tx, &ctx.caller, entry).await?)
     }
 
-    async fn in_suppression(
+    async fn update_suppression(
         &self,
-        at: &mut Context<'_>,
-        found: &StoredSuppression,
+        ctx: &mut Context<'_>,
+        candidate: &StoredSuppression,
     ) -> Result<(), Problem> {
-        let is_silence = found.suppression.kind == SuppressionKind::Silence;
+        let is_silence = candidate.suppression.kind == SuppressionKind::Silence;
         let table = if is_silence { &SILENCES } else { &MAINTENANCE_WINDOWS };
-        let Some(before) = table.lock(at.tx, at.caller.organisation, found.id()).await? else {
+        let Some(before) = table.lock(ctx.tx, ctx.caller.organisation, candidate.id()).await? else {
             return Ok(());
         };
 
         let (mut row, mut names) = (before.clone(), before.suppression.matchers.monitors.clone());
         replace_name(&mut names, &self.from, &self.to);
-        row.set_monitors(names, at.now);
+        row.set_monitors(names, ctx.now);
         if row == before {
             return Ok(());
         }
         match is_silence {
-            true => resource::save::<types::Silence>(at, before, row).await.map(drop),
-            false => resource::save::<types::MaintenanceWindow>(at, before, row).await.map(drop),
+            true => resource::save_revision::<types::Silence>(ctx, before, row).await.map(drop),
+            false => resource::save_revision::<types::MaintenanceWindow>(ctx, before, row).await.map(drop),
         }
     }
 
-    async fn in_page(&self, at: &mut Context<'_>, id: StatusPageId) -> Result<(), Problem> {
-        let Some(before) = STATUS_PAGES.lock(at.tx, at.caller.organisation, id).await? else {
+    async fn update_status_page(&self, ctx: &mut Context<'_>, id: StatusPageId) -> Result<(), Problem> {
+        let Some(before) = STATUS_PAGES.lock(ctx.tx, ctx.caller.organisation, id).await? else {
             return Ok(());
         };
         let mut row = before.clone();
@@ -133,7 +133,7 @@ impl Rename {
             replace_name(&mut part.monitors, &self.from, &self.to);
         }
         if row != before {
-            resource::save::<types::StatusPage>(at, before, row).await?;
+            resource::save_revision::<types::StatusPage>(ctx, before, row).await?;
         }
         Ok(())
     }

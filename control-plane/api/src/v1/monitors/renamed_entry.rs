@@ -11,40 +11,40 @@ use hyperverge_control_store::{monitors, states};
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// A monitor field that holds a list of names, given as an audit field constructor and an accessor.
-pub(in crate::v1) type NameList =
+pub(in crate::v1) type NameListField =
     (fn(&[String]) -> Field<'_>, fn(&mut MonitorSpec) -> &mut Vec<String>);
 
 /// Replaces `from` with `to` in the given field of each monitor in `referrers`, creating a new
 /// revision of each monitor.
-pub(in crate::v1) async fn rename_entry(
-    at: &mut Context<'_>,
+pub(in crate::v1) async fn rename_in_monitors(
+    ctx: &mut Context<'_>,
     keys: &Keys,
-    naming: &[(MonitorId, String)],
-    (field, list): NameList,
+    referrers: &[(MonitorId, String)],
+    (audit_field, names_mut): NameListField,
     (from, to): (&str, &str),
 ) -> Result<(), Problem> {
-    let organisation = at.caller.organisation;
-    let ids: Vec<MonitorId> = naming.iter().map(|(id, _)| *id).collect();
-    let locked = monitors::lock_all(at.tx, organisation, ids.clone()).await?;
+    let organisation = ctx.caller.organisation;
+    let ids: Vec<MonitorId> = referrers.iter().map(|(id, _)| *id).collect();
+    let locked = monitors::lock_all(ctx.tx, organisation, ids.clone()).await?;
     // Lock the monitor states to block the correlator, so that it never sees a mix of old and new
     // names.
-    states::lock(at.tx, organisation, ids).await?;
+    states::lock(ctx.tx, organisation, ids).await?;
 
     for (id, name) in &locked {
-        let Some(monitor) = monitors::get(at.tx, organisation, *id).await? else { continue };
+        let Some(monitor) = monitors::get(ctx.tx, organisation, *id).await? else { continue };
         let mut spec = monitor.decrypt_spec(keys, organisation).map_err(|_| {
             Problem::conflict(format!(
                 "the secrets of {name} cannot be decrypted; enter them again"
             ))
         })?;
 
-        let before = list(&mut spec).clone();
-        replace_name(list(&mut spec), from, to);
-        let changes = Diff::between(&field(&before), &field(list(&mut spec).as_slice()));
+        let before = names_mut(&mut spec).clone();
+        replace_name(names_mut(&mut spec), from, to);
+        let changes = Diff::between(&audit_field(&before), &audit_field(names_mut(&mut spec).as_slice()));
         let revision = monitor.revision + 1;
-        monitors::replace(at.tx, keys, organisation, *id, revision, &spec, at.now).await?;
-        let act = AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
-        audit::record(at.tx, &at.caller, act).await?;
+        monitors::replace(ctx.tx, keys, organisation, *id, revision, &spec, ctx.now).await?;
+        let entry = AuditEvent { action: "changed", kind: "monitor", id: id.to_string(), name, changes };
+        audit::record(ctx.tx, &ctx.caller, entry).await?;
     }
     Ok(())
 }

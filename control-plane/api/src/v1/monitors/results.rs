@@ -1,7 +1,7 @@
 //! `GET /monitors/{id}/results`.
 
 use super::egress::blocked_destination;
-use super::region_states::{phases, read_details};
+use super::region_states::{phases_in_millis, decode_details};
 use crate::caller::Viewer;
 use crate::input::{Id, Params};
 use crate::page::{Page, PageQuery, Paged};
@@ -40,18 +40,18 @@ pub(super) struct ResultsQuery {
 }
 
 impl ResultsQuery {
-    fn filter(&self) -> Result<Filter<'_>, Problem> {
-        let time = |field, text: &Option<String>| {
+    fn to_filter(&self) -> Result<Filter<'_>, Problem> {
+        let parse_micros = |field, text: &Option<String>| {
             let time = text.as_deref().map(str::parse::<ApiTimestamp>).transpose();
-            let time = time.map_err(|rule| Problem::field(field, rule))?;
+            let time = time.map_err(|error| Problem::invalid_field(field, error))?;
             Ok::<_, Problem>(time.map(|time| Timestamp::from(time).to_micros()))
         };
-        let from = time("from", &self.from)?.unwrap_or(TimestampMicros::MIN);
-        let to = time("to", &self.to)?.unwrap_or(TimestampMicros::MAX);
+        let from = parse_micros("from", &self.from)?.unwrap_or(TimestampMicros::MIN);
+        let to = parse_micros("to", &self.to)?.unwrap_or(TimestampMicros::MAX);
         if from >= to {
-            return Err(Problem::field("from", "must be before to"));
+            return Err(Problem::invalid_field("from", "must be before to"));
         }
-        let outcomes = self.outcome.as_deref().map_or(Ok(OutcomeSet::ALL), outcomes)?;
+        let outcomes = self.outcome.as_deref().map_or(Ok(OutcomeSet::ALL), parse_outcomes)?;
         Ok(Filter {
             region: self.region.as_deref(),
             outcomes,
@@ -60,17 +60,17 @@ impl ResultsQuery {
     }
 }
 
-fn outcomes(list: &str) -> Result<OutcomeSet, Problem> {
-    const RULE: &str = "must be ok, degraded, fail, policy or unsupported, or a list with commas";
-    let outcome = |word: &str| match word.trim().to_ascii_lowercase().as_str() {
+fn parse_outcomes(list: &str) -> Result<OutcomeSet, Problem> {
+    const ERROR_MESSAGE: &str = "must be ok, degraded, fail, policy or unsupported, or a list with commas";
+    let parse_outcome = |name: &str| match name.trim().to_ascii_lowercase().as_str() {
         "ok" => Ok(Outcome::Ok),
         "degraded" => Ok(Outcome::Degraded),
         "fail" => Ok(Outcome::Fail),
         "policy" => Ok(Outcome::Policy),
         "unsupported" => Ok(Outcome::Unsupported),
-        _ => Err(Problem::field("outcome", RULE)),
+        _ => Err(Problem::invalid_field("outcome", ERROR_MESSAGE)),
     };
-    list.split(',').map(outcome).collect::<Result<Vec<_>, _>>().map(OutcomeSet::new)
+    list.split(',').map(parse_outcome).collect::<Result<Vec<_>, _>>().map(OutcomeSet::new)
 }
 
 /// Lists a monitor's check results, newest first. Results of deleted monitors remain available
@@ -86,34 +86,34 @@ pub(super) async fn results(
     Params(query): Params<ResultsQuery>,
 ) -> Result<Paged<types::CheckResult>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor.clone() };
-    let before = page.after()?.map(|key| position(&key)).transpose()?;
-    let (organisation, filter) = (caller.organisation, query.filter()?);
+    let before = page.decode_cursor()?.map(|key| decode_cursor(&key)).transpose()?;
+    let (organisation, filter) = (caller.organisation, query.to_filter()?);
     let limit = usize::try_from(page.limit()?).unwrap_or(0);
 
     let mut tx = api.shared.store.read().await?;
     if !monitors::ever_existed(&mut tx, organisation, id).await? {
         return Err(Problem::not_found("monitor"));
     }
-    named::region(&mut tx, organisation, filter.region).await?;
+    named::resolve_region(&mut tx, organisation, filter.region).await?;
 
-    let found = results::search(&mut tx, organisation, id, filter, before, limit).await?;
-    let trace_url = trace_url(&mut tx, organisation, id).await?;
-    Ok(Paged::continued(found.results, found.next.map(key))
+    let matches = results::search(&mut tx, organisation, id, filter, before, limit).await?;
+    let trace_url = load_trace_url(&mut tx, organisation, id).await?;
+    Ok(Paged::with_next_key(matches.results, matches.next.map(encode_cursor))
         .map(|result| result_view(result, trace_url.as_deref())))
 }
 
-fn key(position: Position) -> String {
-    let Position { due: due_us, region_id, burst_id, burst_index } = position;
+fn encode_cursor(position: Position) -> String {
+    let Position { due, region_id, burst_id, burst_index } = position;
     format!(
-        "{due_us}.{}.{}.{burst_index}",
+        "{due}.{}.{}.{burst_index}",
         region_id.as_uuid().simple(),
         burst_id.as_uuid().simple()
     )
 }
 
-fn position(key: &str) -> Result<Position, Problem> {
-    let parts: Vec<&str> = key.split('.').collect();
-    let read = || {
+fn decode_cursor(cursor: &str) -> Result<Position, Problem> {
+    let parts: Vec<&str> = cursor.split('.').collect();
+    let parse = || {
         let [due_us, region_id, burst_id, burst_index] = parts.as_slice() else { return None };
         Some(Position {
             due: TimestampMicros::from_micros(due_us.parse().ok()?),
@@ -122,12 +122,12 @@ fn position(key: &str) -> Result<Position, Problem> {
             burst_index: burst_index.parse().ok()?,
         })
     };
-    read().ok_or_else(|| Problem::field("cursor", "must be the next_cursor of the previous page"))
+    parse().ok_or_else(|| Problem::invalid_field("cursor", "must be the next_cursor of the previous page"))
 }
 
 /// Loads a monitor's current `trace_url`. Old results also use the current URL, so their links keep
 /// working if the tracing backend moves.
-pub(in crate::v1) async fn trace_url(
+pub(in crate::v1) async fn load_trace_url(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: MonitorId,
@@ -168,7 +168,7 @@ pub(in crate::v1) fn result_view(
         ),
         reason: result.reason,
         message: result.message,
-        phases: phases(result.phases),
+        phases: phases_in_millis(result.phases),
         address: result.address,
         status: result.status,
         certificate_expires_at: result
@@ -177,7 +177,7 @@ pub(in crate::v1) fn result_view(
         sample: result.sample.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()),
         redirects: result.redirects,
         body_bytes: result.body_bytes,
-        details: result.details.as_deref().and_then(read_details),
+        details: result.details.as_deref().and_then(decode_details),
         undated: result.undated,
         trace_url: trace_url.zip(trace_id.as_deref()).map(|(url, id)| trace_link(url, id)),
         trace_id,
@@ -190,16 +190,16 @@ mod tests {
     use hyperverge_control_core::ids::{ConfirmationId, RegionId};
 
     #[test]
-    fn a_key_is_read_back_as_the_position_it_was_made_of() {
-        let made = Position {
+    fn cursor_round_trips_and_rejects_malformed_input() {
+        let original = Position {
             due: TimestampMicros::from_micros(1_700_000_000_000_001),
             region_id: RegionId::from_u128(5),
             burst_id: ConfirmationId::nil(),
             burst_index: 2,
         };
-        assert_eq!(position(&key(made)).expect("a position"), made);
+        assert_eq!(decode_cursor(&encode_cursor(original)).expect("a position"), original);
         for text in ["", "1.2.3", "a.b.c.d", "1.2.3.4.5"] {
-            assert!(position(text).is_err(), "{text}");
+            assert!(decode_cursor(text).is_err(), "{text}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Validates and resolves a monitor's references to named secrets.
 
-use crate::v1::secrets::{Used, used};
+use crate::v1::secrets::{ResolvedSecrets, load_referenced_secrets};
 use crate::{Api, Problem};
 use hyperverge_control_base::feasible;
 use hyperverge_control_core::ids::{MonitorId, SecretId};
@@ -12,59 +12,59 @@ use hyperverge_control_store::Tx;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// A monitor specification with its secret references resolved.
-pub(super) struct Filled {
+pub(super) struct ResolvedSpec {
     /// The specification with secret values substituted, as sent to agents.
     pub(super) spec: MonitorSpec,
-    pub(super) secrets: Vec<SecretId>,
+    pub(super) secret_ids: Vec<SecretId>,
 }
 
 /// Resolves the named secrets in `spec`, returning an error if the caller is not allowed to use
 /// them.
 ///
 /// `stored` is the previous version of the monitor, including its inline secrets.
-pub(super) async fn require(
+pub(super) async fn resolve(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
     spec: &MonitorSpec,
     stored: Option<(MonitorId, &MonitorSpec)>,
-) -> Result<Filled, Problem> {
-    require_with(tx, api, caller, spec, (stored, &NamedSecrets::new())).await
+) -> Result<ResolvedSpec, Problem> {
+    resolve_with_overrides(tx, api, caller, spec, (stored, &NamedSecrets::new())).await
 }
 
 /// Like [`resolve`], but secrets in `overrides` take precedence over stored secrets.
-pub(super) async fn require_with(
+pub(super) async fn resolve_with_overrides(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
     spec: &MonitorSpec,
-    (stored, given): (Option<(MonitorId, &MonitorSpec)>, &NamedSecrets),
-) -> Result<Filled, Problem> {
-    let before = stored.map(|(id, spec)| (id, monitor_references(spec)));
-    let (own, others) =
-        monitor_references(spec).into_iter().partition(|(_, name)| given.contains_key(name));
-    let Used { ids, mut secrets, problems } =
-        used(tx, &api.shared.keys, caller.organisation, &others, before).await?;
+    (stored, overrides): (Option<(MonitorId, &MonitorSpec)>, &NamedSecrets),
+) -> Result<ResolvedSpec, Problem> {
+    let previous_references = stored.map(|(id, spec)| (id, monitor_references(spec)));
+    let (overridden, stored_references) =
+        monitor_references(spec).into_iter().partition(|(_, name)| overrides.contains_key(name));
+    let ResolvedSecrets { ids, mut secrets, problems } =
+        load_referenced_secrets(tx, &api.shared.keys, caller.organisation, &stored_references, previous_references).await?;
     secrets.extend(
-        own.into_iter().filter_map(|(_, name)| Some((name.clone(), given.get(&name)?.clone()))),
+        overridden.into_iter().filter_map(|(_, name)| Some((name.clone(), overrides.get(&name)?.clone()))),
     );
 
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
     if secrets.is_empty() {
-        return Ok(Filled { spec: spec.clone(), secrets: ids });
+        return Ok(ResolvedSpec { spec: spec.clone(), secret_ids: ids });
     }
 
-    let filled = substitute_monitor_secrets(spec, &secrets).map_err(Problem::invalid)?;
-    let refusal = admin_required_error(spec, stored.map(|(_, spec)| spec), &secrets);
-    if let Some(problem) = refusal
+    let resolved = substitute_monitor_secrets(spec, &secrets).map_err(Problem::invalid)?;
+    let permission_error = admin_required_error(spec, stored.map(|(_, spec)| spec), &secrets);
+    if let Some(problem) = permission_error
         && caller.role < Role::Admin
     {
         return Err(Problem::forbidden_field(problem));
     }
-    match feasible::validate_tls_key(&filled) {
-        problems if problems.is_empty() => Ok(Filled { spec: filled, secrets: ids }),
+    match feasible::validate_tls_key(&resolved) {
+        problems if problems.is_empty() => Ok(ResolvedSpec { spec: resolved, secret_ids: ids }),
         problems => Err(Problem::invalid(problems)),
     }
 }

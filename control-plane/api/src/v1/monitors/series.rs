@@ -1,9 +1,9 @@
 //! `GET /monitors/{id}/series`.
 
-use super::region_states::phases;
+use super::region_states::phases_in_millis;
 use crate::caller::Viewer;
 use crate::input::{Id, Params};
-use crate::limits::CHART_POINTS;
+use crate::limits::MAX_CHART_POINTS;
 use crate::v1::named;
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
@@ -21,9 +21,9 @@ use std::time::Duration;
 
 const MINUTE: TimeDelta = TimeDelta::from_mins(1);
 const HOUR: TimeDelta = TimeDelta::from_hours(1);
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 /// Supported intervals between chart points, in ascending order.
-const STEPS: [TimeDelta; 16] = [
+const STEP_SIZES: [TimeDelta; 16] = [
     TimeDelta::from_secs(5),
     TimeDelta::from_secs(10),
     TimeDelta::from_secs(15),
@@ -38,7 +38,7 @@ const STEPS: [TimeDelta; 16] = [
     TimeDelta::from_hours(2),
     TimeDelta::from_hours(6),
     TimeDelta::from_hours(12),
-    DAY_MS,
+    DAY,
     TimeDelta::from_days(7),
 ];
 
@@ -121,18 +121,18 @@ pub(super) async fn series(
         return Err(Problem::not_found("monitor"));
     }
     let region = query.region.as_deref();
-    named::region(&mut tx, organisation, region).await?;
+    named::resolve_region(&mut tx, organisation, region).await?;
 
     let now = tx.now().await?;
-    let Steps { from, step, points } = query.steps(now)?;
+    let TimeBuckets { from, step, points } = query.time_buckets(now)?;
     let mut regions = Vec::new();
     for series in series::list_for_monitor(&mut tx, organisation, id, region).await? {
         let (from_us, step_us) = (from.to_micros(), step.to_micros());
         let chart = charts::load_chart(&mut tx, &series, from_us, step_us, points).await?;
-        let (good, all) = chart.success_and_total_counts();
+        let (successes, total) = chart.success_and_total_counts();
         regions.push(RegionSeriesView {
             region: series.region,
-            uptime: (all > 0).then(|| (good * 1_000_000 / all) as f64 / 1e6),
+            uptime: (total > 0).then(|| (successes * 1_000_000 / total) as f64 / 1e6),
             points: chart.into_points().into_iter().map(PointView::from).collect(),
         });
     }
@@ -142,7 +142,7 @@ pub(super) async fn series(
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Steps {
+pub(super) struct TimeBuckets {
     pub(super) from: Timestamp,
     pub(super) step: TimeDelta,
     pub(super) points: usize,
@@ -150,28 +150,28 @@ pub(super) struct Steps {
 
 impl SeriesQuery {
     /// Chooses the smallest step size that fits the time range into the requested number of points.
-    pub(super) fn steps(&self, now: Timestamp) -> Result<Steps, Problem> {
-        let most = self.points.unwrap_or(288);
-        if !(1..=CHART_POINTS).contains(&most) {
-            return Err(Problem::field("points", format!("must be 1 to {CHART_POINTS}")));
+    pub(super) fn time_buckets(&self, now: Timestamp) -> Result<TimeBuckets, Problem> {
+        let max_points = self.points.unwrap_or(288);
+        if !(1..=MAX_CHART_POINTS).contains(&max_points) {
+            return Err(Problem::invalid_field("points", format!("must be 1 to {MAX_CHART_POINTS}")));
         }
 
         let to = self.to.map_or(now, |to| Timestamp::from(to).min(now));
-        let from = self.from.map_or(to - DAY_MS, Timestamp::from);
+        let from = self.from.map_or(to - DAY, Timestamp::from);
         if from >= to {
-            return Err(Problem::field("from", "must be before `to`, and before now"));
+            return Err(Problem::invalid_field("from", "must be before `to`, and before now"));
         }
 
-        let steps = STEPS.into_iter().map(|step| {
-            let begin = from.floor(step);
-            (begin, step, (to - begin + step - TimeDelta::MILLISECOND) / step)
+        let candidates = STEP_SIZES.into_iter().map(|step| {
+            let start = from.floor(step);
+            (start, step, (to - start + step - TimeDelta::MILLISECOND) / step)
         });
         // Allow one extra point, because the first bucket may start before `from`.
-        let found = steps.into_iter().find(|(_, _, points)| *points <= most + 1);
-        let Some((from, step, points)) = found else {
-            return Err(Problem::field("from", "must be nearer to `to`"));
+        let best_fit = candidates.into_iter().find(|(_, _, points)| *points <= max_points + 1);
+        let Some((from, step, points)) = best_fit else {
+            return Err(Problem::invalid_field("from", "must be nearer to `to`"));
         };
-        Ok(Steps { from, step, points: usize::try_from(points).unwrap_or(0) })
+        Ok(TimeBuckets { from, step, points: usize::try_from(points).unwrap_or(0) })
     }
 }
 
@@ -194,7 +194,7 @@ impl From<ChartPoint> for PointView {
             p50: millis(point.p50),
             p95: millis(point.p95),
             p99: millis(point.p99),
-            phases: phases(Phases { resolve, connect, tls, processing, transfer }),
+            phases: phases_in_millis(Phases { resolve, connect, tls, processing, transfer }),
         }
     }
 }
@@ -204,18 +204,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn steps_are_as_short_as_the_points_allow() {
-        let now = Timestamp::UNIX_EPOCH + 20_000 * DAY_MS + 7 * HOUR + 3 * MINUTE;
-        let steps = |days: i64, points| {
-            let from = Some(ApiTimestamp::from(now - days * DAY_MS));
+    fn chooses_smallest_step_within_point_limit() {
+        let now = Timestamp::UNIX_EPOCH + 20_000 * DAY + 7 * HOUR + 3 * MINUTE;
+        let buckets_for = |days: i64, points| {
+            let from = Some(ApiTimestamp::from(now - days * DAY));
             let query = SeriesQuery { from, to: None, points: Some(points), region: None };
-            query.steps(now).map(|steps| (steps.step, steps.points)).ok()
+            query.time_buckets(now).map(|buckets| (buckets.step, buckets.points)).ok()
         };
-        assert_eq!(steps(1, 288), Some((5 * MINUTE, 289)));
-        assert_eq!(steps(7, 336), Some((30 * MINUTE, 337)));
-        assert_eq!(steps(90, 400), Some((6 * HOUR, 361)));
-        assert_eq!(steps(365, 400), Some((DAY_MS, 366)));
-        assert_eq!(steps(0, 288), None);
-        assert_eq!(steps(1, 401), None);
+        assert_eq!(buckets_for(1, 288), Some((5 * MINUTE, 289)));
+        assert_eq!(buckets_for(7, 336), Some((30 * MINUTE, 337)));
+        assert_eq!(buckets_for(90, 400), Some((6 * HOUR, 361)));
+        assert_eq!(buckets_for(365, 400), Some((DAY, 366)));
+        assert_eq!(buckets_for(0, 288), None);
+        assert_eq!(buckets_for(1, 401), None);
     }
 }

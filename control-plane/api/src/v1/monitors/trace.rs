@@ -4,7 +4,7 @@ use super::trial::{MINUTE, millis};
 use crate::caller::Editor;
 use crate::from_stored::FromStored;
 use crate::input::Id;
-use crate::limits::{TRACE_ORDER_TIMEOUT, TRACES_A_MINUTE, TRIAL_POLL};
+use crate::limits::{TRACE_ORDER_TIMEOUT, MAX_TRACEROUTES_PER_MINUTE, TRIAL_POLL_INTERVAL};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::State;
@@ -28,25 +28,25 @@ pub(super) async fn trace(
     Editor(caller): Editor,
     Id(id): Id<MonitorId>,
 ) -> Result<Json<types::Paths>, Problem> {
-    let request = ask(&api, caller.organisation, id).await?;
+    let request = request_traceroutes(&api, caller.organisation, id).await?;
     api.shared.wake.traces.notify_one();
     // This loop terminates because every traceroute request eventually expires.
     loop {
         let mut tx = api.shared.store.read().await?;
         let now = tx.now().await?;
-        let found = traces::list_for_request(&mut tx, caller.organisation, request, now).await?;
-        if traces::all_finished(&found) {
+        let results = traces::list_for_request(&mut tx, caller.organisation, request, now).await?;
+        if traces::all_finished(&results) {
             return Ok(Json(types::Paths {
-                items: found.into_iter().map(FromStored::from_stored).collect(),
+                items: results.into_iter().map(FromStored::from_stored).collect(),
             }));
         }
         drop(tx);
-        tokio::time::sleep(TRIAL_POLL).await;
+        tokio::time::sleep(TRIAL_POLL_INTERVAL).await;
     }
 }
 
 /// Queues a traceroute from each region. Returns the request's ID and timestamp.
-async fn ask(
+async fn request_traceroutes(
     api: &Api,
     organisation: OrganisationId,
     id: MonitorId,
@@ -62,7 +62,7 @@ async fn ask(
     }
 
     let (request_id, now) = (clock::new_id(), tx.now().await?);
-    if traces::count_requests(&mut tx, organisation, now - millis(MINUTE)).await? >= TRACES_A_MINUTE {
+    if traces::count_requests(&mut tx, organisation, now - millis(MINUTE)).await? >= MAX_TRACEROUTES_PER_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
 

@@ -3,12 +3,12 @@
 //! A scheduler signs the request, and the gateway that holds the agent's session forwards it. This
 //! lets any API process reach any agent.
 
-use super::asked::{Asked, LINES, absent, takes_lines};
+use super::asked::{PendingCheck, NDJSON_CONTENT_TYPE, missing_region, accepts_ndjson};
 use super::preview::{PreviewQuery, PreviewReader};
-use super::{judge, references, secrets};
+use super::{validate_draft, references, secrets};
 use crate::caller::Editor;
 use crate::input::{JsonBody, Params};
-use crate::limits::{TRIAL_GRACE, TRIALS_A_MINUTE};
+use crate::limits::{TRIAL_GRACE_PERIOD, MAX_TRIALS_PER_MINUTE};
 use crate::{Api, Problem, returned};
 use axum::Json;
 use axum::extract::State;
@@ -48,8 +48,8 @@ pub(super) async fn check(
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (copied, draft) = body.copied_from::<MonitorSpec>(&returned::MONITOR)?;
-    let copied = copied.map(MonitorId::from_uuid);
+    let (source_id, draft) = body.parse_create_with_id::<MonitorSpec>(&returned::MONITOR)?;
+    let copied = source_id.map(MonitorId::from_uuid);
     let (organisation, keys) = (caller.organisation, &api.shared.keys);
     let mut tx = api.shared.store.begin().await?;
     let stored = match copied {
@@ -58,74 +58,74 @@ pub(super) async fn check(
     };
     let stored = stored.and_then(|monitor| monitor.decrypt_spec(keys, organisation).ok());
 
-    let sent = draft.value.clone();
-    let draft = judge(draft, stored.as_ref());
-    let spec = references::require(&mut tx, organisation, draft, None).await?;
+    let submitted_spec = draft.value.clone();
+    let draft = validate_draft(draft, stored.as_ref());
+    let spec = references::validate(&mut tx, organisation, draft, None).await?;
     let spec =
-        secrets::require(&mut tx, &api, caller, &spec, copied.zip(stored.as_ref())).await?.spec;
+        secrets::resolve(&mut tx, &api, caller, &spec, copied.zip(stored.as_ref())).await?.spec;
     // The specifications differ only if stored or named secrets were substituted. In that case,
     // only admins may see response bodies.
-    let shows_bodies = spec == sent || caller.role >= Role::Admin;
+    let include_bodies = spec == submitted_spec || caller.role >= Role::Admin;
     if spec.kind == Kind::Heartbeat {
-        return Err(Problem::field("kind", "must not be heartbeat: agents do not check jobs"));
+        return Err(Problem::invalid_field("kind", "must not be heartbeat: agents do not check jobs"));
     }
 
     let (now, minute) = (tx.now().await?, millis(MINUTE));
-    if trials::count_recent_by_user(&mut tx, organisation, caller.user, now - minute).await? >= TRIALS_A_MINUTE {
+    if trials::count_recent_by_user(&mut tx, organisation, caller.user, now - minute).await? >= MAX_TRIALS_PER_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
 
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
-    let (agents, missing) = choose(&fleet, &spec);
-    let wait = spec.timeout().0 + TRIAL_GRACE;
-    let (id, spec_json) = (clock::new_id(), json(&spec)?);
-    let new = NewTrial {
+    let (agents, missing_regions) = select_agents(&fleet, &spec);
+    let timeout = spec.timeout().0 + TRIAL_GRACE_PERIOD;
+    let (id, spec_json) = (clock::new_id(), serialize_spec(&spec)?);
+    let trial = NewTrial {
         organisation_id: organisation,
         id,
         requested_by: caller.user,
         requested_at: now,
-        expires_at: now + millis(wait),
+        expires_at: now + millis(timeout),
         test: None,
         preview: query.preview,
         spec_json: &spec_json,
     };
     trials::delete_expired(&mut tx, organisation, now - minute).await?;
-    trials::enqueue(&mut tx, keys, &new, &agents).await?;
+    trials::enqueue(&mut tx, keys, &trial, &agents).await?;
     tx.commit().await?;
     api.shared.wake.trials.notify_one();
 
-    let (quorum, began) = (spec.policy.quorum, clock::monotonic());
-    let by_line = takes_lines(&headers);
+    let (quorum, started_at) = (spec.policy.quorum, clock::monotonic());
+    let is_streaming = accepts_ndjson(&headers);
     let preview =
-        query.preview.then(|| PreviewReader { api: api.clone(), organisation, id, shows_bodies });
-    let asked = Asked {
+        query.preview.then(|| PreviewReader { api: api.clone(), organisation, id, include_bodies });
+    let pending = PendingCheck {
         api,
         organisation,
         id,
         quorum,
         trace_url: spec.trace_url,
-        missing,
-        began,
-        wait,
+        missing_regions,
+        started_at,
+        timeout,
         preview,
     };
-    if by_line {
-        return Ok(([(CONTENT_TYPE, LINES)], asked.lines()).into_response());
+    if is_streaming {
+        return Ok(([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], pending.into_ndjson_stream()).into_response());
     }
-    Ok(Json(asked.all().await?).into_response())
+    Ok(Json(pending.wait_for_all().await?).into_response())
 }
 
 /// Selects an agent in each of the monitor's regions. Returns `(region, agent ID)` pairs, and the
 /// regions that have no suitable agent.
-pub(super) fn choose(
+pub(super) fn select_agents(
     fleet: &Fleet,
     spec: &MonitorSpec,
 ) -> (Vec<(String, String)>, Vec<types::MissingRegion>) {
     let monitor = Monitor::from_spec(MonitorId::nil(), 0, spec);
     let (mut agents, mut missing) = (Vec::new(), Vec::new());
-    let known = fleet.regions.iter().filter(|region| monitor.runs_in(region));
-    let named = spec.regions.iter().filter(|_| !spec.runs_in_all_regions());
-    let regions: BTreeSet<&String> = known.map(|region| &region.name).chain(named).collect();
+    let matching_regions = fleet.regions.iter().filter(|region| monitor.runs_in(region));
+    let explicit_regions = spec.regions.iter().filter(|_| !spec.runs_in_all_regions());
+    let regions: BTreeSet<&String> = matching_regions.map(|region| &region.name).chain(explicit_regions).collect();
 
     for name in regions {
         let region = fleet.regions.iter().find(|region| region.name == *name);
@@ -133,32 +133,32 @@ pub(super) fn choose(
             region.is_some_and(|region| region.id == agent.region_id) && agent.is_online()
         });
         // Prefer trusted agents that have all required capabilities.
-        let judged = online.map(|agent| {
-            let can: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
-            let lacks = monitor.missing_capabilities(&can).next().map(ToOwned::to_owned);
-            let is_old = !can.contains(TRIAL_CAPABILITY);
-            (lacks.or_else(|| is_old.then(|| TRIAL_CAPABILITY.to_owned())), agent.distrusted, agent)
+        let candidates = online.map(|agent| {
+            let capabilities: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
+            let missing_capability = monitor.missing_capabilities(&capabilities).next().map(ToOwned::to_owned);
+            let is_outdated = !capabilities.contains(TRIAL_CAPABILITY);
+            (missing_capability.or_else(|| is_outdated.then(|| TRIAL_CAPABILITY.to_owned())), agent.distrusted, agent)
         });
 
-        match judged.min_by_key(|(lacks, discredited, _)| (lacks.clone(), *discredited)) {
+        match candidates.min_by_key(|(missing_capability, distrusted, _)| (missing_capability.clone(), *distrusted)) {
             Some((None, _, agent)) => agents.push((name.clone(), agent.id.clone())),
-            Some((Some(word), ..)) if word == TRIAL_CAPABILITY => {
-                missing.push(absent(
+            Some((Some(capability), ..)) if capability == TRIAL_CAPABILITY => {
+                missing.push(missing_region(
                     name.clone(),
                     "its agents are too old to check without a saved monitor: upgrade them",
                 ));
             }
-            Some((Some(word), ..)) => {
+            Some((Some(capability), ..)) => {
                 missing
-                    .push(absent(name.clone(), format!("its agents lack the capability {word}")));
+                    .push(missing_region(name.clone(), format!("its agents lack the capability {capability}")));
             }
-            None => missing.push(absent(name.clone(), "it has no agent online")),
+            None => missing.push(missing_region(name.clone(), "it has no agent online")),
         }
     }
     (agents, missing)
 }
 
-fn json(spec: &MonitorSpec) -> Result<String, Problem> {
+fn serialize_spec(spec: &MonitorSpec) -> Result<String, Problem> {
     serde_json::to_string(spec).map_err(Problem::internal)
 }
 

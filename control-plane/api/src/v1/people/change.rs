@@ -1,6 +1,6 @@
 //! `PATCH /people/{id}`: changes a user's role.
 
-use super::{governed, require_another_owner};
+use super::{load_managed_user, ensure_not_last_owner};
 use crate::caller::Admin;
 use crate::input::{Id, JsonBody};
 use crate::{Api, Problem};
@@ -22,15 +22,15 @@ pub(super) async fn change(
     Id(id): Id<UserId>,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
-    let types::PersonChange { role } = body.read()?;
+    let types::PersonChange { role } = body.parse()?;
     let mut tx = api.shared.store.begin().await?;
-    let (grantor, user) = governed(&mut tx, &caller, id).await?;
-    grantor.require_at_most(role)?;
+    let (admin, user) = load_managed_user(&mut tx, &caller, id).await?;
+    admin.ensure_can_grant(role)?;
     if user.role == role {
         return Ok(StatusCode::NO_CONTENT);
     }
 
-    require_another_owner(&mut tx, &user).await?;
+    ensure_not_last_owner(&mut tx, &user).await?;
     access::change_role(&mut tx, &user, role).await?;
     identities::mark_role_set_by_admin(&mut tx, (user.organisation, id)).await?;
     if role == Role::Owner {

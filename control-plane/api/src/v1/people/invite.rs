@@ -1,9 +1,9 @@
 //! `POST /people` and `DELETE /people/invitations/{email}`.
 
-use super::Grantor;
+use super::VerifiedAdmin;
 use crate::caller::Admin;
 use crate::input::JsonBody;
-use crate::limits::{INVITATION_LIFE_MS, MAX_USERS};
+use crate::limits::{INVITATION_TTL, MAX_USERS};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::extract::{Path, State};
@@ -25,18 +25,18 @@ pub(super) async fn invite(
     Admin(caller): Admin,
     body: JsonBody,
 ) -> Result<(StatusCode, Json<types::Invitation>), Problem> {
-    let types::NewPerson { email, role } = body.read()?;
+    let types::NewPerson { email, role } = body.parse()?;
     let email = email::normalise(&email).map_err(|problem| Problem::invalid(vec![problem]))?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
-    Grantor::lock(&mut tx, &caller).await?.require_at_most(role)?;
+    VerifiedAdmin::lock(&mut tx, &caller).await?.ensure_can_grant(role)?;
     let now = tx.now().await?;
 
     if users::find_by_email(&mut tx, &email).await?.is_some() {
-        return Err(Problem::taken("email", "already has an account"));
+        return Err(Problem::field_conflict("email", "already has an account"));
     }
-    let open = links::list_invitations(&mut tx, organisation, now).await?.len();
-    if accounts::count(&mut tx, organisation).await? + open >= MAX_USERS {
+    let pending_count = links::list_invitations(&mut tx, organisation, now).await?.len();
+    if accounts::count(&mut tx, organisation).await? + pending_count >= MAX_USERS {
         return Err(Problem::conflict(format!("an organisation may have at most {MAX_USERS} people")));
     }
 
@@ -47,39 +47,39 @@ pub(super) async fn invite(
         role,
         created_by: caller.user,
         created_at: now,
-        expires_at: now + INVITATION_LIFE_MS,
+        expires_at: now + INVITATION_TTL,
     };
     links::replace(&mut tx, INVITATION, &link, hash).await?;
     let changes = Diff::added(&Field::Role(role));
-    let act = AuditEvent { action: "invited", kind: "person", id: String::new(), name: &email, changes };
-    audit::record(&mut tx, &caller, act).await?;
+    let entry = AuditEvent { action: "invited", kind: "person", id: String::new(), name: &email, changes };
+    audit::record(&mut tx, &caller, entry).await?;
 
-    let name = organisations::name(&mut tx, organisation).await?.unwrap_or_default();
+    let organisation_name = organisations::name(&mut tx, organisation).await?.unwrap_or_default();
     let inviter = links::creator_email(&mut tx, &link).await?.unwrap_or_else(|| "An admin".to_owned());
     let settings = api.shared.settings();
-    let step = match methods::allows_passwords(&mut tx, &settings.oidc, organisation).await? {
+    let next_step = match methods::allows_passwords(&mut tx, &settings.oidc, organisation).await? {
         true => "choose a password",
         false => "sign in with the account of your company",
     };
     tx.commit().await?;
 
     let path = format!("/ui/join#{token}");
-    let lead = format!(
-        "{inviter} has invited you to the organisation {name} in HyperVerge, which checks services from \
-         several places. Open the link within a week and {step}."
+    let intro = format!(
+        "{inviter} has invited you to the organisation {organisation_name} in HyperVerge, which checks services from \
+         several places. Open the link within a week and {next_step}."
     );
     let subject = "You are invited to HyperVerge";
-    let mail = AccountEmail { to: email.clone(), subject, body: lead, path: path.clone() };
-    let mail_error = send_account_email(&settings, api.shared.roots(), mail)
+    let message = AccountEmail { to: email.clone(), subject, body: intro, path: path.clone() };
+    let mail_error = send_account_email(&settings, api.shared.roots(), message)
         .await
         .err()
         .map(|error| error.to_string());
 
-    let base = settings.server.public_url.trim_end_matches('/');
+    let base_url = settings.server.public_url.trim_end_matches('/');
     let invitation = types::Invitation {
         email,
         role: role.into(),
-        invitation: format!("{base}{path}"),
+        invitation: format!("{base_url}{path}"),
         mailed: mail_error.is_none(),
         mail_error,
         expires_at: ApiTimestamp::from(link.expires_at),

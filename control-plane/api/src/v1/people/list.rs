@@ -25,21 +25,21 @@ pub(super) async fn list(
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let has_provider = methods::has_provider(&mut tx, oidc, organisation).await?;
-    let linked = identities::list(&mut tx, &oidc.issuer, organisation).await?;
-    let mut linked: BTreeMap<UserId, Identity> =
-        linked.into_iter().map(|one| (one.user_id, one)).collect();
+    let sso_identities = identities::list(&mut tx, &oidc.issuer, organisation).await?;
+    let mut identity_by_user: BTreeMap<UserId, Identity> =
+        sso_identities.into_iter().map(|identity| (identity.user_id, identity)).collect();
 
-    let member = |account: Account| {
-        let identity = linked.remove(&account.user.id);
+    let to_member = |account: Account| {
+        let identity = identity_by_user.remove(&account.user.id);
         let confirmed_at = identity.as_ref().and_then(|identity| identity.confirmed_at);
-        let may_be_theirs = !account.has_password || account.may_be_legacy_sso_account();
-        let standing = match confirmed_at {
-            _ if account.is_suspended => types::PersonStanding::Suspended,
-            Some(at) if now - at < SSO_CONFIRMATION_TTL => types::PersonStanding::Confirmed,
-            _ if identity.is_some() || has_provider && may_be_theirs => {
-                types::PersonStanding::Unconfirmed
+        let may_use_sso = !account.has_password || account.may_be_legacy_sso_account();
+        let sso_status = match confirmed_at {
+            _ if account.is_suspended => types::SsoStatus::Suspended,
+            Some(at) if now - at < SSO_CONFIRMATION_TTL => types::SsoStatus::Confirmed,
+            _ if identity.is_some() || has_provider && may_use_sso => {
+                types::SsoStatus::Unconfirmed
             }
-            _ => types::PersonStanding::Local,
+            _ => types::SsoStatus::Local,
         };
         types::Member {
             id: account.user.id.as_uuid(),
@@ -48,17 +48,17 @@ pub(super) async fn list(
             second_factor: account.has_second_factor,
             created_at: ApiTimestamp::from(account.user.created_at),
             seen_at: account.last_seen_at.map(ApiTimestamp::from),
-            standing: standing.into(),
+            standing: sso_status.into(),
             subject: identity.map(|identity| identity.subject),
             confirmed_at: confirmed_at.map(ApiTimestamp::from),
         }
     };
 
-    let items = accounts::list(&mut tx, organisation).await?.into_iter().map(member).collect();
-    let invited = links::list_invitations(&mut tx, organisation, now).await?;
+    let items = accounts::list(&mut tx, organisation).await?.into_iter().map(to_member).collect();
+    let invitations = links::list_invitations(&mut tx, organisation, now).await?;
     Ok(Json(types::People {
         items,
-        invited: invited.into_iter().map(types::OpenInvitation::from_stored).collect(),
+        invited: invitations.into_iter().map(types::OpenInvitation::from_stored).collect(),
     }))
 }
 

@@ -29,19 +29,19 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 /// An admin whose role has been verified while holding the organisation lock.
-pub(super) struct Grantor {
+pub(super) struct VerifiedAdmin {
     /// The calling user, or the token's owner if the request uses an API token.
-    pub(super) person: UserId,
+    pub(super) user_id: UserId,
     role: Role,
 }
 
-impl Grantor {
+impl VerifiedAdmin {
     /// Locks the organisation and reloads the caller's role, so that an in-flight request can't
     /// grant access after the caller has been demoted.
     pub(super) async fn lock(tx: &mut Tx, caller: &Caller) -> Result<Self, Problem> {
         let organisation = caller.organisation;
         organisations::lock(tx, organisation).await?;
-        let (person, role) =
+        let (user_id, role) =
             match api_tokens::get(tx, organisation, ApiTokenId::from_uuid(caller.user.as_uuid()))
                 .await?
             {
@@ -51,44 +51,44 @@ impl Grantor {
         let role = role.filter(|role| *role >= Role::Admin);
         let role = role
             .ok_or_else(|| Problem::forbidden("this needs the role admin, which you have lost"))?;
-        Ok(Self { person, role })
+        Ok(Self { user_id, role })
     }
 
     /// Returns an error if `role` is higher than the caller's own role.
-    pub(super) fn require_at_most(&self, role: Role) -> Result<(), Problem> {
+    pub(super) fn ensure_can_grant(&self, role: Role) -> Result<(), Problem> {
         if role <= self.role {
             return Ok(());
         }
-        let rule = format!("must be at most your own, which is {}", self.role.as_str());
-        Err(Problem::field("role", rule))
+        let message = format!("must be at most your own, which is {}", self.role.as_str());
+        Err(Problem::invalid_field("role", message))
     }
 
     /// Returns an error if a user or token with `role` outranks the caller.
-    pub(super) fn require_to_govern(&self, role: Role) -> Result<(), Problem> {
+    pub(super) fn ensure_can_manage(&self, role: Role) -> Result<(), Problem> {
         if role <= self.role {
             return Ok(());
         }
-        let (theirs, yours) = (role.as_str(), self.role.as_str());
-        Err(Problem::forbidden(format!("their role is {theirs} and yours is {yours}")))
+        let (target_role, caller_role) = (role.as_str(), self.role.as_str());
+        Err(Problem::forbidden(format!("their role is {target_role} and yours is {caller_role}")))
     }
 }
 
 /// Loads a user, checking that the caller is allowed to manage them.
 ///
 /// Locks the organisation, so that concurrent changes can't leave it without an owner.
-async fn governed(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<(Grantor, User), Problem> {
-    let grantor = Grantor::lock(tx, caller).await?;
+async fn load_managed_user(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<(VerifiedAdmin, User), Problem> {
+    let admin = VerifiedAdmin::lock(tx, caller).await?;
     let user = users::get(tx, caller.organisation, id).await?;
     let user = user.ok_or_else(|| Problem::not_found("person"))?;
-    grantor.require_to_govern(user.role)?;
-    Ok((grantor, user))
+    admin.ensure_can_manage(user.role)?;
+    Ok((admin, user))
 }
 
 /// Like [`load_managed_user`], but rejects the caller's own account, because users must enter their
 /// password to change their own sign-in methods.
-async fn governed_other(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<User, Problem> {
-    let (grantor, user) = governed(tx, caller, id).await?;
-    match grantor.person == id {
+async fn load_other_managed_user(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<User, Problem> {
+    let (admin, user) = load_managed_user(tx, caller, id).await?;
+    match admin.user_id == id {
         true => {
             Err(Problem::forbidden("change your own account under Settings, or ask another admin"))
         }
@@ -96,7 +96,7 @@ async fn governed_other(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<User
     }
 }
 
-async fn require_another_owner(tx: &mut Tx, user: &User) -> Result<(), Problem> {
+async fn ensure_not_last_owner(tx: &mut Tx, user: &User) -> Result<(), Problem> {
     if user.role == Role::Owner && users::count_owners(tx, user.organisation).await? == 1 {
         return Err(Problem::conflict("this is the only owner; make somebody else an owner first"));
     }

@@ -1,6 +1,6 @@
 //! `PUT` and `DELETE /people/{id}/provider`: lets admins link and unlink a user's SSO identity.
 
-use super::governed_other;
+use super::load_other_managed_user;
 use crate::caller::Admin;
 use crate::input::{Id, JsonBody};
 use crate::{Api, Problem};
@@ -24,15 +24,15 @@ pub(super) async fn link(
     Id(id): Id<UserId>,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
-    let types::ProviderAccount { subject } = body.read()?;
+    let types::ProviderAccount { subject } = body.parse()?;
     let settings = &api.shared.settings().oidc;
     let mut tx = api.shared.store.begin().await?;
-    let user = governed_other(&mut tx, &caller, id).await?;
+    let user = load_other_managed_user(&mut tx, &caller, id).await?;
     require_provider(&mut tx, settings, &caller).await?;
-    let linked = oidc::link_subject(&mut tx, settings, &(&caller).into(), &user, &subject).await?;
-    let mail = linked.map_err(|problem| Problem::invalid(vec![problem]))?;
+    let link_result = oidc::link_subject(&mut tx, settings, &(&caller).into(), &user, &subject).await?;
+    let email = link_result.map_err(|problem| Problem::invalid(vec![problem]))?;
     tx.commit().await?;
-    mail.into_iter().for_each(|mail| spawn_account_email(&api.shared, mail));
+    email.into_iter().for_each(|email| spawn_account_email(&api.shared, email));
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -47,14 +47,14 @@ pub(super) async fn unlink(
     Id(id): Id<UserId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let user = governed_other(&mut tx, &caller, id).await?;
+    let user = load_other_managed_user(&mut tx, &caller, id).await?;
     if !identities::delete(&mut tx, (user.organisation, id)).await? {
         return Err(Problem::conflict("this person is not linked to a sign-in provider"));
     }
     access::end_sessions(&mut tx, &user, None).await?;
     access::resume(&mut tx, &user).await?;
-    let about = ("person", id, user.email.as_str());
-    audit::record_action(&mut tx, &caller, "unlinked the sign-in provider from", about).await?;
+    let audit_target = ("person", id, user.email.as_str());
+    audit::record_action(&mut tx, &caller, "unlinked the sign-in provider from", audit_target).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,6 +1,6 @@
 //! `DELETE /people/{id}`.
 
-use super::{governed, require_another_owner};
+use super::{load_managed_user, ensure_not_last_owner};
 use crate::caller::Admin;
 use crate::input::Id;
 use crate::{Api, Problem};
@@ -19,8 +19,8 @@ pub(super) async fn remove(
     Id(id): Id<UserId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let (_, user) = governed(&mut tx, &caller, id).await?;
-    require_another_owner(&mut tx, &user).await?;
+    let (_, user) = load_managed_user(&mut tx, &caller, id).await?;
+    ensure_not_last_owner(&mut tx, &user).await?;
     audit::record_action(&mut tx, &caller, "removed", ("person", id, &user.email)).await?;
     access::remove(&mut tx, &user).await?;
     tx.commit().await?;

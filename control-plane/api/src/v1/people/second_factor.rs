@@ -1,6 +1,6 @@
 //! `DELETE /people/{id}/second-factor`.
 
-use super::governed_other;
+use super::load_other_managed_user;
 use crate::caller::Admin;
 use crate::input::Id;
 use crate::{Api, Problem};
@@ -21,7 +21,7 @@ pub(super) async fn reset(
     Id(id): Id<UserId>,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let user = governed_other(&mut tx, &caller, id).await?;
+    let user = load_other_managed_user(&mut tx, &caller, id).await?;
     let account = accounts::get(&mut tx, (user.organisation, id)).await?;
     if !account.is_some_and(|account| account.has_second_factor) {
         return Err(Problem::conflict("this person has no second factor"));
@@ -33,10 +33,10 @@ pub(super) async fn reset(
         .await?;
     tx.commit().await?;
 
-    let what = "An admin removed the second factor of your account. Sign in with your password, and \
+    let message = "An admin removed the second factor of your account. Sign in with your password, and \
                 set up a new one under Settings.";
-    let mail =
-        AccountEmail::security_notice(&user, "Your second factor for HyperVerge was reset", what);
-    spawn_account_email(&api.shared, mail);
+    let email =
+        AccountEmail::security_notice(&user, "Your second factor for HyperVerge was reset", message);
+    spawn_account_email(&api.shared, email);
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,7 +1,7 @@
 //! `GET /metrics/probes`: exports the latest check results in the `blackbox_exporter` format.
 
 use super::scraper::Scraper;
-use crate::limits::{PROBE_SCRAPES, SCRAPED_MONITORS};
+use crate::limits::{MAX_CONCURRENT_SCRAPES, SCRAPE_BATCH_SIZE};
 use crate::{Api, Problem};
 use axum::body::Body;
 use axum::extract::State;
@@ -22,7 +22,7 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 
 /// Limits the number of concurrent scrapes. Additional scrapes wait for a permit.
-static PLACES: Semaphore = Semaphore::const_new(PROBE_SCRAPES);
+static SCRAPE_PERMITS: Semaphore = Semaphore::const_new(MAX_CONCURRENT_SCRAPES);
 
 /// Returns Prometheus metrics for each monitor's latest result in each region, using the same
 /// metric names as `blackbox_exporter`. Regions without a recent result are omitted. Additional
@@ -36,13 +36,13 @@ pub(super) async fn get(
     State(api): State<Api>,
     Scraper(organisation): Scraper,
 ) -> Result<Response, Problem> {
-    let place = PLACES.acquire().await.map_err(Problem::internal)?;
-    let (readings, gauges) = readings(&api, organisation).await?;
-    let parts = stream::iter(encode_samples(readings).chain(gauges.into_iter().map(|it| it.text))).map(
-        move |part| {
+    let permit = SCRAPE_PERMITS.acquire().await.map_err(Problem::internal)?;
+    let (readings, gauges) = collect_metrics(&api, organisation).await?;
+    let chunks = stream::iter(encode_samples(readings).chain(gauges.into_iter().map(|gauge| gauge.text))).map(
+        move |chunk| {
             // Hold the permit until the response has been fully sent or cancelled.
-            let _held = &place;
-            Ok::<_, Infallible>(part)
+            let _permit = &permit;
+            Ok::<_, Infallible>(chunk)
         },
     );
     let headers = [
@@ -50,29 +50,29 @@ pub(super) async fn get(
         // Disable caching, because computing an ETag would require buffering the whole response.
         (CACHE_CONTROL, "no-store"),
     ];
-    Ok((headers, Body::from_stream(parts)).into_response())
+    Ok((headers, Body::from_stream(chunks)).into_response())
 }
 
-async fn readings(
+async fn collect_metrics(
     api: &Api,
     organisation: OrganisationId,
 ) -> Result<(Vec<ProbeSample>, Vec<Gauge>), Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let (mut readings, mut after) = (Vec::new(), String::new());
+    let (mut readings, mut cursor) = (Vec::new(), String::new());
     let mut info = Gauge::new("probe_monitor_info", "An enabled monitor, with its labels.");
 
     loop {
-        let page = monitors::list_page(&mut tx, organisation, &after, SCRAPED_MONITORS).await?;
+        let page = monitors::list_page(&mut tx, organisation, &cursor, SCRAPE_BATCH_SIZE).await?;
         let Some(last) = page.last() else { break };
-        after.clone_from(&last.spec.name);
+        cursor.clone_from(&last.spec.name);
         let ids: Vec<MonitorId> = page.iter().map(|monitor| monitor.id).collect();
         let mut recent = states::load_recent_checks(&mut tx, organisation, &ids).await?;
         let results = results::load_current(&mut tx, organisation, ids).await?;
 
         for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
-            let own = [("monitor", &*monitor.spec.name), ("kind", monitor.spec.kind.as_str())];
-            info.add_info(&own, &monitor.spec.labels);
+            let base_labels = [("monitor", &*monitor.spec.name), ("kind", monitor.spec.kind.as_str())];
+            info.add_info(&base_labels, &monitor.spec.labels);
             let regions =
                 results.range((monitor.id, RegionId::nil())..=(monitor.id, RegionId::max()));
             let recent = recent.remove(&monitor.id).unwrap_or_default();
@@ -81,23 +81,23 @@ async fn readings(
             let (rounds, policy) =
                 (u32::try_from(rounds).unwrap_or(u32::MAX), &monitor.spec.policy);
             readings.extend(regions.filter_map(|((_, region_id), result)| {
-                let share = |_| recent.success_ratio(*region_id, policy.fail_after, rounds);
-                let good_share = policy.failure_rate.0.map(share);
-                reading(monitor, result, good_share, now)
+                let compute_ratio = |_| recent.success_ratio(*region_id, policy.fail_after, rounds);
+                let success_ratio = policy.failure_rate.0.map(compute_ratio);
+                result_to_metrics(monitor, result, success_ratio, now)
             }));
         }
     }
 
-    let mut gauges = super::objectives::gauges(&mut tx, organisation, now).await?;
+    let mut gauges = super::objectives::collect_gauges(&mut tx, organisation, now).await?;
     gauges.push(info);
     Ok((readings, gauges))
 }
 
 /// Converts a check result to metric values. Returns `None` if the result is stale.
-fn reading(
+fn result_to_metrics(
     monitor: &Monitor,
     result: &CurrentResult,
-    good_share: Option<f64>,
+    success_ratio: Option<f64>,
     now: Timestamp,
 ) -> Option<ProbeSample> {
     let age = now.saturating_since(result.started_us.to_millis());
@@ -106,19 +106,19 @@ fn reading(
         return None;
     }
 
-    let took =
+    let duration_us =
         result.ended_us.saturating_since(result.started_us).as_micros().max(0).unsigned_abs();
     let details = result.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
-    let newest = LatestProbeResult {
+    let latest = LatestProbeResult {
         kind: monitor.spec.kind,
         outcome: result.outcome,
-        duration: Duration::from_micros(took),
+        duration: Duration::from_micros(duration_us),
         phases: result.phases,
         address: result.address.as_deref().and_then(|address| address.parse().ok()),
         status: result.status,
-        success_ratio: good_share,
+        success_ratio,
         certificate_expires_s: result.certificate_expires_s,
         details: details.as_ref().map(Details::from_wire),
     };
-    ProbeSample::new(&monitor.spec.name, &result.region, newest)
+    ProbeSample::new(&monitor.spec.name, &result.region, latest)
 }

@@ -3,7 +3,7 @@
 
 use crate::caller::Viewer;
 use crate::client::ClientNetwork;
-use crate::v1::auth::{password_barrier, recognise};
+use crate::v1::auth::{password_block_reason, authenticate_user};
 use crate::{Api, Problem};
 use axum::extract::FromRequestParts;
 use http::request::Parts;
@@ -22,45 +22,45 @@ impl FromRequestParts<Api> for Scraper {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
-        let Some(credentials) = basic(parts) else {
+        let Some(credentials) = parse_basic_auth(parts) else {
             let Viewer(caller) = Viewer::from_request_parts(parts, api).await?;
             return Ok(Self(caller.organisation));
         };
         let Ok(ClientNetwork(network)) = ClientNetwork::from_request_parts(parts, api).await;
         // No role check is needed, because all roles can read metrics.
-        Ok(Self(sign_in(api, network, credentials).await?.organisation))
+        Ok(Self(authenticate(api, network, credentials).await?.organisation))
     }
 }
 
 /// Authenticates a user, skipping password verification if the same password was recently accepted.
-async fn sign_in(api: &Api, network: Network, credentials: Credentials) -> Result<User, Problem> {
+async fn authenticate(api: &Api, network: Network, credentials: Credentials) -> Result<User, Problem> {
     let email = email::normalise(&credentials.email).unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
-    let known = users::find_by_email(&mut tx, &email).await?;
-    let is_barred = match &known {
-        Some((user, _)) => password_barrier(api, &mut tx, user).await?.is_some(),
+    let account = users::find_by_email(&mut tx, &email).await?;
+    let is_blocked = match &account {
+        Some((user, _)) => password_block_reason(api, &mut tx, user).await?.is_some(),
         None => true,
     };
     drop(tx);
 
     let now = hyperverge_control_base::clock::monotonic();
-    let (user, stored) = known.unzip();
-    let recent = &api.recent_passwords;
-    let digest = stored.map(|stored| recent.digest(&stored, &credentials.password));
+    let (user, password_hash) = account.unzip();
+    let password_cache = &api.recent_passwords;
+    let digest = password_hash.map(|hash| password_cache.digest(&hash, &credentials.password));
     if let (Some(user), Some(digest)) = (user, &digest)
-        && !is_barred
-        && recent.contains(digest, now)
+        && !is_blocked
+        && password_cache.contains(digest, now)
     {
         return Ok(user);
     }
 
-    let user = recognise(api, &api.scrapes, network, credentials).await?;
-    digest.into_iter().for_each(|digest| recent.insert(digest, now));
+    let user = authenticate_user(api, &api.scrape_throttle, network, credentials).await?;
+    digest.into_iter().for_each(|digest| password_cache.insert(digest, now));
     Ok(user)
 }
 
 /// Parses HTTP basic authentication credentials (RFC 7617).
-fn basic(parts: &Parts) -> Option<Credentials> {
-    let (email, password) = crate::credentials::basic(&parts.headers)?;
+fn parse_basic_auth(parts: &Parts) -> Option<Credentials> {
+    let (email, password) = crate::credentials::basic_auth(&parts.headers)?;
     Some(Credentials { email, password, cookie: false, code: None, setup_code: None })
 }

@@ -1,7 +1,7 @@
 //! `POST /regions`.
 
 use crate::caller::Admin;
-use crate::create::{Begun, Create, CreateRequest};
+use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::from_stored::FromStored;
 use crate::input::JsonBody;
 use crate::limits;
@@ -36,18 +36,18 @@ pub(super) async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let NewRegion { name, private } = body.read()?;
+    let NewRegion { name, private } = body.parse()?;
     if !is_slug(&name) {
-        return Err(Problem::field("name", NAME_RULE));
+        return Err(Problem::invalid_field("name", NAME_RULE));
     }
 
-    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
-        Begun::Fresh(create) => create,
-        Begun::Replayed(response) => return Ok(response),
+    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(create) => create,
+        BeginOutcome::Replayed(response) => return Ok(response),
     };
     let organisation = caller.organisation;
     let (tx, now) = (&mut create.tx, create.now);
-    if regions::count(tx, organisation).await? >= limits::REGIONS_PER_ORGANISATION {
+    if regions::count(tx, organisation).await? >= limits::MAX_REGIONS_PER_ORGANISATION {
         return Err(Problem::conflict("an organisation may have at most 256 regions"));
     }
 
@@ -57,7 +57,7 @@ pub(super) async fn create(
         .ok_or_else(|| Problem::not_found("region"))?;
     if region.id != id {
         if region.retired_at.is_none() {
-            return Err(Problem::taken("name", "is the name of another region"));
+            return Err(Problem::field_conflict("name", "is the name of another region"));
         }
         regions::set_retired(tx, organisation, region.id, None).await?;
         region.retired_at = None;

@@ -4,7 +4,7 @@ use crate::caller::Admin;
 use crate::from_stored::FromStored;
 use crate::input::{Id, JsonBody};
 use crate::resource::Context;
-use crate::v1::monitors::{NameList, rename_entry};
+use crate::v1::monitors::{NameListField, rename_in_monitors};
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -16,7 +16,7 @@ use hyperverge_control_store::monitors;
 use hyperverge_control_store::regions::{self, Region};
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 
-const REGIONS: NameList = (|names| Field::Regions(names), |spec| &mut spec.regions);
+const REGIONS_FIELD: NameListField = (|names| Field::Regions(names), |spec| &mut spec.regions);
 
 /// Renames a region, or makes it private or public. The region keeps its agents and history.
 #[utoipa::path(patch, path = "/regions/{id}", tag = "fleet", operation_id = "change_region",
@@ -28,15 +28,15 @@ pub(super) async fn patch(
     Id(id): Id<RegionId>,
     body: JsonBody,
 ) -> Result<Json<types::Region>, Problem> {
-    let types::RegionPatch { name, private } = body.read()?;
+    let types::RegionPatch { name, private } = body.parse()?;
     if name.as_deref().is_some_and(|name| !is_slug(name)) {
-        return Err(Problem::field("name", NAME_RULE));
+        return Err(Problem::invalid_field("name", NAME_RULE));
     }
 
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
     let before = regions::lock(&mut tx, organisation, id).await?;
-    let before = before.filter(|it| it.retired_at.is_none());
+    let before = before.filter(|region| region.retired_at.is_none());
     let before = before.ok_or_else(|| Problem::not_found("region"))?;
     let after = Region {
         name: name.unwrap_or_else(|| before.name.clone()),
@@ -51,16 +51,16 @@ pub(super) async fn patch(
     regions::set_private(&mut tx, organisation, id, after.is_private, now).await?;
     if after.name != before.name {
         if regions::find_by_name(&mut tx, organisation, &after.name).await?.is_some() {
-            return Err(Problem::taken(
+            return Err(Problem::field_conflict(
                 "name",
                 "is the name of another region, perhaps a retired one",
             ));
         }
-        let naming = monitors::referencing_region(&mut tx, organisation, &before.name).await?;
-        let mut at = Context { tx: &mut tx, caller, now };
-        rename_entry(&mut at, &api.shared.keys, &naming, REGIONS, (&before.name, &after.name))
+        let referrers = monitors::referencing_region(&mut tx, organisation, &before.name).await?;
+        let mut ctx = Context { tx: &mut tx, caller, now };
+        rename_in_monitors(&mut ctx, &api.shared.keys, &referrers, REGIONS_FIELD, (&before.name, &after.name))
             .await?;
-        crate::v1::status_pages::follow_region(&mut tx, caller, (&before.name, &after.name))
+        crate::v1::status_pages::propagate_region_rename(&mut tx, caller, (&before.name, &after.name))
             .await?;
         regions::rename(&mut tx, organisation, &before, &after.name, now).await?;
     }
@@ -68,9 +68,9 @@ pub(super) async fn patch(
     let [old, new] = [&before, &after]
         .map(|region| [Field::Name(&region.name), Field::Private(region.is_private)]);
     let changes = Diff::between(&old, &new);
-    let act =
+    let entry =
         AuditEvent { action: "changed", kind: "region", id: id.to_string(), name: &after.name, changes };
-    audit::record(&mut tx, &caller, act).await?;
+    audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;
     api.shared.wake.planner.notify_one();
     Ok(Json(FromStored::from_stored(after)))

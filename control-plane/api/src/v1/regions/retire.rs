@@ -9,7 +9,7 @@ use hyperverge_control_core::ids::RegionId;
 use hyperverge_control_store::{audit, monitors, regions};
 
 /// Maximum number of monitor names listed in an error message.
-const NAMED: usize = 5;
+const MAX_NAMES_IN_ERROR: usize = 5;
 
 /// Retires a region, keeping its check results. Fails if the region has agents or is referenced by
 /// a monitor. To restore a retired region, create a region with the same name.
@@ -31,10 +31,10 @@ pub(super) async fn retire(
         return Err(Problem::conflict(format!("it has {agents} agents; revoke them first")));
     }
 
-    let naming = monitors::referencing_region(&mut tx, organisation, &region.name).await?;
-    let naming: Vec<String> = naming.into_iter().take(NAMED).map(|(_, name)| name).collect();
-    if !naming.is_empty() {
-        return Err(Problem::conflict(format!("monitors name it: {}", naming.join(", "))));
+    let referrers = monitors::referencing_region(&mut tx, organisation, &region.name).await?;
+    let monitor_names: Vec<String> = referrers.into_iter().take(MAX_NAMES_IN_ERROR).map(|(_, name)| name).collect();
+    if !monitor_names.is_empty() {
+        return Err(Problem::conflict(format!("monitors name it: {}", monitor_names.join(", "))));
     }
 
     let now = tx.now().await?;

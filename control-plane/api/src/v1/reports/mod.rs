@@ -2,7 +2,7 @@
 
 mod query;
 
-use super::definitions::unknown_monitors;
+use super::definitions::validate_monitor_names;
 use crate::caller::Viewer;
 use crate::input::Params;
 use crate::{Api, Problem};
@@ -30,10 +30,10 @@ async fn report(
     Params(query): Params<ReportQuery>,
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let (format, request) = (query.format()?, query.request(tx.now().await?)?);
-    if !unknown_monitors(&mut tx, caller.organisation, &request.monitors).await?.is_empty() {
-        let rule = "must be the present names of monitors, or the last names of deleted ones";
-        return Err(Problem::field("monitor", rule));
+    let (format, request) = (query.output_format()?, query.to_request(tx.now().await?)?);
+    if !validate_monitor_names(&mut tx, caller.organisation, &request.monitors).await?.is_empty() {
+        let message = "must be the present names of monitors, or the last names of deleted ones";
+        return Err(Problem::invalid_field("monitor", message));
     }
     drop(tx);
 

@@ -1,8 +1,8 @@
 //! Parses and validates the query parameters for `GET /reports`.
 
 use crate::Problem;
-use crate::limits::{REPORT_RECENT_MONITORS, UPTIME_DAYS};
-use crate::v1::monitors::filter::labels;
+use crate::limits::{MAX_REPORT_UNCOMPACTED_MONITORS, MAX_UPTIME_DAYS};
+use crate::v1::monitors::filter::parse_label_filters;
 use crate::v1::named;
 use hyperverge_api_types::timestamp;
 use hyperverge_control_core::calendar::{Calendar, CalendarUnit};
@@ -15,7 +15,7 @@ use hyperverge_protocol::names::to_slug;
 use serde::Deserialize;
 use std::ops::Range;
 
-const DAY_MS: TimeDelta = TimeDelta::from_days(1);
+const DAY: TimeDelta = TimeDelta::from_days(1);
 
 /// The time range, monitors and output format of a report.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -58,27 +58,27 @@ pub(super) enum Format {
 }
 
 impl ReportQuery {
-    pub(super) fn format(&self) -> Result<Format, Problem> {
-        let table = named::word("table", self.table.as_deref(), &CsvTable::ALL)?;
+    pub(super) fn output_format(&self) -> Result<Format, Problem> {
+        let table = named::parse_choice("table", self.table.as_deref(), &CsvTable::ALL)?;
         let csv = Format::Csv(table.unwrap_or(CsvTable::Monitors));
         let formats = [("json", Format::Json), ("html", Format::Html), ("csv", csv)];
-        match named::word("format", self.format.as_deref(), &formats)?.unwrap_or(Format::Json) {
+        match named::parse_choice("format", self.format.as_deref(), &formats)?.unwrap_or(Format::Json) {
             Format::Json | Format::Html if table.is_some() => {
-                Err(Problem::field("table", "needs the format csv"))
+                Err(Problem::invalid_field("table", "needs the format csv"))
             }
             format => Ok(format),
         }
     }
 
-    pub(super) fn request(&self, now: Timestamp) -> Result<ReportRequest, Problem> {
+    pub(super) fn to_request(&self, now: Timestamp) -> Result<ReportRequest, Problem> {
         let non_empty = |param: &Option<String>| {
             param.as_deref().map(str::trim).filter(|value| !value.is_empty()).map(str::to_owned)
         };
-        let labels = self.label.as_deref().map(labels).transpose()?.unwrap_or_default();
-        let (count, calendar) = (labels.len(), Calendar::new(self.time_zone.as_deref()));
+        let labels = self.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default();
+        let (label_count, calendar) = (labels.len(), Calendar::new(self.time_zone.as_deref()));
         let names = self.monitor.iter().flat_map(|names| names.split(','));
         let request = ReportRequest {
-            period: self.period(&calendar, now)?,
+            period: self.resolve_period(&calendar, now)?,
             calendar,
             monitors: names.map(|name| to_slug(name.to_owned())).collect(),
             labels: labels
@@ -88,11 +88,11 @@ impl ReportQuery {
             group_by: non_empty(&self.group_by),
             title: non_empty(&self.title),
             is_public: self.public.unwrap_or(false),
-            max_monitors_for_recent_checks: REPORT_RECENT_MONITORS,
+            max_monitors_for_recent_checks: MAX_REPORT_UNCOMPACTED_MONITORS,
         };
 
-        if request.labels.len() < count {
-            return Err(Problem::field(
+        if request.labels.len() < label_count {
+            return Err(Problem::invalid_field(
                 "label",
                 "must name each label once; `group_by` compares its values",
             ));
@@ -101,47 +101,47 @@ impl ReportQuery {
         let mut problems = request.selection().validate();
         problems.extend(self.time_zone.as_deref().and_then(validate_time_zone));
         problems
-            .extend(request.title.iter().filter_map(|it| validate_single_line("title", it, MAX_TITLE_CHARS)));
+            .extend(request.title.iter().filter_map(|title| validate_single_line("title", title, MAX_TITLE_CHARS)));
         if problems.is_empty() { Ok(request) } else { Err(Problem::invalid(problems)) }
     }
 
     /// Resolves the reporting period, clamping its end to `now`.
-    fn period(&self, calendar: &Calendar, now: Timestamp) -> Result<Range<Timestamp>, Problem> {
-        let moment = |field: &str, text: &str| {
-            let rule = "must be a date or a time, such as 2026-03-01 or 2026-03-01 12:00";
-            let present = text.trim().eq_ignore_ascii_case("now").then_some(now);
+    fn resolve_period(&self, calendar: &Calendar, now: Timestamp) -> Result<Range<Timestamp>, Problem> {
+        let parse_time = |field: &str, text: &str| {
+            let message = "must be a date or a time, such as 2026-03-01 or 2026-03-01 12:00";
+            let literal_now = text.trim().eq_ignore_ascii_case("now").then_some(now);
             timestamp::parse_in(text, calendar)
                 .map(Timestamp::from_millis)
-                .or(present)
-                .ok_or_else(|| Problem::field(field, rule))
+                .or(literal_now)
+                .ok_or_else(|| Problem::invalid_field(field, message))
         };
 
         let (field, period) = match (&self.month, &self.from, &self.to) {
             (None, None, None) => ("month", calendar.previous_period(CalendarUnit::Month, now)),
             (Some(month), None, None) => {
-                let first = timestamp::parse_in(&format!("{}-01", month.trim()), calendar);
-                let first = first
-                    .ok_or_else(|| Problem::field("month", "must be a month such as 2026-03"))?;
-                ("month", calendar.period(CalendarUnit::Month, Timestamp::from_millis(first)))
+                let first_day = timestamp::parse_in(&format!("{}-01", month.trim()), calendar);
+                let first_day = first_day
+                    .ok_or_else(|| Problem::invalid_field("month", "must be a month such as 2026-03"))?;
+                ("month", calendar.period(CalendarUnit::Month, Timestamp::from_millis(first_day)))
             }
             (Some(_), ..) => {
-                return Err(Problem::field("month", "cannot be used with `from` or `to`"));
+                return Err(Problem::invalid_field("month", "cannot be used with `from` or `to`"));
             }
-            (None, None, Some(_)) => return Err(Problem::field("from", "is needed with `to`")),
-            (None, Some(from), None) => ("from", moment("from", from)?..now),
-            (None, Some(from), Some(to)) => ("from", moment("from", from)?..moment("to", to)?),
+            (None, None, Some(_)) => return Err(Problem::invalid_field("from", "is needed with `to`")),
+            (None, Some(from), None) => ("from", parse_time("from", from)?..now),
+            (None, Some(from), Some(to)) => ("from", parse_time("from", from)?..parse_time("to", to)?),
         };
 
         match period.start..period.end.min(now) {
-            _ if period.start >= now => Err(Problem::field(field, "must not be in the future")),
-            past if past.is_empty() => Err(Problem::field(
+            _ if period.start >= now => Err(Problem::invalid_field(field, "must not be in the future")),
+            clamped if clamped.is_empty() => Err(Problem::invalid_field(
                 "to",
                 "must be after `from`; it is the first moment that is left out",
             )),
-            past if past.end - past.start > UPTIME_DAYS * DAY_MS => {
-                Err(Problem::field("from", format!("must be within {UPTIME_DAYS} days of `to`")))
+            clamped if clamped.end - clamped.start > MAX_UPTIME_DAYS * DAY => {
+                Err(Problem::invalid_field("from", format!("must be within {MAX_UPTIME_DAYS} days of `to`")))
             }
-            past => Ok(past),
+            clamped => Ok(clamped),
         }
     }
 }

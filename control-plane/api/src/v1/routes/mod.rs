@@ -3,14 +3,14 @@
 
 mod test;
 
-use super::apply::{Applied, Put};
+use super::apply::{ManagedResource, UpsertOutcome};
 use crate::caller::{Editor, Viewer};
 use crate::create::CreateRequest;
-use crate::input::{Id, JsonBody, Params, or_default};
+use crate::input::{Id, JsonBody, Params, null_as_default};
 use crate::limits;
 use crate::page::{Page, PageQuery, Paged};
-use crate::precondition::{IfMatch, etag, with_source};
-use crate::resource::{self, Context, View};
+use crate::precondition::{IfMatch, etag, etag_with_source};
+use crate::resource::{self, Context, CrudResource};
 use crate::{Api, Problem, Timestamp as ApiTimestamp, returned};
 use axum::extract::State;
 use axum::response::Response;
@@ -74,7 +74,7 @@ pub(crate) struct RouteChange {
     #[serde(default, deserialize_with = "slugs")]
     name: Option<String>,
     /// Replaces all match conditions.
-    #[serde(rename = "match", default, deserialize_with = "or_default")]
+    #[serde(rename = "match", default, deserialize_with = "null_as_default")]
     matches: Option<types::RouteMatch>,
     /// Replaces the list of channels.
     #[schema(value_type = Option<Vec<inputs::Slug>>, min_items = 1, max_items = 32)]
@@ -82,36 +82,36 @@ pub(crate) struct RouteChange {
     channels: Option<Vec<String>>,
     /// Replaces the escalation steps.
     #[schema(max_items = 10)]
-    #[serde(default, deserialize_with = "or_default")]
+    #[serde(default, deserialize_with = "null_as_default")]
     escalate: Option<Vec<EscalationStep>>,
     /// Replaces the route's active hours.
     #[schema(max_items = 32)]
-    #[serde(default, deserialize_with = "or_default")]
+    #[serde(default, deserialize_with = "null_as_default")]
     hours: Option<Vec<Hours>>,
 }
 
-fn route_match(body: types::RouteMatch) -> RouteMatcher {
+fn convert_match(body: types::RouteMatch) -> RouteMatcher {
     let types::RouteMatch { labels, severity, scope, subject } = body;
     RouteMatcher { labels, severity, scope, subject }
 }
 
-impl View for types::Route {
+impl CrudResource for types::Route {
     type Row = StoredRoute;
     type New = RouteBody;
-    type Change = RouteChange;
+    type Update = RouteChange;
 
     const TABLE: &'static Table<StoredRoute> = &ROUTES;
     const NAME: &'static str = "route";
     const LIMIT: (i64, &'static str) = (limits::MAX_ROUTES, "routes");
 
-    async fn create(at: &mut Context<'_>, new: RouteBody) -> Result<StoredRoute, Problem> {
+    async fn build_row(ctx: &mut Context<'_>, new: RouteBody) -> Result<StoredRoute, Problem> {
         let RouteBody { name, matches, channels, escalate, hours } = new;
-        let route = Route { name, matcher: route_match(matches), channels, escalate, hours };
-        let (id, now) = (hyperverge_control_base::clock::new_id(), at.now);
+        let route = Route { name, matcher: convert_match(matches), channels, escalate, hours };
+        let (id, now) = (hyperverge_control_base::clock::new_id(), ctx.now);
         Ok(StoredRoute { id, route, revision: 1, created_at: now, updated_at: now })
     }
 
-    fn change(
+    fn apply_update(
         row: &mut StoredRoute,
         change: RouteChange,
         _: Timestamp,
@@ -119,7 +119,7 @@ impl View for types::Route {
         let route = row.route.clone();
         row.route = Route {
             name: change.name.unwrap_or(route.name),
-            matcher: change.matches.map_or(route.matcher, route_match),
+            matcher: change.matches.map_or(route.matcher, convert_match),
             channels: change.channels.unwrap_or(route.channels),
             escalate: change.escalate.unwrap_or(route.escalate),
             hours: change.hours.unwrap_or(route.hours),
@@ -129,24 +129,24 @@ impl View for types::Route {
 
     /// Validates the route, locking its channels so that they can't be deleted before the
     /// transaction commits.
-    async fn check(
-        at: &mut Context<'_>,
+    async fn validate(
+        ctx: &mut Context<'_>,
         row: &StoredRoute,
     ) -> Result<Vec<FieldProblem>, StoreError> {
-        let mut unknown = Vec::new();
+        let mut reference_errors = Vec::new();
         let lists: Vec<_> = row.route.channel_lists().take(MAX_ESCALATION_STEPS + 1).collect();
         for (field, names) in lists {
-            for index in channels::lock_by_names(at.tx, at.caller.organisation, names).await? {
+            for index in channels::lock_by_names(ctx.tx, ctx.caller.organisation, names).await? {
                 let field = format!("{field}[{index}]");
-                unknown.push(FieldProblem::new(field, "names a channel that does not exist"));
+                reference_errors.push(FieldProblem::new(field, "names a channel that does not exist"));
             }
         }
-        Ok(merge_problems(row.route.validate(), unknown))
+        Ok(merge_problems(row.route.validate(), reference_errors))
     }
 
-    async fn show(at: &mut Context<'_>, rows: Vec<StoredRoute>) -> Result<Vec<Self>, StoreError> {
-        let owners = at.owners("Route", &rows).await?;
-        let show = |stored: StoredRoute| Self {
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<StoredRoute>) -> Result<Vec<Self>, StoreError> {
+        let owners = ctx.load_sources("Route", &rows).await?;
+        let to_response = |stored: StoredRoute| Self {
             id: stored.id.as_uuid(),
             source: owners.get(&stored.id).cloned(),
             name: stored.route.name,
@@ -158,11 +158,11 @@ impl View for types::Route {
             created_at: ApiTimestamp::from(stored.created_at),
             updated_at: ApiTimestamp::from(stored.updated_at),
         };
-        Ok(rows.into_iter().map(show).collect())
+        Ok(rows.into_iter().map(to_response).collect())
     }
 
     fn etag(&self) -> HeaderValue {
-        with_source(etag(self.revision), self.source.as_ref())
+        etag_with_source(etag(self.revision), self.source.as_ref())
     }
 }
 
@@ -187,7 +187,7 @@ async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = body.copied(&returned::ROUTE)?;
+    let new = body.parse_create(&returned::ROUTE)?;
     resource::create::<types::Route>(&api, caller, request, &body.0, new).await
 }
 
@@ -215,7 +215,7 @@ async fn put(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (seen, route) = body.returned(&returned::ROUTE, id)?;
+    let (body_revision, route) = body.parse_update(&returned::ROUTE, id)?;
     let change = route.map(|route: RouteBody| RouteChange {
         name: Some(route.name),
         matches: Some(route.matches),
@@ -223,7 +223,7 @@ async fn put(
         escalate: Some(route.escalate),
         hours: Some(route.hours),
     });
-    resource::change::<types::Route>(&api, caller, id, &preconditions, (seen, change)).await
+    resource::update::<types::Route>(&api, caller, id, &preconditions, (body_revision, change)).await
 }
 
 /// Updates a route.
@@ -238,8 +238,8 @@ async fn patch(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let change = body.returned(&returned::ROUTE, id)?;
-    resource::change::<types::Route>(&api, caller, id, &preconditions, change).await
+    let change = body.parse_update(&returned::ROUTE, id)?;
+    resource::update::<types::Route>(&api, caller, id, &preconditions, change).await
 }
 
 /// Deletes a route. Channels that were notified of an incident through the route still receive its
@@ -256,15 +256,15 @@ async fn delete(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<types::Route>(&mut tx, caller, id, &preconditions).await?;
-    end(&mut tx, caller, row).await?;
+    delete_locked(&mut tx, caller, row).await?;
     tx.commit().await?;
     api.shared.wake.correlator.notify_one();
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn end(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Problem> {
+async fn delete_locked(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Problem> {
     let id = row.id;
-    resource::record_end::<types::Route>(tx, caller, row).await?;
+    resource::audit_deletion::<types::Route>(tx, caller, row).await?;
     routes::delete(tx, caller.organisation, id).await?;
     Ok(())
 }
@@ -272,37 +272,37 @@ async fn end(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Proble
 /// Applies routes defined in configuration files.
 pub(super) struct Routes;
 
-impl Applied for Routes {
+impl ManagedResource for Routes {
     type Id = RouteId;
 
-    async fn put(
+    async fn upsert(
         tx: &mut Tx,
         _: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<RouteId>,
-    ) -> Result<Put, Problem> {
-        let mut wanted: Value = body.read()?;
-        let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
-        let present = ROUTES.lock_optional(tx, caller.organisation, present).await?;
+        existing_id: Option<RouteId>,
+    ) -> Result<UpsertOutcome, Problem> {
+        let mut desired: Value = body.parse()?;
+        let name = to_slug(desired["name"].as_str().unwrap_or_default().to_owned());
+        let existing = ROUTES.lock_optional(tx, caller.organisation, existing_id).await?;
 
         // Reset fields that the file omits to their defaults.
         for field in ["match", "escalate", "hours"] {
-            if wanted.get(field).is_none() {
-                wanted[field] = Value::Null;
+            if desired.get(field).is_none() {
+                desired[field] = Value::Null;
             }
         }
 
-        let change = JsonBody(wanted.to_string().into());
-        let new = || body.copied(&returned::ROUTE);
-        let change = |id| Ok(change.returned(&returned::ROUTE, id)?.1);
-        resource::put::<types::Route>((tx, caller), name, present, (new, change)).await
+        let change_body = JsonBody(desired.to_string().into());
+        let parse_new = || body.parse_create(&returned::ROUTE);
+        let parse_change = |id| Ok(change_body.parse_update(&returned::ROUTE, id)?.1);
+        resource::upsert::<types::Route>((tx, caller), name, existing, (parse_new, parse_change)).await
     }
 
-    async fn end(tx: &mut Tx, caller: Caller, id: RouteId) -> Result<Option<String>, Problem> {
+    async fn delete(tx: &mut Tx, caller: Caller, id: RouteId) -> Result<Option<String>, Problem> {
         let Some(row) = ROUTES.lock(tx, caller.organisation, id).await? else { return Ok(None) };
         let name = row.route.name.clone();
-        end(tx, caller, row).await?;
+        delete_locked(tx, caller, row).await?;
         Ok(Some(name))
     }
 }

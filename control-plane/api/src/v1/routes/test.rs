@@ -30,12 +30,12 @@ pub(super) async fn test(
     Viewer(caller): Viewer,
     body: JsonBody,
 ) -> Result<Json<types::RouteTestResult>, Problem> {
-    let asked: Draft<types::RouteTest> = body.draft()?;
+    let request: Draft<types::RouteTest> = body.parse_draft()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
-    let at = asked.value.at;
-    let (facts, notify) = facts(&mut tx, organisation, asked).await?;
-    let now = at.map_or(tx.now().await?, Timestamp::from);
+    let requested_time = request.value.at;
+    let (facts, notify) = build_test_incident(&mut tx, organisation, request).await?;
+    let now = requested_time.map_or(tx.now().await?, Timestamp::from);
     let suppressions = suppressions::list_active(&mut tx, organisation, now).await?;
     let mut routes = routes::list_all(&mut tx, organisation).await?;
 
@@ -47,7 +47,7 @@ pub(super) async fn test(
         }
     }
 
-    let (told, mut channels, mut why) = match select_recipients(
+    let (recipient_kind, mut channels, mut reason) = match select_recipients(
         &notify,
         routes.iter().filter(|route| route.active_since(now).is_some()),
         &facts,
@@ -57,25 +57,25 @@ pub(super) async fn test(
         Recipients::Defaults => {
             let defaults = channels::list_defaults(&mut tx, organisation).await?;
             let names: Vec<String> = defaults.into_iter().map(|channel| channel.name).collect();
-            let why = names.is_empty().then(|| "there is no default channel".to_owned());
-            (RouteRecipients::Defaults, names, why)
+            let reason = names.is_empty().then(|| "there is no default channel".to_owned());
+            (RouteRecipients::Defaults, names, reason)
         }
     };
 
     let disabled =
-        channels::list_all(&mut tx, organisation).await?.into_iter().filter(|it| it.disabled_reason.is_some());
+        channels::list_all(&mut tx, organisation).await?.into_iter().filter(|channel| channel.disabled_reason.is_some());
     let disabled: Vec<String> =
-        disabled.map(|it| it.name).filter(|name| channels.contains(name)).collect();
+        disabled.map(|channel| channel.name).filter(|name| channels.contains(name)).collect();
     if !disabled.is_empty() {
         channels.retain(|name| !disabled.contains(name));
-        why = Some(format!(
+        reason = Some(format!(
             "{} {} disabled",
             disabled.join(", "),
             if disabled.len() == 1 { "is" } else { "are" }
         ));
     }
-    let told =
-        if channels.is_empty() && !disabled.is_empty() { RouteRecipients::Nobody } else { told };
+    let recipient_kind =
+        if channels.is_empty() && !disabled.is_empty() { RouteRecipients::Nobody } else { recipient_kind };
 
     Ok(Json(types::RouteTestResult {
         quiet: facts.is_low_priority(),
@@ -83,55 +83,55 @@ pub(super) async fn test(
         verdict: facts.verdict.into(),
         scope: facts.scope.into(),
         subject: facts.subject.as_str().to_owned(),
-        told: told.into(),
+        told: recipient_kind.into(),
         channels,
-        why,
+        why: reason,
         hold: matching_suppression(&suppressions, &facts, now).map(FromStored::from_stored),
-        routes: routes.into_iter().map(|route| judge(route, &facts, now)).collect(),
+        routes: routes.into_iter().map(|route| evaluate_route(route, &facts, now)).collect(),
     }))
 }
 
-async fn facts(
+async fn build_test_incident(
     tx: &mut Tx,
     organisation: OrganisationId,
-    asked: Draft<types::RouteTest>,
+    draft: Draft<types::RouteTest>,
 ) -> Result<(IncidentAttributes, Vec<String>), Problem> {
-    let mut broken = Vec::new();
-    let named = match &asked.value.monitor {
+    let mut errors = Vec::new();
+    let monitor = match &draft.value.monitor {
         None => None,
         Some(name) => monitors::find_by_name(tx, organisation, name).await?,
     };
-    let is_named = asked.value.monitor.is_some();
-    if is_named && named.is_none() {
-        broken.push(FieldProblem::new("monitor", "names a monitor that does not exist"));
+    let has_monitor_name = draft.value.monitor.is_some();
+    if has_monitor_name && monitor.is_none() {
+        errors.push(FieldProblem::new("monitor", "names a monitor that does not exist"));
     }
 
-    let subject = asked.value.subject.unwrap_or(SubjectKind::Monitor);
-    if is_named && !matches!(subject, SubjectKind::Monitor | SubjectKind::Latency) {
-        broken.push(FieldProblem::new("subject", "must be monitor or latency if `monitor` is set"));
+    let subject = draft.value.subject.unwrap_or(SubjectKind::Monitor);
+    if has_monitor_name && !matches!(subject, SubjectKind::Monitor | SubjectKind::Latency) {
+        errors.push(FieldProblem::new("subject", "must be monitor or latency if `monitor` is set"));
     }
 
-    let verdict = asked.value.verdict.unwrap_or(if subject == SubjectKind::Latency {
+    let verdict = draft.value.verdict.unwrap_or(if subject == SubjectKind::Latency {
         Verdict::Degraded
     } else {
         Verdict::Down
     });
     if !matches!(verdict, Verdict::Down | Verdict::Degraded) {
-        broken.push(FieldProblem::new("verdict", "must be down or degraded"));
+        errors.push(FieldProblem::new("verdict", "must be down or degraded"));
     }
-    let labels = asked.value.labels.iter().flat_map(|labels| check_labels(labels, "labels"));
-    broken.extend(labels);
-    let asked = asked.into_result(broken).map_err(Problem::invalid)?;
+    let labels = draft.value.labels.iter().flat_map(|labels| check_labels(labels, "labels"));
+    errors.extend(labels);
+    let request = draft.into_result(errors).map_err(Problem::invalid)?;
 
-    let scope = asked.scope.unwrap_or(Scope::Global);
-    let (own, notify) = named.map(|m| (m.spec.labels, m.spec.notify)).unwrap_or_default();
-    let labels = asked.labels.unwrap_or(own);
-    let severity = asked.severity.unwrap_or_else(|| severity(verdict, scope, &labels));
-    let name = asked.monitor.unwrap_or_default();
+    let scope = request.scope.unwrap_or(Scope::Global);
+    let (monitor_labels, notify) = monitor.map(|monitor| (monitor.spec.labels, monitor.spec.notify)).unwrap_or_default();
+    let labels = request.labels.unwrap_or(monitor_labels);
+    let severity = request.severity.unwrap_or_else(|| severity(verdict, scope, &labels));
+    let name = request.monitor.unwrap_or_default();
     Ok((IncidentAttributes { subject, name, labels, severity, verdict, scope }, notify))
 }
 
-fn judge(route: Route, facts: &IncidentAttributes, now: Timestamp) -> types::RouteOutcome {
+fn evaluate_route(route: Route, facts: &IncidentAttributes, now: Timestamp) -> types::RouteOutcome {
     let mut reasons: Vec<String> =
         route.matcher.mismatches(facts).iter().map(ToString::to_string).collect();
     if route.active_since(now).is_none() {

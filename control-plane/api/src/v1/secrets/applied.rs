@@ -1,11 +1,11 @@
 //! Applies secrets defined in configuration files.
 
 use super::create::insert;
-use super::delete::end;
-use super::revision::{SecretChange, revise};
+use super::delete::delete_locked;
+use super::revision::{SecretChange, update_locked};
 use crate::input::JsonBody;
-use crate::resource::record;
-use crate::v1::apply::Put;
+use crate::resource::audit_change;
+use crate::v1::apply::UpsertOutcome;
 use crate::{Api, Problem, returned};
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Diff;
@@ -20,19 +20,19 @@ pub(in crate::v1) struct Secrets;
 impl Secrets {
     /// Creates a secret, or updates the secret with `existing_id`. `values` holds the values
     /// already fetched from external sources.
-    pub(in crate::v1) async fn put(
+    pub(in crate::v1) async fn upsert(
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        (present, values): (Option<SecretId>, &SourceValues),
-    ) -> Result<Put, Problem> {
+        (existing_id, values): (Option<SecretId>, &SourceValues),
+    ) -> Result<UpsertOutcome, Problem> {
         let (organisation, draft) =
-            (caller.organisation, body.copied::<types::NewNamedSecret>(&returned::SECRET)?);
-        if let Some(before) = SECRETS.lock_optional(tx, organisation, present).await? {
+            (caller.organisation, body.parse_create::<types::NewNamedSecret>(&returned::SECRET)?);
+        if let Some(before) = SECRETS.lock_optional(tx, organisation, existing_id).await? {
             let change = (draft.map(SecretChange::from), values);
-            let (secret, changes) = revise(tx, api, caller, before, change).await?;
-            return Ok(Put { id: Some(secret.id), name: secret.name, is_new: false, changes });
+            let (secret, changes) = update_locked(tx, api, caller, before, change).await?;
+            return Ok(UpsertOutcome { id: Some(secret.id), name: secret.name, is_new: false, changes });
         }
 
         if caller.role < Role::Admin {
@@ -40,12 +40,12 @@ impl Secrets {
         }
         let secret = insert(tx, api, organisation, draft, values).await?;
         let changes = Diff::added(&secret);
-        record(tx, &caller, "created", "secret", &secret, changes.clone()).await?;
-        Ok(Put { id: Some(secret.id), name: secret.name, is_new: true, changes: changes.into() })
+        audit_change(tx, &caller, "created", "secret", &secret, changes.clone()).await?;
+        Ok(UpsertOutcome { id: Some(secret.id), name: secret.name, is_new: true, changes: changes.into() })
     }
 
     /// Deletes a secret. Returns its name, or `None` if it does not exist.
-    pub(in crate::v1) async fn end(
+    pub(in crate::v1) async fn delete(
         tx: &mut Tx,
         caller: Caller,
         id: SecretId,
@@ -54,7 +54,7 @@ impl Secrets {
         if caller.role < Role::Admin {
             return Err(Problem::forbidden("only admins delete a secret"));
         }
-        end(tx, &caller, &row).await?;
+        delete_locked(tx, &caller, &row).await?;
         Ok(Some(row.name))
     }
 }

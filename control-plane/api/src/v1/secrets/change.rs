@@ -1,7 +1,7 @@
 //! `PUT` and `PATCH /secrets/{id}`.
 
-use super::revision::{SecretChange, pass_on, revise};
-use super::{answer, fetch, lock};
+use super::revision::{SecretChange, propagate_changes, update_locked};
+use super::{response_with_etag, fetch_external_values, lock_secret};
 use crate::caller::Editor;
 use crate::input::{Id, JsonBody};
 use crate::precondition::IfMatch;
@@ -25,7 +25,7 @@ pub(super) async fn put(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    change::<types::NewNamedSecret>(&api, caller, id, &preconditions, &body).await
+    update_secret::<types::NewNamedSecret>(&api, caller, id, &preconditions, &body).await
 }
 
 /// Updates a named secret. A new `value` takes effect within seconds for all monitors and channels
@@ -41,10 +41,10 @@ pub(super) async fn patch(
     preconditions: IfMatch,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    change::<SecretChange>(&api, caller, id, &preconditions, &body).await
+    update_secret::<SecretChange>(&api, caller, id, &preconditions, &body).await
 }
 
-async fn change<T: DeserializeOwned + Into<SecretChange>>(
+async fn update_secret<T: DeserializeOwned + Into<SecretChange>>(
     api: &Api,
     caller: Caller,
     id: SecretId,
@@ -52,20 +52,20 @@ async fn change<T: DeserializeOwned + Into<SecretChange>>(
     body: &JsonBody,
 ) -> Result<Response, Problem> {
     let organisation = caller.organisation;
-    let (seen, change) =
-        body.returned::<T>(&returned::SECRET, id).map(|(seen, it)| (seen, it.map(T::into)))?;
+    let (body_revision, change) =
+        body.parse_update::<T>(&returned::SECRET, id).map(|(revision, draft)| (revision, draft.map(T::into)))?;
     let sources = change.value.source.iter().flatten().cloned().collect();
-    let values = fetch(api, caller, sources).await;
+    let values = fetch_external_values(api, caller, sources).await;
 
-    let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-    let before = lock(&mut tx, organisation, id).await?;
+    let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
+    let before = lock_secret(&mut tx, organisation, id).await?;
     preconditions.require(before.revision)?;
-    seen.require(before.revision)?;
-    let (secret, changes) = revise(&mut tx, api, caller, before, (change, &values)).await?;
-    pass_on(&mut tx, api, (organisation, id), &changes).await?;
+    body_revision.require(before.revision)?;
+    let (secret, changes) = update_locked(&mut tx, api, caller, before, (change, &values)).await?;
+    propagate_changes(&mut tx, api, (organisation, id), &changes).await?;
     tx.commit().await?;
 
     api.shared.wake.planner.notify_one();
     api.shared.wake.delivery.notify_one();
-    Ok(answer(&secret))
+    Ok(response_with_etag(&secret))
 }

@@ -1,9 +1,9 @@
 //! `POST /secrets`.
 
-use super::revision::{SecretChange, changed};
-use super::{fetch, name_taken, show};
+use super::revision::{SecretChange, apply_change};
+use super::{fetch_external_values, map_name_conflict, load_secret_view};
 use crate::caller::Admin;
-use crate::create::{Begun, Create, CreateRequest};
+use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::input::JsonBody;
 use crate::limits;
 use crate::{Api, Problem, returned};
@@ -27,11 +27,11 @@ pub(super) async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let draft = body.copied::<types::NewNamedSecret>(&returned::SECRET)?;
-    let values = fetch(&api, caller, draft.value.source.iter().cloned().collect()).await;
-    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
-        Begun::Fresh(create) => create,
-        Begun::Replayed(response) => return Ok(response),
+    let draft = body.parse_create::<types::NewNamedSecret>(&returned::SECRET)?;
+    let values = fetch_external_values(&api, caller, draft.value.source.iter().cloned().collect()).await;
+    let mut create = match CreateOperation::begin(&api, caller, request, &body.0).await? {
+        BeginOutcome::Started(create) => create,
+        BeginOutcome::Replayed(response) => return Ok(response),
     };
     let secret = insert(&mut create.tx, &api, caller.organisation, draft, &values).await?;
     create.finish(&api, &secret).await
@@ -61,11 +61,11 @@ pub(super) async fn insert(
         updated_at: now,
     };
 
-    let row = changed(api, organisation, empty, draft.map(SecretChange::from), (values, now))?;
+    let row = apply_change(api, organisation, empty, draft.map(SecretChange::from), (values, now))?;
     if SECRETS.count(tx, organisation, Vec::new()).await? >= limits::MAX_SECRETS {
         let detail = format!("an organisation may have at most {} secrets", limits::MAX_SECRETS);
         return Err(Problem::conflict(detail));
     }
-    SECRETS.insert(tx, organisation, &row).await.map_err(name_taken)?;
-    Ok(show(tx, organisation, row).await?)
+    SECRETS.insert(tx, organisation, &row).await.map_err(map_name_conflict)?;
+    Ok(load_secret_view(tx, organisation, row).await?)
 }

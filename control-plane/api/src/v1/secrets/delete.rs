@@ -1,6 +1,6 @@
 //! `DELETE /secrets/{id}`.
 
-use super::{lock, require_unused};
+use super::{lock_secret, require_unused};
 use crate::caller::Admin;
 use crate::input::Id;
 use crate::precondition::IfMatch;
@@ -24,15 +24,15 @@ pub(super) async fn delete(
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let row = lock(&mut tx, caller.organisation, id).await?;
+    let row = lock_secret(&mut tx, caller.organisation, id).await?;
     preconditions.require(row.revision)?;
-    end(&mut tx, &caller, &row).await?;
+    delete_locked(&mut tx, &caller, &row).await?;
     tx.commit().await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Deletes a secret that the caller has already locked.
-pub(super) async fn end(tx: &mut Tx, caller: &Caller, row: &StoredSecret) -> Result<(), Problem> {
+pub(super) async fn delete_locked(tx: &mut Tx, caller: &Caller, row: &StoredSecret) -> Result<(), Problem> {
     require_unused(tx, caller.organisation, row.id, "deleted").await?;
     named_secrets::delete(tx, caller.organisation, row.id).await?;
     Ok(audit::record_action(tx, caller, "deleted", ("secret", row.id, &row.name)).await?)

@@ -10,12 +10,12 @@ mod revision;
 mod unstored;
 
 pub(super) use applied::Secrets;
-pub(super) use references::{Used, used};
-pub(super) use revision::pass_on;
-pub(super) use unstored::unstored;
+pub(super) use references::{ResolvedSecrets, load_referenced_secrets};
+pub(super) use revision::propagate_changes;
+pub(super) use unstored::resolve_ephemeral_secrets;
 
-use crate::limits::LISTED_USES;
-use crate::precondition::{digest, etag_in_state};
+use crate::limits::MAX_LISTED_SECRET_USES;
+use crate::precondition::{short_hash, etag_with_state};
 use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use axum::Json;
 use axum::response::{IntoResponse, Response};
@@ -40,12 +40,12 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     ))
 }
 
-async fn show(
+async fn load_secret_view(
     tx: &mut Tx,
     organisation: OrganisationId,
     row: StoredSecret,
 ) -> Result<types::Secret, StoreError> {
-    let owners = uses::list_owners(tx, organisation, row.id, LISTED_USES).await?.into_iter();
+    let owners = uses::list_owners(tx, organisation, row.id, MAX_LISTED_SECRET_USES).await?.into_iter();
     let used_by = owners.map(|uses::Owner { kind, id, name }| types::SecretUse { kind, id, name });
     Ok(types::Secret {
         id: row.id.as_uuid(),
@@ -66,13 +66,13 @@ async fn show(
 
 /// Builds the HTTP response for a secret. The ETag covers the whole body, because usage and refresh
 /// status change without a new revision.
-fn answer(secret: &types::Secret) -> Response {
-    let tag = etag_in_state(secret.revision, &digest(&[json!(secret).to_string()]));
+fn response_with_etag(secret: &types::Secret) -> Response {
+    let tag = etag_with_state(secret.revision, &short_hash(&[json!(secret).to_string()]));
     ([(ETAG, tag)], Json(secret)).into_response()
 }
 
 /// Loads a secret and locks it for the rest of the transaction.
-async fn lock(
+async fn lock_secret(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: SecretId,
@@ -84,7 +84,7 @@ async fn lock(
 /// starting a transaction.
 ///
 /// Fetches nothing unless the caller is an admin, because only admins can set a source.
-pub(super) async fn fetch(api: &Api, caller: Caller, sources: Vec<String>) -> SourceValues {
+pub(super) async fn fetch_external_values(api: &Api, caller: Caller, sources: Vec<String>) -> SourceValues {
     let sources: Vec<SecretSource> = sources.iter().filter_map(|text| text.parse().ok()).collect();
     if sources.is_empty() || caller.role < Role::Admin {
         return SourceValues::new();
@@ -98,23 +98,23 @@ async fn require_unused(
     tx: &mut Tx,
     organisation: OrganisationId,
     id: SecretId,
-    what: &str,
+    action: &str,
 ) -> Result<(), Problem> {
-    const SHOWN: i64 = 5;
-    let owners = uses::list_owners(tx, organisation, id, SHOWN).await?;
-    let names: Vec<String> = owners.iter().map(|it| format!("{} {}", it.kind, it.name)).collect();
+    const MAX_NAMES_IN_ERROR: i64 = 5;
+    let owners = uses::list_owners(tx, organisation, id, MAX_NAMES_IN_ERROR).await?;
+    let names: Vec<String> = owners.iter().map(|owner| format!("{} {}", owner.kind, owner.name)).collect();
     match names.is_empty() {
         true => Ok(()),
         false => Err(Problem::conflict(format!(
-            "this secret is in use, so it cannot be {what}: {}",
+            "this secret is in use, so it cannot be {action}: {}",
             names.join(", ")
         ))),
     }
 }
 
-fn name_taken(error: StoreError) -> Problem {
+fn map_name_conflict(error: StoreError) -> Problem {
     match error {
-        StoreError::Conflict => Problem::taken("name", "is the name of another secret"),
+        StoreError::Conflict => Problem::field_conflict("name", "is the name of another secret"),
         other => other.into(),
     }
 }

@@ -1,6 +1,6 @@
 //! `GET /secrets` and `GET /secrets/{id}`.
 
-use super::{answer, show};
+use super::{response_with_etag, load_secret_view};
 use crate::caller::Viewer;
 use crate::input::{Id, Params};
 use crate::page::{Page, PageQuery, Paged};
@@ -19,11 +19,11 @@ pub(super) async fn list(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::Secret>, Problem> {
-    let (after, limit) = (query.after_id()?, query.rows()?);
+    let (after, limit) = (query.cursor_id()?, query.fetch_limit()?);
     let mut tx = api.shared.store.read().await?;
     let mut secrets = Vec::new();
     for row in SECRETS.list(&mut tx, caller.organisation, after, limit, Vec::new()).await? {
-        secrets.push(show(&mut tx, caller.organisation, row).await?);
+        secrets.push(load_secret_view(&mut tx, caller.organisation, row).await?);
     }
     Paged::new(secrets, &query, |secret| secret.id.to_string())
 }
@@ -42,5 +42,5 @@ pub(super) async fn get(
         .get(&mut tx, caller.organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("secret"))?;
-    Ok(answer(&show(&mut tx, caller.organisation, row).await?))
+    Ok(response_with_etag(&load_secret_view(&mut tx, caller.organisation, row).await?))
 }

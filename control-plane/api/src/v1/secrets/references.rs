@@ -9,11 +9,11 @@ use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
 
 /// A set of `(field path, lowercase secret name)` pairs.
-type References = BTreeSet<(String, String)>;
+type SecretReferences = BTreeSet<(String, String)>;
 
 /// The secrets referenced by a monitor or channel, and any errors in resolving them.
 #[derive(Debug, Default)]
-pub(in crate::v1) struct Used {
+pub(in crate::v1) struct ResolvedSecrets {
     pub(in crate::v1) ids: Vec<SecretId>,
     pub(in crate::v1) secrets: NamedSecrets,
     pub(in crate::v1) problems: Vec<FieldProblem>,
@@ -23,41 +23,41 @@ pub(in crate::v1) struct Used {
 ///
 /// `stored` holds the ID and current references of the resource being updated. An existing
 /// reference with no usage record predates named secrets, so it is treated as literal text.
-pub(in crate::v1) async fn used(
+pub(in crate::v1) async fn load_referenced_secrets(
     tx: &mut Tx,
     keys: &Keys,
     organisation: OrganisationId,
-    wanted: &References,
-    stored: Option<(impl Id, References)>,
-) -> Result<Used, StoreError> {
-    let mut used = Used::default();
-    let known = match &stored {
-        Some((owner, _)) if !wanted.is_empty() => uses::list_secrets(tx, organisation, *owner).await?,
+    references: &SecretReferences,
+    stored: Option<(impl Id, SecretReferences)>,
+) -> Result<ResolvedSecrets, StoreError> {
+    let mut resolved = ResolvedSecrets::default();
+    let already_used = match &stored {
+        Some((owner, _)) if !references.is_empty() => uses::list_secrets(tx, organisation, *owner).await?,
         _ => Vec::new(),
     };
 
     let mut seen = BTreeSet::new();
-    for (field, name) in wanted.iter().filter(|(_, name)| seen.insert(name)).take(MAX_SECRETS_PER_RESOURCE + 1) {
-        let mut refuse = |rule: &str| used.problems.push(FieldProblem::new(field, rule));
-        let was_there = stored.iter().flat_map(|(_, all)| all).any(|(_, other)| other == name);
-        let row = match known.iter().find(|row| row.name.eq_ignore_ascii_case(name)) {
+    for (field, name) in references.iter().filter(|(_, name)| seen.insert(name)).take(MAX_SECRETS_PER_RESOURCE + 1) {
+        let mut add_error = |message: &str| resolved.problems.push(FieldProblem::new(field, message));
+        let is_existing_reference = stored.iter().flat_map(|(_, previous)| previous).any(|(_, previous_name)| previous_name == name);
+        let row = match already_used.iter().find(|row| row.name.eq_ignore_ascii_case(name)) {
             Some(row) => Some(row.clone()),
-            None if was_there => continue,
+            None if is_existing_reference => continue,
             None if is_valid_name(name) => named_secrets::lock_shared(tx, organisation, name).await?,
             None => None,
         };
 
         match row.map(|row| (row.id, row.decrypt(keys, organisation))) {
-            _ if used.ids.len() == MAX_SECRETS_PER_RESOURCE => refuse(&format!("uses more than {MAX_SECRETS_PER_RESOURCE} secrets")),
-            None => refuse("names a secret that does not exist"),
+            _ if resolved.ids.len() == MAX_SECRETS_PER_RESOURCE => add_error(&format!("uses more than {MAX_SECRETS_PER_RESOURCE} secrets")),
+            None => add_error("names a secret that does not exist"),
             Some((_, Err(_))) => {
-                refuse("names a secret that cannot be decrypted; enter its value again")
+                add_error("names a secret that cannot be decrypted; enter its value again")
             }
             Some((id, Ok(secret))) => {
-                used.ids.push(id);
-                used.secrets.insert(name.clone(), secret);
+                resolved.ids.push(id);
+                resolved.secrets.insert(name.clone(), secret);
             }
         }
     }
-    Ok(used)
+    Ok(resolved)
 }

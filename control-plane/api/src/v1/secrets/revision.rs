@@ -1,7 +1,7 @@
 //! Validates and stores updates to a secret.
 
-use super::{name_taken, require_unused, show};
-use crate::input::or_default;
+use super::{map_name_conflict, require_unused, load_secret_view};
+use crate::input::null_as_default;
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::Diff;
@@ -33,7 +33,7 @@ pub(super) struct SecretChange {
     /// The external source to read the value from. Set to null to keep the current value and stop
     /// refreshing it.
     #[schema(value_type = Option<String>)]
-    #[serde(default, deserialize_with = "or_default")]
+    #[serde(default, deserialize_with = "null_as_default")]
     pub(super) source: Option<Option<String>>,
 }
 
@@ -45,7 +45,7 @@ impl From<types::NewNamedSecret> for SecretChange {
 
 /// Updates a secret that the caller has already locked. Returns the updated secret and the changed
 /// fields, which must then be passed to [`propagate_changes`].
-pub(super) async fn revise(
+pub(super) async fn update_locked(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
@@ -55,18 +55,18 @@ pub(super) async fn revise(
     let (organisation, now) = (caller.organisation, tx.now().await?);
     let forbidden =
         || Problem::forbidden("only admins change the name, hosts and source of a secret");
-    let source = change.value.source.as_ref().map(|it| it.as_ref().and_then(|it| it.parse().ok()));
-    let known = before.source.as_ref().and_then(|it| it.parse::<SecretSource>().ok());
-    if caller.role < Role::Admin && source.is_some_and(|source| source != known) {
+    let source = change.value.source.as_ref().map(|source| source.as_ref().and_then(|source| source.parse().ok()));
+    let current_source = before.source.as_ref().and_then(|source| source.parse::<SecretSource>().ok());
+    if caller.role < Role::Admin && source.is_some_and(|source| source != current_source) {
         return Err(forbidden());
     }
 
-    let mut row = changed(api, organisation, before.clone(), change, (values, now))?;
+    let mut row = apply_change(api, organisation, before.clone(), change, (values, now))?;
     if caller.role < Role::Admin && (&row.name, &row.hosts) != (&before.name, &before.hosts) {
         return Err(forbidden());
     }
 
-    let old = show(tx, organisation, before.clone()).await?;
+    let old = load_secret_view(tx, organisation, before.clone()).await?;
     if row == before {
         return Ok((old, Changes::new()));
     }
@@ -75,41 +75,41 @@ pub(super) async fn revise(
     }
 
     row.bump_revision(now);
-    SECRETS.update(tx, organisation, &row).await.map_err(name_taken)?;
+    SECRETS.update(tx, organisation, &row).await.map_err(map_name_conflict)?;
     let has_new_value = row.sealed_value != before.sealed_value;
-    let new = show(tx, organisation, row).await?;
+    let new = load_secret_view(tx, organisation, row).await?;
 
     let mut changes = Diff::between(&old, &new);
     if has_new_value {
         changes.add_secret_change("value");
     }
     let id = new.id.to_string();
-    let act =
+    let entry =
         AuditEvent { action: "changed", kind: "secret", id, name: &new.name, changes: changes.clone() };
-    audit::record(tx, &caller, act).await?;
+    audit::record(tx, &caller, entry).await?;
     Ok((new, changes.into()))
 }
 
 /// Validates a secret's `changes` against the monitors and channels that use it, and updates them
 /// with any new value.
-pub(in crate::v1) async fn pass_on(
+pub(in crate::v1) async fn propagate_changes(
     tx: &mut Tx,
     api: &Api,
     secret: (OrganisationId, SecretId),
     changes: &Changes,
 ) -> Result<(), Problem> {
-    let [has_hosts, has_value] = ["hosts", "value"].map(|field| changes.contains_key(field));
-    if !has_hosts && !has_value {
+    let [hosts_changed, value_changed] = ["hosts", "value"].map(|field| changes.contains_key(field));
+    if !hosts_changed && !value_changed {
         return Ok(());
     }
-    propagate_to_owners(tx, &api.shared.keys, secret, has_value).await.map_err(|error| match error {
+    propagate_to_owners(tx, &api.shared.keys, secret, value_changed).await.map_err(|error| match error {
         PropagateError::Store(error) => error.into(),
-        unfit => Problem::field(if has_hosts { "hosts" } else { "value" }, unfit.to_string()),
+        invalid => Problem::invalid_field(if hosts_changed { "hosts" } else { "value" }, invalid.to_string()),
     })
 }
 
 /// Applies a change to `row`, returning either the updated row or all validation errors.
-pub(super) fn changed(
+pub(super) fn apply_change(
     api: &Api,
     organisation: OrganisationId,
     mut row: StoredSecret,
@@ -121,10 +121,10 @@ pub(super) fn changed(
     problems.extend((!is_valid_name(&row.name)).then(|| FieldProblem::new("name", NAME_RULE)));
     match change.hosts.as_deref().map(normalise_hosts) {
         Some(Ok(hosts)) => row.hosts = hosts,
-        Some(Err(more)) => problems.extend(more),
+        Some(Err(errors)) => problems.extend(errors),
         None => {}
     }
-    match new_value(&mut row, change, values, now) {
+    match resolve_new_value(&mut row, change, values, now) {
         Ok(Some(value)) => drop(row.set_value(&api.shared.keys, organisation, &value, now)),
         Ok(None) => {}
         Err(problem) => problems.push(problem),
@@ -133,7 +133,7 @@ pub(super) fn changed(
 }
 
 /// Updates the row's source, and returns the secret's new value if the change provides one.
-fn new_value(
+fn resolve_new_value(
     row: &mut StoredSecret,
     change: &SecretChange,
     values: &SourceValues,
@@ -142,30 +142,30 @@ fn new_value(
     let source =
         change.source.as_ref().unwrap_or(&row.source).as_deref().map(str::parse::<SecretSource>);
     let source =
-        source.transpose().map_err(|rule| FieldProblem::new("source", rule.to_string()))?;
-    let text = source.as_ref().map(ToString::to_string);
-    let is_moved = text != row.source;
-    if is_moved {
+        source.transpose().map_err(|error| FieldProblem::new("source", error.to_string()))?;
+    let source_text = source.as_ref().map(ToString::to_string);
+    let source_changed = source_text != row.source;
+    if source_changed {
         (row.refreshed_at, row.failing_since, row.failure) =
-            (text.as_ref().map(|_| now), None, None);
-        row.source = text;
+            (source_text.as_ref().map(|_| now), None, None);
+        row.source = source_text;
     }
 
-    let refused = |field, rule: &str| FieldProblem::new(field, rule);
+    let field_error = |field, message: &str| FieldProblem::new(field, message);
     match (source, change.value.as_deref().filter(|value| *value != MARKER)) {
         (Some(_), Some(_)) => {
-            Err(refused("value", "must be absent while the secret has a `source`"))
+            Err(field_error("value", "must be absent while the secret has a `source`"))
         }
-        (Some(source), None) if is_moved => match values.get(&source) {
+        (Some(source), None) if source_changed => match values.get(&source) {
             Some(Ok(value)) => Ok(Some(value.clone())),
-            Some(Err(why)) => Err(refused("source", &format!("cannot be read: {why}"))),
-            None => Err(refused("source", "can only be set by an admin")),
+            Some(Err(error)) => Err(field_error("source", &format!("cannot be read: {error}"))),
+            None => Err(field_error("source", "can only be set by an admin")),
         },
         (None, Some(value)) => {
-            normalise_value(value).map(Some).map_err(|rule| refused("value", &rule.to_string()))
+            normalise_value(value).map(Some).map_err(|error| field_error("value", &error.to_string()))
         }
         (None, None) if row.sealed_value.is_empty() => {
-            Err(refused("value", "must be the secret itself, or give a `source`"))
+            Err(field_error("value", "must be the secret itself, or give a `source`"))
         }
         _ => Ok(None),
     }

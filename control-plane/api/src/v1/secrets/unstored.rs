@@ -1,6 +1,6 @@
 //! Secrets that only exist for one request, such as those defined in a deployment test's files.
 
-use super::fetch;
+use super::fetch_external_values;
 use crate::{Api, Problem, limits};
 use hyperverge_api_types::NewNamedSecret;
 use hyperverge_control_core::people::Caller;
@@ -14,28 +14,28 @@ use hyperverge_protocol::problem::FieldProblem;
 ///
 /// Definitions that don't provide a value are skipped, so that they can't be used to send a stored
 /// value to new hosts.
-pub(in crate::v1) async fn unstored(
+pub(in crate::v1) async fn resolve_ephemeral_secrets(
     api: &Api,
     caller: Caller,
-    given: Vec<NewNamedSecret>,
+    definitions: Vec<NewNamedSecret>,
 ) -> Result<NamedSecrets, Problem> {
-    if i64::try_from(given.len()).is_ok_and(|count| count > limits::MAX_SECRETS) {
-        return Err(Problem::field("secrets", format!("must be at most {}", limits::MAX_SECRETS)));
+    if i64::try_from(definitions.len()).is_ok_and(|count| count > limits::MAX_SECRETS) {
+        return Err(Problem::invalid_field("secrets", format!("must be at most {}", limits::MAX_SECRETS)));
     }
 
-    let read = fetch(api, caller, given.iter().filter_map(|it| it.source.clone()).collect()).await;
+    let external_values = fetch_external_values(api, caller, definitions.iter().filter_map(|secret| secret.source.clone()).collect()).await;
     let mut secrets = NamedSecrets::new();
-    for (index, NewNamedSecret { name, hosts, value, source }) in given.into_iter().enumerate() {
-        let refused = |field: &str, rule: String| {
-            Problem::field(format!("secrets[{index}].{field}"), format!("of {name:.63} {rule}"))
+    for (index, NewNamedSecret { name, hosts, value, source }) in definitions.into_iter().enumerate() {
+        let field_error = |field: &str, message: String| {
+            Problem::invalid_field(format!("secrets[{index}].{field}"), format!("of {name:.63} {message}"))
         };
-        let fetched = source.and_then(|it| read.get(&it.parse().ok()?).cloned()).transpose();
-        let fetched = fetched.map_err(|why| refused("source", format!("cannot be read: {why}")))?;
+        let fetched = source.and_then(|source| external_values.get(&source.parse().ok()?).cloned()).transpose();
+        let fetched = fetched.map_err(|error| field_error("source", format!("cannot be read: {error}")))?;
         let Some(value) = value.filter(|value| value != MARKER).or(fetched) else { continue };
-        let value = normalise_value(&value).map_err(|rule| refused("value", rule.to_string()))?;
-        let first =
-            |problems: Vec<FieldProblem>| problems.into_iter().take(1).map(|it| it.rule).collect();
-        let hosts = normalise_hosts(&hosts).map_err(|problems| refused("hosts", first(problems)))?;
+        let value = normalise_value(&value).map_err(|error| field_error("value", error.to_string()))?;
+        let first_message =
+            |problems: Vec<FieldProblem>| problems.into_iter().take(1).map(|problem| problem.rule).collect();
+        let hosts = normalise_hosts(&hosts).map_err(|problems| field_error("hosts", first_message(problems)))?;
         let name = name.trim().to_owned();
         secrets.insert(name.to_ascii_lowercase(), NamedSecret { name, hosts, value });
     }

@@ -1,9 +1,9 @@
 //! Applies status pages defined in configuration files.
 
-use super::body::{new_page, page_change};
-use super::end;
+use super::body::{parse_new_page, parse_page_change};
+use super::delete_locked;
 use crate::input::JsonBody;
-use crate::v1::apply::{Applied, Put};
+use crate::v1::apply::{ManagedResource, UpsertOutcome};
 use crate::{Api, Problem, resource};
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::StatusPageId;
@@ -16,63 +16,63 @@ use serde_json::Value;
 
 pub(in crate::v1) struct StatusPages;
 
-impl Applied for StatusPages {
+impl ManagedResource for StatusPages {
     type Id = StatusPageId;
 
-    async fn put(
+    async fn upsert(
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        present: Option<StatusPageId>,
-    ) -> Result<Put, Problem> {
-        let mut wanted: Value = body.read()?;
-        let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
+        existing_id: Option<StatusPageId>,
+    ) -> Result<UpsertOutcome, Problem> {
+        let mut desired: Value = body.parse()?;
+        let name = to_slug(desired["name"].as_str().unwrap_or_default().to_owned());
 
         // Reset fields that the file omits to their defaults, except for the password.
-        let nothing = || Value::Array(Vec::new());
-        for (field, usual) in [
+        let empty_list = || Value::Array(Vec::new());
+        for (field, default) in [
             ("published", false.into()),
             ("host", "".into()),
-            ("networks", nothing()),
-            ("parts", nothing()),
-            ("groups", nothing()),
-            ("response_times", nothing()),
+            ("networks", empty_list()),
+            ("parts", empty_list()),
+            ("groups", empty_list()),
+            ("response_times", empty_list()),
             ("maintenance", "hidden".into()),
             ("logo", "".into()),
             ("colour", "".into()),
-            ("links", nothing()),
-            ("embed_in", nothing()),
+            ("links", empty_list()),
+            ("embed_in", empty_list()),
         ] {
-            if wanted.get(field).is_none_or(Value::is_null) {
-                wanted[field] = usual;
+            if desired.get(field).is_none_or(Value::is_null) {
+                desired[field] = default;
             }
         }
 
-        let present = STATUS_PAGES.lock_optional(tx, caller.organisation, present).await?;
-        let Some(row) = present else {
-            let new = new_page(api, &body).await;
-            let body = (|| new, |_| Err(Problem::not_found("status page")));
-            return resource::put::<types::StatusPage>((tx, caller), name, None, body).await;
+        let existing = STATUS_PAGES.lock_optional(tx, caller.organisation, existing_id).await?;
+        let Some(row) = existing else {
+            let new = parse_new_page(api, &body).await;
+            let parsers = (|| new, |_| Err(Problem::not_found("status page")));
+            return resource::upsert::<types::StatusPage>((tx, caller), name, None, parsers).await;
         };
 
-        let stored = row.page.password.as_ref();
+        let stored_password = row.page.password.as_ref();
         // Ignore the password in a viewer's dry run, so that the result can't reveal whether a
         // guess is correct.
-        if caller.role < Role::Editor && stored.is_some() {
-            wanted["password"] = MARKER.into();
+        if caller.role < Role::Editor && stored_password.is_some() {
+            desired["password"] = MARKER.into();
         }
-        let change = page_change(api, &JsonBody(wanted.to_string().into()), row.id, stored).await?;
-        let body = (|| Err(Problem::not_found("status page")), |_| Ok(change.1));
-        resource::put::<types::StatusPage>((tx, caller), name, Some(row), body).await
+        let change = parse_page_change(api, &JsonBody(desired.to_string().into()), row.id, stored_password).await?;
+        let parsers = (|| Err(Problem::not_found("status page")), |_| Ok(change.1));
+        resource::upsert::<types::StatusPage>((tx, caller), name, Some(row), parsers).await
     }
 
-    async fn end(tx: &mut Tx, caller: Caller, id: StatusPageId) -> Result<Option<String>, Problem> {
+    async fn delete(tx: &mut Tx, caller: Caller, id: StatusPageId) -> Result<Option<String>, Problem> {
         let Some(row) = STATUS_PAGES.lock(tx, caller.organisation, id).await? else {
             return Ok(None);
         };
         let name = row.page.name.clone();
-        end(tx, caller, row).await?;
+        delete_locked(tx, caller, row).await?;
         Ok(Some(name))
     }
 }

@@ -1,7 +1,7 @@
 //! Request bodies for creating and updating status pages.
 
 use super::password;
-use crate::input::{JsonBody, or_default};
+use crate::input::{JsonBody, null_as_default};
 use crate::returned::{self, ClientRevision};
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
@@ -20,7 +20,7 @@ use serde::Deserialize;
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = NewStatusPage)]
-pub(crate) struct PageBody {
+pub(crate) struct CreateStatusPage {
     /// The name used in the page's URL, `/status/{name}`. Must be unique across all organisations.
     #[schema(value_type = inputs::Slug, example = "store")]
     #[serde(deserialize_with = "slugs")]
@@ -49,7 +49,7 @@ pub(crate) struct PageBody {
     /// Ungrouped components, which are shown above the groups.
     #[serde(default)]
     #[schema(max_items = 200, example = json!([]))]
-    parts: Vec<types::StatusPagePart>,
+    parts: Vec<types::StatusPageComponent>,
     #[serde(default)]
     #[schema(max_items = 50)]
     groups: Vec<types::StatusPageGroup>,
@@ -106,16 +106,16 @@ pub(crate) struct StatusPageChange {
     hashed: Option<PagePassword>,
     /// Replaces the list of ungrouped components.
     #[schema(max_items = 200, example = json!([]))]
-    parts: Option<Vec<types::StatusPagePart>>,
+    parts: Option<Vec<types::StatusPageComponent>>,
     /// Replaces the list of component groups.
     #[schema(max_items = 50)]
     groups: Option<Vec<types::StatusPageGroup>>,
     /// The new logo. Pass null or an empty string to remove it.
-    #[serde(default, deserialize_with = "or_default")]
+    #[serde(default, deserialize_with = "null_as_default")]
     #[schema(example = "")]
     logo: Option<String>,
     /// The new accent colour. Pass null or an empty string to remove it.
-    #[serde(default, deserialize_with = "or_default")]
+    #[serde(default, deserialize_with = "null_as_default")]
     #[schema(example = "#0a7c5a")]
     colour: Option<String>,
     /// Replaces the links in the page header.
@@ -131,69 +131,69 @@ pub(crate) struct StatusPageChange {
 }
 
 /// Converts each item using `From`.
-pub(super) fn each<A, B: From<A>>(items: Vec<A>) -> Vec<B> {
+pub(super) fn convert_all<A, B: From<A>>(items: Vec<A>) -> Vec<B> {
     items.into_iter().map(B::from).collect()
 }
 
 /// Normalises a host name to the form that browsers send. Invalid input is returned unchanged, so
 /// that validation can reject it later.
-fn host_name(text: String) -> Option<String> {
-    let bare = text.trim().trim_start_matches("https://").trim_end_matches(['/', '.']);
-    if bare.is_empty() {
+fn normalize_host(text: String) -> Option<String> {
+    let trimmed = text.trim().trim_start_matches("https://").trim_end_matches(['/', '.']);
+    if trimmed.is_empty() {
         return None;
     }
-    let url = url::Url::parse(&format!("https://{bare}/")).ok();
-    let name = url.filter(|url| url.port().is_none() && url.path() == "/");
-    Some(name.and_then(|url| url.domain().map(str::to_owned)).unwrap_or(text))
+    let url = url::Url::parse(&format!("https://{trimmed}/")).ok();
+    let host_url = url.filter(|url| url.port().is_none() && url.path() == "/");
+    Some(host_url.and_then(|url| url.domain().map(str::to_owned)).unwrap_or(text))
 }
 
 /// Adds a validation error to `draft` if its custom domain is not permitted by the
 /// `[server] page_hosts` allowlist.
-fn with_allowed_host<T>(
+fn check_host_allowed<T>(
     api: &Api,
     mut draft: Draft<T>,
-    host: fn(&T) -> &Option<String>,
+    get_host: fn(&T) -> &Option<String>,
 ) -> Draft<T> {
-    let host = host(&draft.value).clone().and_then(host_name);
+    let host = get_host(&draft.value).clone().and_then(normalize_host);
     if host.is_some_and(|host| !api.shared.settings().server.allows_page_host(&host)) {
-        let rule = "must be in `[server] page_hosts`; ask the operator to add it";
-        draft.problems.push(FieldProblem::new("host", rule));
+        let message = "must be in `[server] page_hosts`; ask the operator to add it";
+        draft.problems.push(FieldProblem::new("host", message));
     }
     draft
 }
 
-pub(super) async fn new_page(api: &Api, body: &JsonBody) -> Result<Draft<PageBody>, Problem> {
-    let mut new = body.copied::<PageBody>(&returned::STATUS_PAGE)?;
-    let sent = (new.value.password.take(), new.value.remove_password);
-    new.value.hashed = password::hashed(api, sent, None, &mut new.problems).await?;
-    Ok(with_allowed_host(api, new, |new| &new.host))
+pub(super) async fn parse_new_page(api: &Api, body: &JsonBody) -> Result<Draft<CreateStatusPage>, Problem> {
+    let mut draft = body.parse_create::<CreateStatusPage>(&returned::STATUS_PAGE)?;
+    let password_fields = (draft.value.password.take(), draft.value.remove_password);
+    draft.value.hashed = password::hash_if_set(api, password_fields, None, &mut draft.problems).await?;
+    Ok(check_host_allowed(api, draft, |page| &page.host))
 }
 
 /// Parses a request to update the page `id`, whose current password is `stored_password`.
-pub(super) async fn page_change(
+pub(super) async fn parse_page_change(
     api: &Api,
     body: &JsonBody,
     id: StatusPageId,
-    stored: Option<&PagePassword>,
+    stored_password: Option<&PagePassword>,
 ) -> Result<(ClientRevision, Draft<StatusPageChange>), Problem> {
-    let (seen, mut change) = body.returned::<StatusPageChange>(&returned::STATUS_PAGE, id)?;
-    let sent = (change.value.password.take(), change.value.remove_password);
-    change.value.hashed = password::hashed(api, sent, stored, &mut change.problems).await?;
-    Ok((seen, with_allowed_host(api, change, |change| &change.host)))
+    let (body_revision, mut change) = body.parse_update::<StatusPageChange>(&returned::STATUS_PAGE, id)?;
+    let password_fields = (change.value.password.take(), change.value.remove_password);
+    change.value.hashed = password::hash_if_set(api, password_fields, stored_password, &mut change.problems).await?;
+    Ok((body_revision, check_host_allowed(api, change, |change| &change.host)))
 }
 
-impl From<PageBody> for StatusPage {
-    fn from(body: PageBody) -> Self {
-        let PageBody { logo, colour, links, embed_in, .. } = body;
+impl From<CreateStatusPage> for StatusPage {
+    fn from(body: CreateStatusPage) -> Self {
+        let CreateStatusPage { logo, colour, links, embed_in, .. } = body;
         Self {
             name: body.name,
             title: body.title,
             published: body.published,
-            host: body.host.and_then(host_name),
+            host: body.host.and_then(normalize_host),
             networks: body.networks,
             password: body.hashed,
-            ungrouped: each(body.parts),
-            groups: each(body.groups),
+            ungrouped: convert_all(body.parts),
+            groups: convert_all(body.groups),
             response_times: body.response_times,
             maintenance: body.maintenance,
             appearance: Appearance { logo, colour, links, embed_in }.normalised(),
@@ -203,7 +203,7 @@ impl From<PageBody> for StatusPage {
 
 impl StatusPageChange {
     /// Returns `page` with this update applied.
-    pub(super) fn applied(self, page: StatusPage) -> StatusPage {
+    pub(super) fn apply_to(self, page: StatusPage) -> StatusPage {
         let appearance = Appearance {
             logo: self.logo.or(page.appearance.logo),
             colour: self.colour.or(page.appearance.colour),
@@ -214,15 +214,15 @@ impl StatusPageChange {
             name: self.name.unwrap_or(page.name),
             title: self.title.unwrap_or(page.title),
             published: self.published.unwrap_or(page.published),
-            host: self.host.map_or(page.host, host_name),
+            host: self.host.map_or(page.host, normalize_host),
             networks: self.networks.unwrap_or(page.networks),
             password: if self.remove_password == Some(true) {
                 None
             } else {
                 self.hashed.or(page.password)
             },
-            ungrouped: self.parts.map_or(page.ungrouped, each),
-            groups: self.groups.map_or(page.groups, each),
+            ungrouped: self.parts.map_or(page.ungrouped, convert_all),
+            groups: self.groups.map_or(page.groups, convert_all),
             appearance: appearance.normalised(),
             response_times: self.response_times.unwrap_or(page.response_times),
             maintenance: self.maintenance.unwrap_or(page.maintenance),

@@ -6,7 +6,7 @@ mod password;
 mod view;
 
 pub(super) use applied::StatusPages;
-pub(super) use view::follow_region;
+pub(super) use view::propagate_region_rename;
 
 use crate::caller::{Editor, Viewer};
 use crate::create::CreateRequest;
@@ -17,7 +17,7 @@ use crate::{Api, Problem, resource};
 use axum::Json;
 use axum::extract::State;
 use axum::response::Response;
-use body::{PageBody, StatusPageChange, new_page, page_change};
+use body::{CreateStatusPage, StatusPageChange, parse_new_page, parse_page_change};
 use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::StatusPageId;
@@ -51,14 +51,14 @@ async fn list(
 /// Creates a status page.
 #[utoipa::path(post, path = "/status-pages", tag = "status pages", operation_id = "create_status_page",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = PageBody, responses((status = 201, body = types::StatusPage)))]
+    request_body = CreateStatusPage, responses((status = 201, body = types::StatusPage)))]
 async fn create(
     State(api): State<Api>,
     Editor(caller): Editor,
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = new_page(&api, &body).await?;
+    let new = parse_new_page(&api, &body).await?;
     let response =
         resource::create::<types::StatusPage>(&api, caller, request, &body.0, new).await?;
     api.shared.status_pages.invalidate();
@@ -75,13 +75,13 @@ struct PreviewView {
 
 /// Renders a preview of a status page without saving it.
 #[utoipa::path(post, path = "/status-pages/preview", tag = "status pages", operation_id = "preview_status_page",
-    request_body = PageBody, responses((status = 200, body = PreviewView)))]
+    request_body = CreateStatusPage, responses((status = 200, body = PreviewView)))]
 async fn preview(
     State(api): State<Api>,
     Editor(caller): Editor,
     body: JsonBody,
 ) -> Result<Json<PreviewView>, Problem> {
-    let page: StatusPage = body.read::<PageBody>()?.into();
+    let page: StatusPage = body.parse::<CreateStatusPage>()?.into();
     let problems = page.validate();
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
@@ -120,9 +120,9 @@ async fn patch(
     let stored =
         STATUS_PAGES.get(&mut api.shared.store.read().await?, caller.organisation, id).await?;
     let password = stored.ok_or_else(|| Problem::not_found("status page"))?.page.password;
-    let change = page_change(&api, &body, id, password.as_ref()).await?;
+    let change = parse_page_change(&api, &body, id, password.as_ref()).await?;
     let response =
-        resource::change::<types::StatusPage>(&api, caller, id, &preconditions, change).await?;
+        resource::update::<types::StatusPage>(&api, caller, id, &preconditions, change).await?;
     api.shared.status_pages.invalidate();
     Ok(response)
 }
@@ -140,14 +140,14 @@ async fn delete(
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let row = resource::lock::<types::StatusPage>(&mut tx, caller, id, &preconditions).await?;
-    end(&mut tx, caller, row).await?;
+    delete_locked(&mut tx, caller, row).await?;
     tx.commit().await?;
     api.shared.status_pages.invalidate();
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn end(tx: &mut Tx, caller: Caller, row: StoredPage) -> Result<(), Problem> {
+async fn delete_locked(tx: &mut Tx, caller: Caller, row: StoredPage) -> Result<(), Problem> {
     let id = row.id;
-    resource::record_end::<types::StatusPage>(tx, caller, row).await?;
+    resource::audit_deletion::<types::StatusPage>(tx, caller, row).await?;
     Ok(status_pages::delete(tx, caller.organisation, id).await?)
 }

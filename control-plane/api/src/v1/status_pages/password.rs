@@ -10,27 +10,27 @@ use hyperverge_protocol::problem::FieldProblem;
 ///
 /// An unchanged password keeps its existing hash, so that reapplying a file is a no-op and visitors
 /// stay signed in.
-pub(super) async fn hashed(
+pub(super) async fn hash_if_set(
     api: &Api,
-    (text, remove): (Option<String>, Option<bool>),
+    (plaintext, remove): (Option<String>, Option<bool>),
     stored: Option<&PagePassword>,
     problems: &mut Vec<FieldProblem>,
 ) -> Result<Option<PagePassword>, Problem> {
-    let change = PasswordChange::from_request(text.as_deref(), remove == Some(true), stored.is_some());
+    let change = PasswordChange::from_request(plaintext.as_deref(), remove == Some(true), stored.is_some());
     let is_set = change == Ok(PasswordChange::Set);
     problems.extend(change.err());
-    let Some(text) = text.filter(|_| is_set) else { return Ok(None) };
-    if let Err(problem) = password::validate(&text) {
+    let Some(plaintext) = plaintext.filter(|_| is_set) else { return Ok(None) };
+    if let Err(problem) = password::validate(&plaintext) {
         problems.push(problem);
         return Ok(None);
     }
 
     if let Some(stored) = stored
-        && api.passwords.verify(text.clone(), Some(stored.hash.clone()), false).await?
+        && api.passwords.verify(plaintext.clone(), Some(stored.hash.clone()), false).await?
     {
         return Ok(Some(stored.clone()));
     }
 
-    let hash = api.passwords.hash(text).await?;
+    let hash = api.passwords.hash(plaintext).await?;
     Ok(Some(PagePassword { hash, set_at: clock::wall() }))
 }

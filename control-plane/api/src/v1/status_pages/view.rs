@@ -1,8 +1,8 @@
 //! The API representation of status pages, and the validation that requires database access.
 
-use super::body::{PageBody, StatusPageChange, each};
-use crate::precondition::{digest, etag, etag_in_state, with_source};
-use crate::resource::{self, Context, View};
+use super::body::{CreateStatusPage, StatusPageChange, convert_all};
+use crate::precondition::{short_hash, etag, etag_with_state, etag_with_source};
+use crate::resource::{self, Context, CrudResource};
 use crate::{Problem, Timestamp as ApiTimestamp, limits};
 use http::HeaderValue;
 use hyperverge_api_types as types;
@@ -16,37 +16,37 @@ use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
 
-impl View for types::StatusPage {
+impl CrudResource for types::StatusPage {
     type Row = StoredPage;
-    type New = PageBody;
-    type Change = StatusPageChange;
+    type New = CreateStatusPage;
+    type Update = StatusPageChange;
 
     const TABLE: &'static Table<StoredPage> = &STATUS_PAGES;
     const NAME: &'static str = "status page";
     const LIMIT: (i64, &'static str) = (limits::MAX_STATUS_PAGES, "status pages");
 
-    async fn create(at: &mut Context<'_>, new: PageBody) -> Result<StoredPage, Problem> {
-        let (id, now) = (hyperverge_control_base::clock::new_id(), at.now);
+    async fn build_row(ctx: &mut Context<'_>, new: CreateStatusPage) -> Result<StoredPage, Problem> {
+        let (id, now) = (hyperverge_control_base::clock::new_id(), ctx.now);
         Ok(StoredPage { id, page: new.into(), revision: 1, created_at: now, updated_at: now })
     }
 
-    fn change(
+    fn apply_update(
         row: &mut StoredPage,
         change: StatusPageChange,
         _: Timestamp,
     ) -> Result<Vec<FieldProblem>, Problem> {
-        row.page = change.applied(row.page.clone());
+        row.page = change.apply_to(row.page.clone());
         Ok(Vec::new())
     }
 
-    async fn check(
-        at: &mut Context<'_>,
+    async fn validate(
+        ctx: &mut Context<'_>,
         row: &StoredPage,
     ) -> Result<Vec<FieldProblem>, StoreError> {
         let mut problems = row.page.validate();
         if !is_slug(&row.page.name) {
             // Older versions accepted any name, so only reject an invalid name if it has changed.
-            let stored = STATUS_PAGES.get(at.tx, at.caller.organisation, row.id).await?;
+            let stored = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.id).await?;
             if stored.is_none_or(|stored| stored.page.name != row.page.name) {
                 problems.push(FieldProblem::new("name", NAME_RULE));
             }
@@ -56,39 +56,39 @@ impl View for types::StatusPage {
         }
 
         if let Some(host) = &row.page.host
-            && status_pages::find_id_by_host(at.tx, host).await?.is_some_and(|id| id != row.id)
+            && status_pages::find_id_by_host(ctx.tx, host).await?.is_some_and(|id| id != row.id)
         {
             problems.push(FieldProblem::new("host", "is the host of another status page"));
         }
 
-        let stored = STATUS_PAGES.get(at.tx, at.caller.organisation, row.id).await?;
+        let stored = STATUS_PAGES.get(ctx.tx, ctx.caller.organisation, row.id).await?;
         let stored = stored.map(|stored| stored.page).unwrap_or_default();
-        problems.extend(unknown_names(at, &row.page, &stored).await?);
+        problems.extend(validate_references(ctx, &row.page, &stored).await?);
         Ok(problems)
     }
 
-    async fn follow(
-        at: &mut Context<'_>,
+    async fn after_write(
+        ctx: &mut Context<'_>,
         before: Option<&StoredPage>,
         row: &StoredPage,
     ) -> Result<(), StoreError> {
-        former_names::remove_redirect(at.tx, &row.page.name).await?;
+        former_names::remove_redirect(ctx.tx, &row.page.name).await?;
         let Some(before) = before else { return Ok(()) };
         if before.page.name != row.page.name {
-            former_names::add_redirect(at.tx, at.caller.organisation, before).await?;
+            former_names::add_redirect(ctx.tx, ctx.caller.organisation, before).await?;
         }
         let renamed = renamed_components(&before.page, &row.page);
-        status_pages::rename_parts(at.tx, at.caller.organisation, row.id, &renamed).await
+        status_pages::rename_parts(ctx.tx, ctx.caller.organisation, row.id, &renamed).await
     }
 
-    async fn show(at: &mut Context<'_>, rows: Vec<StoredPage>) -> Result<Vec<Self>, StoreError> {
-        let named: BTreeSet<String> = rows.iter().flat_map(|row| row.page.monitor_names()).collect();
-        let known =
-            monitors::ids_by_name(at.tx, at.caller.organisation, named.into_iter().collect()).await?;
-        let is_unknown = |name: &String| !known.contains_key(name);
-        let owners = at.owners("StatusPage", &rows).await?;
+    async fn from_rows(ctx: &mut Context<'_>, rows: Vec<StoredPage>) -> Result<Vec<Self>, StoreError> {
+        let monitor_names: BTreeSet<String> = rows.iter().flat_map(|row| row.page.monitor_names()).collect();
+        let existing_monitors =
+            monitors::ids_by_name(ctx.tx, ctx.caller.organisation, monitor_names.into_iter().collect()).await?;
+        let is_unknown = |name: &String| !existing_monitors.contains_key(name);
+        let owners = ctx.load_sources("StatusPage", &rows).await?;
 
-        let show = |stored: StoredPage| Self {
+        let to_response = |stored: StoredPage| Self {
             source: owners.get(&stored.id).cloned(),
             id: stored.id.as_uuid(),
             unknown_monitors: stored.page.monitor_names().into_iter().filter(is_unknown).collect(),
@@ -98,9 +98,9 @@ impl View for types::StatusPage {
             host: stored.page.host,
             networks: stored.page.networks.into(),
             password: stored.page.password.as_ref().map(|_| MARKER.to_owned()),
-            password_changed_at: stored.page.password.map(|it| ApiTimestamp::from(it.set_at)),
-            parts: each::<_, types::StatusPagePart>(stored.page.ungrouped).into(),
-            groups: each::<_, types::StatusPageGroup>(stored.page.groups).into(),
+            password_changed_at: stored.page.password.map(|password| ApiTimestamp::from(password.set_at)),
+            parts: convert_all::<_, types::StatusPageComponent>(stored.page.ungrouped).into(),
+            groups: convert_all::<_, types::StatusPageGroup>(stored.page.groups).into(),
             response_times: stored.page.response_times.into(),
             maintenance: Some(stored.page.maintenance.into()),
             logo: stored.page.appearance.logo,
@@ -111,51 +111,51 @@ impl View for types::StatusPage {
             created_at: ApiTimestamp::from(stored.created_at),
             updated_at: ApiTimestamp::from(stored.updated_at),
         };
-        Ok(rows.into_iter().map(show).collect())
+        Ok(rows.into_iter().map(to_response).collect())
     }
 
     fn etag(&self) -> HeaderValue {
         let tag = match self.unknown_monitors.as_slice() {
             [] => etag(self.revision),
-            unknown => etag_in_state(self.revision, &digest(unknown)),
+            unknown => etag_with_state(self.revision, &short_hash(unknown)),
         };
-        with_source(tag, self.source.as_ref())
+        etag_with_source(tag, self.source.as_ref())
     }
 }
 
 /// Returns an error for each unknown monitor or region that `page` references. References that are
 /// already in `stored` are allowed.
-async fn unknown_names(
-    at: &mut Context<'_>,
+async fn validate_references(
+    ctx: &mut Context<'_>,
     page: &StatusPage,
     stored: &StatusPage,
 ) -> Result<Vec<FieldProblem>, StoreError> {
-    let (organisation, named, kept) = (at.caller.organisation, page.monitor_names(), stored.monitor_names());
-    references::lock_referenced_monitors(at.tx, organisation, named.difference(&kept).cloned().collect()).await?;
-    let known = monitors::ids_by_name(at.tx, organisation, named.into_iter().collect()).await?;
+    let (organisation, monitor_names, stored_names) = (ctx.caller.organisation, page.monitor_names(), stored.monitor_names());
+    references::lock_referenced_monitors(ctx.tx, organisation, monitor_names.difference(&stored_names).cloned().collect()).await?;
+    let existing_monitors = monitors::ids_by_name(ctx.tx, organisation, monitor_names.into_iter().collect()).await?;
 
     let mut problems = Vec::new();
-    for (field, part) in page.components_with_paths() {
-        for (place, name) in part.monitors.iter().enumerate() {
-            if !known.contains_key(name) && !kept.contains(name) {
-                let rule = "names a monitor that does not exist";
-                problems.push(FieldProblem::new(format!("{field}.monitors[{place}]"), rule));
+    for (field, component) in page.components_with_paths() {
+        for (index, name) in component.monitors.iter().enumerate() {
+            if !existing_monitors.contains_key(name) && !stored_names.contains(name) {
+                let message = "names a monitor that does not exist";
+                problems.push(FieldProblem::new(format!("{field}.monitors[{index}]"), message));
             }
         }
     }
 
-    for (place, one) in page.response_times.iter().enumerate() {
-        let is_kept = stored.response_times.iter().any(|it| it.region == one.region);
-        if !is_kept && regions::find_by_name(at.tx, organisation, &one.region).await?.is_none() {
-            let rule = "names a region that does not exist";
-            problems.push(FieldProblem::new(format!("response_times[{place}].region"), rule));
+    for (index, entry) in page.response_times.iter().enumerate() {
+        let is_stored = stored.response_times.iter().any(|stored_entry| stored_entry.region == entry.region);
+        if !is_stored && regions::find_by_name(ctx.tx, organisation, &entry.region).await?.is_none() {
+            let message = "names a region that does not exist";
+            problems.push(FieldProblem::new(format!("response_times[{index}].region"), message));
         }
     }
     Ok(problems)
 }
 
 /// Updates the status pages that show response times for a renamed region.
-pub(in crate::v1) async fn follow_region(
+pub(in crate::v1) async fn propagate_region_rename(
     tx: &mut Tx,
     caller: Caller,
     (from, to): (&str, &str),
@@ -163,15 +163,15 @@ pub(in crate::v1) async fn follow_region(
     let (organisation, now) = (caller.organisation, tx.now().await?);
     let mut pages =
         STATUS_PAGES.list(tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new()).await?;
-    pages.retain(|one| one.page.response_times.iter().any(|it| it.region == from));
+    pages.retain(|row| row.page.response_times.iter().any(|entry| entry.region == from));
 
-    for listed in pages {
-        let Some(before) = STATUS_PAGES.lock(tx, organisation, listed.id).await? else { continue };
+    for candidate in pages {
+        let Some(before) = STATUS_PAGES.lock(tx, organisation, candidate.id).await? else { continue };
         let mut row = before.clone();
-        for one in row.page.response_times.iter_mut().filter(|it| it.region == from) {
-            to.clone_into(&mut one.region);
+        for entry in row.page.response_times.iter_mut().filter(|entry| entry.region == from) {
+            to.clone_into(&mut entry.region);
         }
-        resource::save::<types::StatusPage>(&mut Context { tx, caller, now }, before, row).await?;
+        resource::save_revision::<types::StatusPage>(&mut Context { tx, caller, now }, before, row).await?;
     }
     Ok(())
 }

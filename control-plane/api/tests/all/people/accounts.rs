@@ -1,7 +1,7 @@
 //! Tests for auditing sign-ins and exporting the audit log.
 
 use crate::support::people::sign_in;
-use crate::support::provider::{Company, OWNER};
+use crate::support::provider::{SsoFixture, OWNER_EMAIL};
 use hyperverge_control_store::audit::{self, Author};
 use hyperverge_control_store::limits::MAX_AUDITED_REJECTIONS_PER_HOUR;
 use hyperverge_test_fixtures::app::App;
@@ -9,20 +9,20 @@ use serde_json::Value;
 use std::net::IpAddr;
 
 #[tokio::test]
-async fn audit_log_has_sign_ins_and_a_bounded_number_of_refusals() {
-    let company = Company::new(App::new().await).await;
-    sign_in(&company.app, OWNER, "not the password", "").await.expect(401);
-    let expected = [format!("{OWNER} signed in {OWNER}"), format!("{OWNER} was refused {OWNER}")];
-    assert_eq!(company.audit_log().await, expected);
+async fn audit_log_records_sign_ins_and_caps_failures() {
+    let fixture = SsoFixture::new(App::new().await).await;
+    sign_in(&fixture.app, OWNER_EMAIL, "not the password", "").await.expect(401);
+    let expected = [format!("{OWNER_EMAIL} signed in {OWNER_EMAIL}"), format!("{OWNER_EMAIL} was refused {OWNER_EMAIL}")];
+    assert_eq!(fixture.audit_log().await, expected);
     for _ in 0..=MAX_AUDITED_REJECTIONS_PER_HOUR {
-        company.sign_in(crate::support::provider::person("eve", &[])).await.unwrap_err();
+        fixture.sign_in(crate::support::provider::user_claims("eve", &[])).await.unwrap_err();
     }
-    let refusals = company.audit_log().await.iter().filter(|line| line.starts_with("eve")).count();
-    assert_eq!(i64::try_from(refusals), Ok(MAX_AUDITED_REJECTIONS_PER_HOUR));
+    let failure_count = fixture.audit_log().await.iter().filter(|line| line.starts_with("eve")).count();
+    assert_eq!(i64::try_from(failure_count), Ok(MAX_AUDITED_REJECTIONS_PER_HOUR));
 }
 
 #[tokio::test]
-async fn export_has_each_entry_of_several_parts_once() {
+async fn multi_batch_export_includes_each_entry_once() {
     let app = App::new().await;
     let (organisation, owner) = app.organisation().await;
     let mut tx = app.shared.store.begin().await.unwrap();
@@ -34,8 +34,8 @@ async fn export_has_each_entry_of_several_parts_once() {
     tx.commit().await.unwrap();
 
     let text = app.get("/api/v1/audit-log/export", &owner).await.expect(200).text;
-    let actor = |line: &str| {
+    let parse_actor = |line: &str| {
         serde_json::from_str::<Value>(line).unwrap()["actor"].as_str()?.parse::<u32>().ok()
     };
-    assert!(text.lines().filter_map(actor).eq((0..450_u32).rev()));
+    assert!(text.lines().filter_map(parse_actor).eq((0..450_u32).rev()));
 }

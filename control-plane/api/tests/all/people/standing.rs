@@ -1,7 +1,7 @@
 //! Tests how each kind of credential is affected by each kind of account change.
 
-use crate::support::people::{NEXT, token_of};
-use crate::support::provider::{Company, person};
+use crate::support::people::{NEW_PASSWORD, token_from_link};
+use crate::support::provider::{SsoFixture, user_claims};
 use http::Method;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{EnrollmentTokenId, UserId};
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 #[derive(Debug, Clone, Copy)]
-enum Change {
+enum AccountChange {
     None,
     Demoted,
     Removed,
@@ -24,7 +24,7 @@ enum Change {
     GroupChanged,
     GroupLostAtSignIn,
     GroupLostAtDailyCheck,
-    LeftTheProvider,
+    RemovedFromProvider,
 }
 
 /// The expected state of each credential after each change: its effective role, `works` (still
@@ -32,48 +32,48 @@ enum Change {
 ///
 /// Linking an account to the SSO provider revokes its password reset link.
 #[rustfmt::skip]
-const TABLE: [(Change, [&str; 9]); 8] = [
+const EXPECTED_STATES: [(AccountChange, [&str; 9]); 8] = [
     // Columns: session, refresh token, API token, API token created by that token, two invitations
     // and two enrolment tokens (one of each created by the user and one by a token), and reset
     // link.
-    (Change::None,                  ["admin", "works", "admin",  "admin",  "works", "works", "works", "works", "works"]),
-    (Change::Demoted,               ["ends",  "ends",  "viewer", "viewer", "ends",  "ends",  "ends",  "ends",  "works"]),
-    (Change::Removed,               ["ends",  "ends",  "ends",   "ends",   "ends",  "ends",  "ends",  "ends",  "ends"]),
-    (Change::PasswordChanged,       ["ends",  "ends",  "admin",  "admin",  "works", "works", "works", "works", "ends"]),
-    (Change::GroupChanged,          ["ends",  "ends",  "editor", "editor", "ends",  "ends",  "ends",  "ends",  "ends"]),
-    (Change::GroupLostAtSignIn,     ["ends",  "ends",  "ends",   "ends",   "ends",  "ends",  "ends",  "ends",  "ends"]),
-    (Change::GroupLostAtDailyCheck, ["ends",  "ends",  "ends",   "ends",   "ends",  "ends",  "ends",  "ends",  "ends"]),
-    (Change::LeftTheProvider,       ["ends",  "ends",  "ends",   "ends",   "ends",  "ends",  "ends",  "ends",  "ends"]),
+    (AccountChange::None,                  ["admin", "works", "admin",  "admin",  "works", "works", "works", "works", "works"]),
+    (AccountChange::Demoted,               ["ends",  "ends",  "viewer", "viewer", "ends",  "ends",  "ends",  "ends",  "works"]),
+    (AccountChange::Removed,               ["ends",  "ends",  "ends",   "ends",   "ends",  "ends",  "ends",  "ends",  "ends"]),
+    (AccountChange::PasswordChanged,       ["ends",  "ends",  "admin",  "admin",  "works", "works", "works", "works", "ends"]),
+    (AccountChange::GroupChanged,          ["ends",  "ends",  "editor", "editor", "ends",  "ends",  "ends",  "ends",  "ends"]),
+    (AccountChange::GroupLostAtSignIn,     ["ends",  "ends",  "ends",   "ends",   "ends",  "ends",  "ends",  "ends",  "ends"]),
+    (AccountChange::GroupLostAtDailyCheck, ["ends",  "ends",  "ends",   "ends",   "ends",  "ends",  "ends",  "ends",  "ends"]),
+    (AccountChange::RemovedFromProvider,       ["ends",  "ends",  "ends",   "ends",   "ends",  "ends",  "ends",  "ends",  "ends"]),
 ];
 
 /// Every kind of credential that an admin can hold or issue.
 struct Credentials {
     session: Value,
-    tokens: [String; 2],
+    api_tokens: [String; 2],
     invitations: Vec<String>,
     enrollment_tokens: Vec<EnrollmentTokenId>,
-    reset: String,
+    reset_token: String,
 }
 
-async fn issue_everything(company: &Company, id: UserId, email: &str) -> Credentials {
-    let app = &company.app;
+async fn issue_credentials(fixture: &SsoFixture, id: UserId, email: &str) -> Credentials {
+    let app = &fixture.app;
     let session = app.login(email).await;
-    let access = session["access_token"].as_str().unwrap();
-    let first = company.api_token(access, "admin").await;
-    let second = company.api_token(&first, "admin").await;
+    let access_token = session["access_token"].as_str().unwrap();
+    let api_token = fixture.create_api_token(access_token, "admin").await;
+    let derived_token = fixture.create_api_token(&api_token, "admin").await;
 
     let (mut invitations, mut enrollment_tokens) = (Vec::new(), Vec::new());
-    for bearer in [access, &second] {
+    for bearer in [access_token, &derived_token] {
         let body = json!({ "email": format!("{}@example.com", clock::new_id::<Uuid>()), "role": "viewer" });
-        invitations.push(token_of(
+        invitations.push(token_from_link(
             &app.post("/api/v1/people", bearer, body).await.expect(201).json()["invitation"],
         ));
-        let made = app.post("/api/v1/enrollment-tokens", bearer, json!({ "region": "eu" })).await;
-        enrollment_tokens.push(made.expect(201).json()["id"].as_str().unwrap().parse().unwrap());
+        let response = app.post("/api/v1/enrollment-tokens", bearer, json!({ "region": "eu" })).await;
+        enrollment_tokens.push(response.expect(201).json()["id"].as_str().unwrap().parse().unwrap());
     }
 
-    let (reset, hash) = opaque::LINK.generate(&mut clock::rng());
-    let (organisation_id, email, role) = (company.organisation, email.to_owned(), Role::Admin);
+    let (reset_token, hash) = opaque::LINK.generate(&mut clock::rng());
+    let (organisation_id, email, role) = (fixture.organisation, email.to_owned(), Role::Admin);
     let link = Link {
         organisation_id,
         email,
@@ -85,108 +85,108 @@ async fn issue_everything(company: &Company, id: UserId, email: &str) -> Credent
     let mut tx = app.shared.store.begin().await.unwrap();
     links::replace(&mut tx, PASSWORD_RESET, &link, hash).await.unwrap();
     tx.commit().await.unwrap();
-    Credentials { session, tokens: [first, second], invitations, enrollment_tokens, reset }
+    Credentials { session, api_tokens: [api_token, derived_token], invitations, enrollment_tokens, reset_token }
 }
 
-async fn make_change(company: &Company, change: Change, email: &str) {
-    let (app, path) = (&company.app, company.path_of(email).await);
+async fn apply_change(fixture: &SsoFixture, change: AccountChange, email: &str) {
+    let (app, path) = (&fixture.app, fixture.user_path(email).await);
     let name = email.trim_end_matches("@example.com");
     match change {
-        Change::None => return,
-        Change::Demoted => {
-            app.call(Method::PATCH, &path, &company.owner, json!({ "role": "viewer" }))
+        AccountChange::None => return,
+        AccountChange::Demoted => {
+            app.call(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "viewer" }))
                 .await
                 .expect(204);
             return;
         }
-        Change::Removed => {
-            app.call(Method::DELETE, &path, &company.owner, Value::Null).await.expect(204);
+        AccountChange::Removed => {
+            app.call(Method::DELETE, &path, &fixture.owner_token, Value::Null).await.expect(204);
             return;
         }
-        Change::PasswordChanged => {
-            let other = app.login(email).await["access_token"].as_str().unwrap().to_owned();
-            app.post("/api/v1/me/password", &other, json!({ "old": PASSWORD, "new": NEXT }))
+        AccountChange::PasswordChanged => {
+            let other_session = app.login(email).await["access_token"].as_str().unwrap().to_owned();
+            app.post("/api/v1/me/password", &other_session, json!({ "old": PASSWORD, "new": NEW_PASSWORD }))
                 .await
                 .expect(204);
             return;
         }
-        _ => company.script().refresh_token = Some(name.to_owned()),
+        _ => fixture.provider().refresh_token = Some(name.to_owned()),
     }
 
-    company.sign_in(person(name, &["ops"])).await.unwrap();
+    fixture.sign_in(user_claims(name, &["ops"])).await.unwrap();
     match change {
-        Change::GroupChanged => drop(company.sign_in(person(name, &["dev"])).await.unwrap()),
-        Change::GroupLostAtSignIn => {
-            drop(company.sign_in(person(name, &["sales"])).await.unwrap_err())
+        AccountChange::GroupChanged => drop(fixture.sign_in(user_claims(name, &["dev"])).await.unwrap()),
+        AccountChange::GroupLostAtSignIn => {
+            drop(fixture.sign_in(user_claims(name, &["sales"])).await.unwrap_err())
         }
-        Change::GroupLostAtDailyCheck => {
-            company.say(person(name, &[]));
-            company.next_day().await;
+        AccountChange::GroupLostAtDailyCheck => {
+            fixture.set_claims(user_claims(name, &[]));
+            fixture.run_daily_check().await;
         }
         _ => {
-            company.script().refresh_token = None;
-            company.next_day().await;
+            fixture.provider().refresh_token = None;
+            fixture.run_daily_check().await;
         }
     }
 }
 
-async fn try_everything(company: &Company, held: &Credentials) -> Vec<String> {
-    let app = &company.app;
-    let word = |works: bool| if works { "works" } else { "ends" }.to_owned();
+async fn credential_states(fixture: &SsoFixture, credentials: &Credentials) -> Vec<String> {
+    let app = &fixture.app;
+    let state_label = |is_valid: bool| if is_valid { "works" } else { "ends" }.to_owned();
     let role = async |token: &str| {
-        Some(company.role(token).await).filter(|role| !role.is_empty()).unwrap_or(word(false))
+        Some(fixture.role(token).await).filter(|role| !role.is_empty()).unwrap_or(state_label(false))
     };
     let post =
-        async |path: &str, body: Value| word(app.post(path, "", body).await.status.is_success());
+        async |path: &str, body: Value| state_label(app.post(path, "", body).await.status.is_success());
 
-    let mut found = vec![
-        role(held.session["access_token"].as_str().unwrap()).await,
-        post("/auth/refresh", json!({ "refresh_token": held.session["refresh_token"] })).await,
-        role(&held.tokens[0]).await,
-        role(&held.tokens[1]).await,
+    let mut states = vec![
+        role(credentials.session["access_token"].as_str().unwrap()).await,
+        post("/auth/refresh", json!({ "refresh_token": credentials.session["refresh_token"] })).await,
+        role(&credentials.api_tokens[0]).await,
+        role(&credentials.api_tokens[1]).await,
     ];
-    for token in &held.invitations {
-        found.push(post("/api/v1/auth/join", json!({ "token": token, "password": NEXT })).await);
+    for token in &credentials.invitations {
+        states.push(post("/api/v1/auth/join", json!({ "token": token, "password": NEW_PASSWORD })).await);
     }
 
     let mut tx = app.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
-    let open = tokens::list_usable(&mut tx, company.organisation, now).await.unwrap();
+    let valid_tokens = tokens::list_usable(&mut tx, fixture.organisation, now).await.unwrap();
     drop(tx);
-    found
-        .extend(held.enrollment_tokens.iter().map(|id| word(open.iter().any(|one| one.id == *id))));
-    found.push(post("/api/v1/auth/reset", json!({ "token": held.reset, "password": NEXT })).await);
-    found
+    states
+        .extend(credentials.enrollment_tokens.iter().map(|id| state_label(valid_tokens.iter().any(|token| token.id == *id))));
+    states.push(post("/api/v1/auth/reset", json!({ "token": credentials.reset_token, "password": NEW_PASSWORD })).await);
+    states
 }
 
 #[tokio::test]
-async fn credentials_follow_each_change_of_standing() {
+async fn account_changes_revoke_or_downgrade_credentials() {
     on_both(async |store| {
-        let company = Company::new(App::over(store)).await;
-        for (change, expected) in TABLE {
-            let (id, email) = company.app.person(company.organisation, Role::Admin).await;
-            let held = issue_everything(&company, id, &email).await;
-            make_change(&company, change, &email).await;
-            assert_eq!(try_everything(&company, &held).await, expected, "{change:?}");
+        let fixture = SsoFixture::new(App::over(store)).await;
+        for (change, expected) in EXPECTED_STATES {
+            let (id, email) = fixture.app.person(fixture.organisation, Role::Admin).await;
+            let credentials = issue_credentials(&fixture, id, &email).await;
+            apply_change(&fixture, change, &email).await;
+            assert_eq!(credential_states(&fixture, &credentials).await, expected, "{change:?}");
         }
     })
     .await;
 }
 
 #[tokio::test]
-async fn token_that_is_taken_over_outlasts_its_creator() {
-    let company = Company::new(App::new().await).await;
-    let (app, owner) = (&company.app, &company.owner);
-    let (id, email) = app.person(company.organisation, Role::Admin).await;
-    let held = issue_everything(&company, id, &email).await;
-    let path = company.path_of(&email).await;
+async fn transferred_token_survives_removal_of_creator() {
+    let fixture = SsoFixture::new(App::new().await).await;
+    let (app, owner) = (&fixture.app, &fixture.owner_token);
+    let (id, email) = app.person(fixture.organisation, Role::Admin).await;
+    let credentials = issue_credentials(&fixture, id, &email).await;
+    let path = fixture.user_path(&email).await;
     let access = app.get(&format!("{path}/access"), owner).await.expect(200).json();
     let counts = ["api_tokens", "invitations", "enrollment_tokens"]
         .map(|list| access[list].as_array().unwrap().len());
     assert_eq!((counts, &access["sessions"]), ([2, 2, 2], &json!(1)));
 
-    let take_over = async |place: usize| {
-        let id = access["api_tokens"][place]["id"].as_str().unwrap();
+    let take_over = async |index: usize| {
+        let id = access["api_tokens"][index]["id"].as_str().unwrap();
         app.post(&format!("/api/v1/api-tokens/{id}/take-over"), owner, Value::Null)
             .await
             .expect(204);
@@ -199,22 +199,22 @@ async fn token_that_is_taken_over_outlasts_its_creator() {
     // The token transferred after the demotion keeps its reduced role. Invitations and enrolment
     // tokens are revoked, whether the user or a token issued them.
     let expected = ["ends", "ends", "editor", "admin", "ends", "ends", "ends", "ends", "ends"];
-    assert_eq!(try_everything(&company, &held).await, expected);
+    assert_eq!(credential_states(&fixture, &credentials).await, expected);
 }
 
 #[tokio::test]
-async fn invitation_of_an_owner_ends_when_its_sender_becomes_admin() {
-    let company = Company::new(App::new().await).await;
-    let app = &company.app;
-    let (_, email) = app.person(company.organisation, Role::Owner).await;
-    let second = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
+async fn demoting_inviter_revokes_owner_invitation() {
+    let fixture = SsoFixture::new(App::new().await).await;
+    let app = &fixture.app;
+    let (_, email) = app.person(fixture.organisation, Role::Owner).await;
+    let inviter_token = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
     for role in ["owner", "admin"] {
         let body = json!({ "email": format!("new-{role}@example.com"), "role": role });
-        app.post("/api/v1/people", &second, body).await.expect(201);
+        app.post("/api/v1/people", &inviter_token, body).await.expect(201);
     }
 
-    let path = company.path_of(&email).await;
-    app.call(Method::PATCH, &path, &company.owner, json!({ "role": "admin" })).await.expect(204);
-    let invited = &app.get("/api/v1/people", &company.owner).await.json()["invited"];
+    let path = fixture.user_path(&email).await;
+    app.call(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "admin" })).await.expect(204);
+    let invited = &app.get("/api/v1/people", &fixture.owner_token).await.json()["invited"];
     assert_eq!((invited.as_array().unwrap().len(), &invited[0]["role"]), (1, &json!("admin")));
 }

@@ -17,7 +17,7 @@ use hyperverge_control_services::auth::oidc::{AuthFlowState, Provider};
 use hyperverge_control_store::organisations;
 use serde::Serialize;
 
-const PLACE: &[u8] = b"oidc-journey";
+const STATE_ENCRYPTION_CONTEXT: &[u8] = b"oidc-journey";
 
 /// The available sign-in methods.
 #[derive(Serialize, utoipa::ToSchema)]
@@ -52,27 +52,27 @@ pub(super) async fn begin(State(api): State<Api>) -> Result<Response, Problem> {
     if api.shared.settings().oidc.issuer.is_empty() {
         return Err(Problem::not_found("sign-in provider"));
     }
-    let (cookie, url) = begin_journey(&api, None).await?;
+    let (cookie, url) = start_sign_in(&api, None).await?;
     Ok((cookie, Redirect::to(&url)).into_response())
 }
 
 /// Starts an OIDC sign-in. Returns the state cookie and the provider URL to redirect to.
-pub(in crate::v1) async fn begin_journey(
+pub(in crate::v1) async fn start_sign_in(
     api: &Api,
     linking: Option<(OrganisationId, UserId, SessionId)>,
 ) -> Result<(HeaderMap, String), Problem> {
     let provider = Provider::discover(&api.shared)
         .await
         .map_err(|error| Problem::unavailable(error.to_string()))?;
-    let (url, mut journey) = provider.start_flow();
-    journey.linking = linking;
-    let journey = serde_json::to_vec(&journey).map_err(Problem::internal)?;
-    let sealed = URL_SAFE_NO_PAD.encode(api.shared.keys.encrypt(PLACE, &journey));
-    Ok((cookie::journey(&sealed, SSO_FLOW_TIMEOUT, api.is_https()), url))
+    let (url, mut state) = provider.start_flow();
+    state.linking = linking;
+    let state_json = serde_json::to_vec(&state).map_err(Problem::internal)?;
+    let encrypted = URL_SAFE_NO_PAD.encode(api.shared.keys.encrypt(STATE_ENCRYPTION_CONTEXT, &state_json));
+    Ok((cookie::set_oidc_state(&encrypted, SSO_FLOW_TIMEOUT, api.is_https()), url))
 }
 
 /// Decrypts the sign-in state from a callback request's cookie.
-fn journey_of(api: &Api, headers: &HeaderMap) -> Option<AuthFlowState> {
-    let sealed = URL_SAFE_NO_PAD.decode(cookie::read_journey(headers)?).ok()?;
-    serde_json::from_slice(&api.shared.keys.decrypt(PLACE, &sealed).ok()?).ok()
+fn decrypt_sign_in_state(api: &Api, headers: &HeaderMap) -> Option<AuthFlowState> {
+    let encrypted = URL_SAFE_NO_PAD.decode(cookie::read_oidc_state(headers)?).ok()?;
+    serde_json::from_slice(&api.shared.keys.decrypt(STATE_ENCRYPTION_CONTEXT, &encrypted).ok()?).ok()
 }

@@ -3,13 +3,13 @@
 
 use hyperverge_protocol::problem::FieldProblem;
 
-const OWN_SECRET: &str =
+const INLINE_SECRET_HINT: &str =
     "test its file with `hyperverge test -f`, with the value or `${VARIABLE}` there";
 
 /// Pairs of an error message substring and the hint to append when it matches.
-const ADVICE: [(&str, &str); 5] = [
-    ("must be given again", OWN_SECRET),
-    ("must be the secret itself", OWN_SECRET),
+const HINTS: [(&str, &str); 5] = [
+    ("must be given again", INLINE_SECRET_HINT),
+    ("must be the secret itself", INLINE_SECRET_HINT),
     (
         "a secret that does not exist",
         "add it to the tested files as `kind: Secret`, with its `value`",
@@ -21,9 +21,9 @@ const ADVICE: [(&str, &str); 5] = [
     ("needs an admin", "use the token of an admin, or put `${VARIABLE}` in place of the secret"),
 ];
 
-pub(super) fn added(FieldProblem { field, rule }: FieldProblem) -> FieldProblem {
-    match ADVICE.iter().find(|(part, _)| rule.contains(part)) {
-        Some((_, advice)) => FieldProblem { field, rule: format!("{rule}; {advice}") },
+pub(super) fn append_hint(FieldProblem { field, rule }: FieldProblem) -> FieldProblem {
+    match HINTS.iter().find(|(pattern, _)| rule.contains(pattern)) {
+        Some((_, hint)) => FieldProblem { field, rule: format!("{rule}; {hint}") },
         None => FieldProblem { field, rule },
     }
 }

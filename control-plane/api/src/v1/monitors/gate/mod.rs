@@ -8,13 +8,13 @@ mod advice;
 mod progress;
 mod selection;
 
-use super::asked::{LINES, takes_lines};
-use super::trial::{MINUTE, choose, millis};
-use super::{judge, secrets};
+use super::asked::{NDJSON_CONTENT_TYPE, accepts_ndjson};
+use super::trial::{MINUTE, select_agents, millis};
+use super::{validate_draft, secrets};
 use crate::caller::Editor;
 use crate::input::JsonBody;
-use crate::limits::{TEST_QUEUE, TESTED_A_MINUTE, TRIAL_GRACE};
-use crate::v1::secrets::unstored;
+use crate::limits::{TEST_QUEUE_TIMEOUT, MAX_TESTED_MONITORS_PER_MINUTE, TRIAL_GRACE_PERIOD};
+use crate::v1::secrets::resolve_ephemeral_secrets;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -31,8 +31,8 @@ use hyperverge_control_store::trials::{self, NewTrial};
 use hyperverge_control_store::{Tx, assignments};
 use hyperverge_protocol::egress::UrlPrefix;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
-use progress::{Progress, Waiting};
-use selection::{Selected, select};
+use progress::{TestProgress, PendingMonitor};
+use selection::{SelectedMonitor, select_monitors};
 
 /// Checks monitors immediately, once from each of their regions, without affecting stored results,
 /// incidents or uptime.
@@ -49,68 +49,68 @@ pub(super) async fn test(
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let mut wanted: NewTest = body.read()?;
-    let base = wanted.base_url.as_deref().map(str::parse::<UrlPrefix>).transpose();
-    let base = base.map_err(|rule| Problem::field("base_url", rule))?;
+    let mut request: NewTest = body.parse()?;
+    let base_url = request.base_url.as_deref().map(str::parse::<UrlPrefix>).transpose();
+    let base_url = base_url.map_err(|error| Problem::invalid_field("base_url", error))?;
     let (organisation, test_id) = (caller.organisation, clock::new_id());
-    let given = unstored(&api, caller, std::mem::take(&mut wanted.secrets)).await?;
+    let inline_secrets = resolve_ephemeral_secrets(&api, caller, std::mem::take(&mut request.secrets)).await?;
 
-    let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-    let selected = select(&mut tx, &api, organisation, wanted).await?;
+    let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
+    let selected = select_monitors(&mut tx, &api, organisation, request).await?;
     let (now, total) = (tx.now().await?, selected.len());
-    let recent = trials::count_recent_automated(&mut tx, organisation, now - millis(MINUTE)).await?;
-    if recent + i64::try_from(total).unwrap_or(TESTED_A_MINUTE) > TESTED_A_MINUTE {
+    let recent_count = trials::count_recent_automated(&mut tx, organisation, now - millis(MINUTE)).await?;
+    if recent_count + i64::try_from(total).unwrap_or(MAX_TESTED_MONITORS_PER_MINUTE) > MAX_TESTED_MONITORS_PER_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
     trials::delete_expired(&mut tx, organisation, now - millis(MINUTE)).await?;
 
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
-    let (mut ended, mut waiting) = (Vec::new(), Vec::new());
-    for one in selected {
-        let (item, spec) = prepare(&mut tx, &api, caller, one, (base.as_ref(), &given)).await?;
+    let (mut finished, mut pending) = (Vec::new(), Vec::new());
+    for monitor in selected {
+        let (item, spec) = prepare_for_test(&mut tx, &api, caller, monitor, (base_url.as_ref(), &inline_secrets)).await?;
         let Some(spec) = spec else {
-            ended.push(item);
+            finished.push(item);
             continue;
         };
 
-        let (agents, missing) = choose(&fleet, &spec);
-        let new = NewTrial {
+        let (agents, missing_regions) = select_agents(&fleet, &spec);
+        let trial = NewTrial {
             organisation_id: organisation,
             id: clock::new_id(),
             requested_by: caller.user,
             requested_at: now,
-            expires_at: now + millis(TEST_QUEUE),
-            test: Some((test_id, millis(spec.max_check_duration() + TRIAL_GRACE))),
+            expires_at: now + millis(TEST_QUEUE_TIMEOUT),
+            test: Some((test_id, millis(spec.max_check_duration() + TRIAL_GRACE_PERIOD))),
             preview: false,
             spec_json: &serde_json::to_string(&spec).map_err(Problem::internal)?,
         };
-        trials::enqueue(&mut tx, &api.shared.keys, &new, &agents).await?;
-        waiting.push(Waiting {
-            id: new.id,
+        trials::enqueue(&mut tx, &api.shared.keys, &trial, &agents).await?;
+        pending.push(PendingMonitor {
+            id: trial.id,
             item,
             quorum: spec.policy.quorum,
             trace_url: spec.trace_url,
-            missing,
+            missing_regions,
         });
     }
     tx.commit().await?;
     api.shared.wake.trials.notify_one();
 
-    let progress = Progress { api: api.clone(), organisation, test_id, total, ended, waiting };
-    Ok(match takes_lines(&headers) {
-        true => ([(CONTENT_TYPE, LINES)], progress.lines()).into_response(),
-        false => Json(progress.all().await?).into_response(),
+    let progress = TestProgress { api: api.clone(), organisation, test_id, total, finished, pending };
+    Ok(match accepts_ndjson(&headers) {
+        true => ([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], progress.into_ndjson_stream()).into_response(),
+        false => Json(progress.wait_for_all().await?).into_response(),
     })
 }
 
 /// Prepares a monitor for testing. Returns its result entry and, if the monitor can be checked, its
 /// specification with secrets resolved.
-async fn prepare(
+async fn prepare_for_test(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
-    Selected { name, draft, stored }: Selected,
-    (base, given): (Option<&UrlPrefix>, &NamedSecrets),
+    SelectedMonitor { name, draft, stored }: SelectedMonitor,
+    (base_url, inline_secrets): (Option<&UrlPrefix>, &NamedSecrets),
 ) -> Result<(TestedMonitor, Option<MonitorSpec>), Problem> {
     let mut item = TestedMonitor {
         name,
@@ -124,27 +124,27 @@ async fn prepare(
         Err(errors) => return Ok((TestedMonitor { errors, ..item }, None)),
     };
 
-    let is_moved = base.is_none_or(|base| retarget_monitor(&mut draft.value, base));
+    let is_rebased = base_url.is_none_or(|base| retarget_monitor(&mut draft.value, base));
     item.target = redact_target(&draft.value.target);
-    let skipped = match &draft.value {
+    let skip_reason = match &draft.value {
         _ if !draft.problems.is_empty() => None,
         spec if !spec.enabled => Some("it is paused"),
         spec if spec.kind == Kind::Heartbeat => Some("it is a job, which reports itself"),
-        _ => (!is_moved).then_some("none of its requests can move to the base URL"),
+        _ => (!is_rebased).then_some("none of its requests can move to the base URL"),
     };
-    if let Some(why) = skipped {
-        return Ok((TestedMonitor { skipped: Some(why.to_owned()), ..item }, None));
+    if let Some(reason) = skip_reason {
+        return Ok((TestedMonitor { skipped: Some(reason.to_owned()), ..item }, None));
     }
 
     let stored = stored.as_ref().map(|(id, spec)| (*id, spec));
-    let filled = match judge(draft, stored.map(|(_, spec)| spec)).into_result(Vec::new()) {
-        Ok(spec) => secrets::require_with(tx, api, caller, &spec, (stored, given)).await,
+    let resolved = match validate_draft(draft, stored.map(|(_, spec)| spec)).into_result(Vec::new()) {
+        Ok(spec) => secrets::resolve_with_overrides(tx, api, caller, &spec, (stored, inline_secrets)).await,
         Err(problems) => Err(Problem::invalid(problems)),
     };
-    Ok(match filled {
-        Ok(filled) => (item, Some(filled.spec)),
+    Ok(match resolved {
+        Ok(resolved) => (item, Some(resolved.spec)),
         Err(problem) => {
-            let errors = problem.into_errors()?.into_iter().map(advice::added).collect();
+            let errors = problem.into_field_errors()?.into_iter().map(advice::append_hint).collect();
             (TestedMonitor { errors, ..item }, None)
         }
     })

@@ -1,9 +1,9 @@
 //! Selects the monitors to include in a deployment test.
 
 use crate::input::JsonBody;
-use crate::problem::shortened;
+use crate::problem::truncate_name;
 use crate::{Api, Problem, returned};
-use hyperverge_api_types::{NewTest, TESTED_MONITORS};
+use hyperverge_api_types::{NewTest, MAX_TESTED_MONITORS};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_store::monitors::{self, Monitor};
@@ -15,7 +15,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
 
 /// A monitor selected for testing.
-pub(super) struct Selected {
+pub(super) struct SelectedMonitor {
     pub(super) name: String,
     /// The parsed specification, which may contain placeholders instead of secrets.
     pub(super) draft: Result<Draft<MonitorSpec>, Vec<FieldProblem>>,
@@ -26,73 +26,73 @@ pub(super) struct Selected {
 /// Resolves the request's names, labels and inline specifications to a list of monitors.
 ///
 /// Returns an error if a name is unknown, or if the selection is empty or too large.
-pub(super) async fn select(
+pub(super) async fn select_monitors(
     tx: &mut Tx,
     api: &Api,
     organisation: OrganisationId,
-    wanted: NewTest,
-) -> Result<Vec<Selected>, Problem> {
+    request: NewTest,
+) -> Result<Vec<SelectedMonitor>, Problem> {
     let too_many =
-        |field| Problem::field(field, format!("must give at most {TESTED_MONITORS} monitors"));
-    if wanted.monitors.len() + wanted.specs.len() > TESTED_MONITORS {
+        |field| Problem::invalid_field(field, format!("must give at most {MAX_TESTED_MONITORS} monitors"));
+    if request.monitors.len() + request.specs.len() > MAX_TESTED_MONITORS {
         return Err(too_many("monitors"));
     }
 
-    let mut found = BTreeMap::new();
-    for (index, name) in wanted.monitors.iter().enumerate() {
-        let unknown =
-            || Problem::field(format!("monitors[{index}]"), "names a monitor that does not exist");
-        let monitor = find(tx, organisation, name).await?.ok_or_else(unknown)?;
-        found.insert(monitor.spec.name.clone(), monitor);
+    let mut by_name = BTreeMap::new();
+    for (index, name) in request.monitors.iter().enumerate() {
+        let unknown_monitor =
+            || Problem::invalid_field(format!("monitors[{index}]"), "names a monitor that does not exist");
+        let monitor = find_by_name_or_id(tx, organisation, name).await?.ok_or_else(unknown_monitor)?;
+        by_name.insert(monitor.spec.name.clone(), monitor);
     }
 
-    if !wanted.labels.is_empty() {
-        let labels = wanted
+    if !request.labels.is_empty() {
+        let labels = request
             .labels
             .into_iter()
-            .map(|(name, value)| (name, Some(value).filter(|it| it != ANY)));
+            .map(|(name, value)| (name, Some(value).filter(|value| value != ANY)));
         let filter = Filter { labels: labels.collect(), ..Filter::default() };
-        let limit = i64::try_from(TESTED_MONITORS + 1).unwrap_or(i64::MAX);
+        let limit = i64::try_from(MAX_TESTED_MONITORS + 1).unwrap_or(i64::MAX);
         let page = monitors_found::list_page(tx, organisation, &filter, "", limit).await?;
-        found.extend(page.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)));
+        by_name.extend(page.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)));
     }
 
-    let whole = |monitor: &Monitor| {
+    let decrypt_spec = |monitor: &Monitor| {
         Some((monitor.id, monitor.decrypt_spec(&api.shared.keys, organisation).ok()?))
     };
     let mut selected = Vec::new();
-    for (name, monitor) in found {
+    for (name, monitor) in by_name {
         let (stored, draft) =
-            (whole(&monitor), Draft { value: monitor.spec, problems: Vec::new() });
-        selected.push(Selected { name, draft: Ok(draft), stored });
+            (decrypt_spec(&monitor), Draft { value: monitor.spec, problems: Vec::new() });
+        selected.push(SelectedMonitor { name, draft: Ok(draft), stored });
     }
 
-    for (index, spec) in wanted.specs.into_iter().enumerate() {
+    for (index, spec) in request.specs.into_iter().enumerate() {
         if !spec.is_object() {
-            return Err(Problem::field(format!("specs[{index}]"), "must be an object"));
+            return Err(Problem::invalid_field(format!("specs[{index}]"), "must be an object"));
         }
-        let name = shortened(spec["name"].as_str().unwrap_or_default());
-        let stored = find(tx, organisation, &name).await?.as_ref().and_then(whole);
-        let draft = match JsonBody(spec.to_string().into()).copied(&returned::MONITOR) {
+        let name = truncate_name(spec["name"].as_str().unwrap_or_default());
+        let stored = find_by_name_or_id(tx, organisation, &name).await?.as_ref().and_then(decrypt_spec);
+        let draft = match JsonBody(spec.to_string().into()).parse_create(&returned::MONITOR) {
             Ok(draft) => Ok(draft),
-            Err(problem) => Err(problem.into_errors()?),
+            Err(problem) => Err(problem.into_field_errors()?),
         };
-        selected.push(Selected { name, draft, stored });
+        selected.push(SelectedMonitor { name, draft, stored });
     }
 
     match selected.len() {
-        0 => Err(Problem::field("labels", "must match a monitor, or give `monitors` or `specs`")),
-        count if count > TESTED_MONITORS => Err(too_many("labels")),
+        0 => Err(Problem::invalid_field("labels", "must match a monitor, or give `monitors` or `specs`")),
+        count if count > MAX_TESTED_MONITORS => Err(too_many("labels")),
         _ => Ok(selected),
     }
 }
 
-async fn find(
+async fn find_by_name_or_id(
     tx: &mut Tx,
     organisation: OrganisationId,
-    named: &str,
+    name_or_id: &str,
 ) -> Result<Option<Monitor>, Problem> {
-    let id = names::MONITORS.find_id(tx, organisation, named).await?.or(named.parse().ok());
+    let id = names::MONITORS.find_id(tx, organisation, name_or_id).await?.or(name_or_id.parse().ok());
     let Some(id) = id else { return Ok(None) };
     Ok(monitors::get(tx, organisation, id).await?)
 }
