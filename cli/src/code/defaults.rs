@@ -3,7 +3,7 @@
 
 use super::kind::{Kind, is_same_word};
 use anyhow::{Result, bail};
-use hyperverge_import::minimal::FREE_FORM;
+use hyperverge_import::minimal::FREE_FORM_FIELDS;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
@@ -53,7 +53,7 @@ impl Defaults {
 /// Recursively fills in missing `fields` from `defaults`. An explicit null opts out of a default.
 fn fill(fields: &mut Map<String, Value>, defaults: &Map<String, Value>) {
     for (name, default) in defaults {
-        let is_whole = CHOICES.contains(&name.as_str()) || FREE_FORM.contains(&name.as_str());
+        let is_whole = CHOICES.contains(&name.as_str()) || FREE_FORM_FIELDS.contains(&name.as_str());
         match (fields.get_mut(name), default) {
             (None, _) => _ = fields.insert(name.clone(), default.clone()),
             (Some(Value::Null), _) => _ = fields.remove(name),

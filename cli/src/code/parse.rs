@@ -2,7 +2,7 @@
 //! verbatim instead of being parsed as numbers.
 
 use hyperverge_import::Json;
-use hyperverge_import::minimal::FREE_FORM;
+use hyperverge_import::minimal::FREE_FORM_FIELDS;
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 use serde_saphyr::Spanned;
@@ -130,7 +130,7 @@ impl<'de> Visitor<'de> for NodeReader {
         while let Some(name) = map.next_key::<String>()? {
             let value = if self.is_text_map || TEXTS.contains(&name.as_str()) {
                 map.next_value::<Option<String>>()?.into()
-            } else if FREE_FORM.contains(&name.as_str()) {
+            } else if FREE_FORM_FIELDS.contains(&name.as_str()) {
                 map.next_value::<Json>()?.0
             } else {
                 let is_text_map = TEXT_MAPS.contains(&name.as_str());

@@ -5,8 +5,8 @@ use super::kind::Kind;
 use super::{parse, source};
 use crate::malformed::Malformed;
 use anyhow::{Context, Result, bail};
-use hyperverge_import::variables::{self, Environment, Unset};
-use hyperverge_import::yaml_message;
+use hyperverge_import::variables::{self, Environment, UnsetVariable};
+use hyperverge_import::format_yaml_error;
 use serde_json::Value;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::io::Read;
@@ -60,9 +60,9 @@ pub(super) fn refuse_empty(paths: &[PathBuf]) -> Result<()> {
     }
 }
 
-fn complete((resource, unset): (Resource, Vec<Unset>)) -> Result<Resource> {
+fn complete((resource, unset): (Resource, Vec<UnsetVariable>)) -> Result<Resource> {
     match unset.first() {
-        Some(Unset { variable, .. }) => {
+        Some(UnsetVariable { variable, .. }) => {
             bail!("{}: the environment has no variable {variable}", resource.place)
         }
         None => Ok(resource),
@@ -73,7 +73,7 @@ fn expanded(
     Resource { place, mut fields }: Resource,
     defaults: &Defaults,
     environment: Environment<'_>,
-) -> Result<(Resource, Vec<Unset>)> {
+) -> Result<(Resource, Vec<UnsetVariable>)> {
     defaults.give_to(&mut fields);
     let unset =
         variables::expand(&mut fields, environment).map_err(|why| Malformed::new(&place, why))?;
@@ -85,14 +85,14 @@ fn expanded(
 
 /// Reads all resources, allowing unset variables. Empty variables count as unset, because CI leaves
 /// secrets empty in pull requests.
-pub(super) fn with_unset(paths: &[PathBuf]) -> Result<Vec<(Resource, Vec<Unset>)>> {
+pub(super) fn with_unset(paths: &[PathBuf]) -> Result<Vec<(Resource, Vec<UnsetVariable>)>> {
     in_environment(paths, &|name| std::env::var(name).ok().filter(|value| !value.is_empty()))
 }
 
 pub(super) fn in_environment(
     paths: &[PathBuf],
     environment: Environment<'_>,
-) -> Result<Vec<(Resource, Vec<Unset>)>> {
+) -> Result<Vec<(Resource, Vec<UnsetVariable>)>> {
     let (mut resources, mut folders) = (Vec::new(), BTreeMap::new());
     let mut count = 0;
     for path in paths {
@@ -196,7 +196,7 @@ fn entries(path: &Path) -> Result<Vec<Resource>> {
 
     let entries = parse::entries(text).map_err(|error| {
         let line = error.location().map(|at| format!(":{}", at.line())).unwrap_or_default();
-        Malformed::new(format!("{name}{line}"), yaml_message(&error))
+        Malformed::new(format!("{name}{line}"), format_yaml_error(&error))
     })?;
     entries.into_iter().map(entry).collect()
 }

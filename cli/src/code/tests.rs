@@ -2,7 +2,7 @@ use super::kind::Kind;
 use super::read::{Resource, in_environment};
 use super::{diff, export, parse, schema, validate};
 use anyhow::Result;
-use hyperverge_import::variables::{Unset, escape, expand};
+use hyperverge_import::variables::{UnsetVariable, escape, expand};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Value, json};
 
@@ -11,7 +11,7 @@ fn environment(name: &str) -> Option<String> {
 }
 
 /// Writes `files` to a temporary repository, and loads the resources at `input_path`.
-fn read(files: &[(&str, &str)], given: &str) -> Result<Vec<(Resource, Vec<Unset>)>> {
+fn read(files: &[(&str, &str)], given: &str) -> Result<Vec<(Resource, Vec<UnsetVariable>)>> {
     let root = tempfile::tempdir()?;
     for (name, text) in files.iter().chain(&[(".git/config", "")]) {
         let path = root.path().join(name);

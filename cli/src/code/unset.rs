@@ -10,7 +10,7 @@ use crate::client::Client;
 use crate::print;
 use anyhow::Result;
 use hyperverge_api_types::ApplyAction;
-use hyperverge_import::variables::Unset;
+use hyperverge_import::variables::UnsetVariable;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -63,8 +63,8 @@ pub(super) async fn compare(client: &Client, files: &Files) -> Result<(Plan, Out
     Ok((plan, outcome))
 }
 
-fn keep_stored(fields: &mut Value, unset: &[Unset], stored: &Value) {
-    for Unset { pointer, .. } in unset {
+fn keep_stored(fields: &mut Value, unset: &[UnsetVariable], stored: &Value) {
+    for UnsetVariable { pointer, .. } in unset {
         match (fields.pointer_mut(pointer), stored.pointer(pointer)) {
             (Some(value), Some(stored)) if !stored.is_null() => *value = stored.clone(),
             // The API never returns a secret's value, but omitting the field leaves the value
@@ -76,7 +76,7 @@ fn keep_stored(fields: &mut Value, unset: &[Unset], stored: &Value) {
 }
 
 /// Prints a warning that lists the unset variables to standard error.
-pub(super) fn warn(skipped: &str, found: &[(Resource, Vec<Unset>)]) {
+pub(super) fn warn(skipped: &str, found: &[(Resource, Vec<UnsetVariable>)]) {
     let unset = found.iter().flat_map(|(_, unset)| unset);
     let names: BTreeSet<&str> = unset.map(|one| one.variable.as_str()).collect();
     if !names.is_empty() {

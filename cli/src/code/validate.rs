@@ -9,7 +9,7 @@ use crate::malformed::Malformed;
 use crate::print;
 use crate::session::{Output, invalid};
 use anyhow::Result;
-use hyperverge_import::variables::Unset;
+use hyperverge_import::variables::UnsetVariable;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 use serde_json::json;
@@ -67,7 +67,7 @@ pub(crate) fn run(Options { paths, output }: &Options) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn errors(found: &[(Resource, Vec<Unset>)]) -> Vec<FieldProblem> {
+pub(super) fn errors(found: &[(Resource, Vec<UnsetVariable>)]) -> Vec<FieldProblem> {
     let (mut errors, mut places) = (Vec::new(), BTreeMap::new());
     for (resource, unset) in found {
         let name = resource.fields["name"].as_str().unwrap_or_default();
@@ -92,7 +92,7 @@ pub(super) fn errors(found: &[(Resource, Vec<Unset>)]) -> Vec<FieldProblem> {
 }
 
 /// Returns a resource's errors, excluding those caused by the placeholder for an unset variable.
-fn problems(kind: Kind, resource: &Resource, unset: &[Unset]) -> Vec<FieldProblem> {
+fn problems(kind: Kind, resource: &Resource, unset: &[UnsetVariable]) -> Vec<FieldProblem> {
     let is_unset = |problem: &FieldProblem| unset.iter().any(|one| is_about(problem, &one.field));
     let rules::Problems { form, all } = rules::check(kind, &resource.fields);
     let is_open = all.iter().any(|one| is_unset(one) && DECISIVE.contains(&one.field.as_str()));

@@ -7,7 +7,7 @@ use super::target::{Listing, Target, Texts};
 use crate::client::connections;
 use anyhow::{Context, Result, anyhow, ensure};
 use hyperverge_import::name;
-use hyperverge_import::yaml_message;
+use hyperverge_import::format_yaml_error;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
@@ -119,7 +119,7 @@ fn read(file: &Path) -> Result<Vec<Group<String>>> {
 
     let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
     let groups: Option<Vec<Group<String>>> = serde_saphyr::from_str_with_options(text, options)
-        .map_err(|error| anyhow!(yaml_message(&error)))
+        .map_err(|error| anyhow!(format_yaml_error(&error)))
         .context("it must be a list of groups with `targets` and `labels`")?;
     Ok(groups.unwrap_or_default())
 }
@@ -137,7 +137,7 @@ fn add<L: Into<String>>(groups: Vec<Group<L>>, listing: &mut Listing) -> Result<
             let shown = without_secrets(written);
             listing.add(Target {
                 origin: format!("target {shown}"),
-                name: name::hashed(&name::slug(shown), written),
+                name: name::with_hash_suffix(&name::slugify(shown), written),
                 endpoint: endpoint(written, labels.get("__scheme__")),
                 monitor_labels: monitor_labels.clone(),
                 labels: labels.clone(),

@@ -80,8 +80,8 @@ impl MonitorTemplate {
 
     pub(super) fn name(&self, target: &Target) -> Result<String, String> {
         let text = placeholder::fill(&self.name, Place::Plain, target)?;
-        let slug = name::slug(&text);
-        Ok(if text.len() <= name::NAME_CHARS { slug } else { name::hashed(&slug, &text) })
+        let slug = name::slugify(&text);
+        Ok(if text.len() <= name::MAX_NAME_LEN { slug } else { name::with_hash_suffix(&slug, &text) })
     }
 
     /// Renders the monitor for `target` as a resource for `POST /apply`.

@@ -1,7 +1,7 @@
 //! A field-by-field three-way merge of a new import with manual edits.
 
-use hyperverge_import::minimal::FREE_FORM;
-use hyperverge_import::name::hash;
+use hyperverge_import::minimal::FREE_FORM_FIELDS;
+use hyperverge_import::name::stable_hash;
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,13 +61,13 @@ fn name(path: &[&str]) -> String {
 }
 
 fn fingerprint(value: &Value) -> String {
-    format!("{:06x}", hash(&value.to_string()))
+    format!("{:06x}", stable_hash(&value.to_string()))
 }
 
 fn leaves(resource: &Value) -> BTreeMap<Vec<&str>, &Value> {
     let (mut leaves, mut open) = (BTreeMap::new(), vec![(Vec::new(), resource)]);
     while let Some((path, value)) = open.pop() {
-        let is_whole = path.last().is_some_and(|last| *last == "auth" || FREE_FORM.contains(last));
+        let is_whole = path.last().is_some_and(|last| *last == "auth" || FREE_FORM_FIELDS.contains(last));
         match value.as_object() {
             Some(fields) if !is_whole => open.extend(
                 fields.iter().map(|(key, child)| ([&path[..], &[key.as_str()]].concat(), child)),

@@ -21,7 +21,7 @@ mod update;
 
 use anyhow::Result;
 use command::{Into, Repeatable};
-use hyperverge_import::{Imported, curl, decoded, disk, openapi, postman, urls};
+use hyperverge_import::{ImportOutput, curl, decode_text, disk, openapi, postman, urls};
 use identity::Identity;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -32,14 +32,14 @@ pub use command::Command;
 pub(crate) async fn run(command: Command) -> Result<()> {
     let (imported, into) = match command {
         Command::UptimeKuma { file, into } => (disk::uptime_kuma(&file).await?, into),
-        Command::Gatus { paths, into } => (disk::gatus(&paths)?, into),
-        Command::Openstatus { file, into } => (disk::openstatus(&file)?, into),
+        Command::Gatus { paths, into } => (disk::import_gatus(&paths)?, into),
+        Command::Openstatus { file, into } => (disk::import_openstatus(&file)?, into),
         Command::Blackbox { path, more, into } => {
-            (disk::blackbox(&[vec![path], more].concat())?, into)
+            (disk::import_blackbox(&[vec![path], more].concat())?, into)
         }
-        Command::Curl { options, into } => (curl::read(&options)?, into),
+        Command::Curl { options, into } => (curl::import(&options)?, into),
         Command::Urls { file, into } => {
-            (urls::convert(&decoded(&source::bytes(&file)?), &file.to_string_lossy())?, into)
+            (urls::convert(&decode_text(&source::bytes(&file)?), &file.to_string_lossy())?, into)
         }
         Command::Openapi { file, options, mut into } => {
             let (root, location) = source::document(&file).await?;
@@ -52,7 +52,7 @@ pub(crate) async fn run(command: Command) -> Result<()> {
             .await;
         }
         Command::Postman { file, options, mut into } => {
-            let root = disk::document(&file)?;
+            let root = disk::read_document(&file)?;
             into.confirm.extend(options.values.iter().map(|(_, value)| value.clone()));
             let identity = Identity::new(
                 "postman",
@@ -61,7 +61,7 @@ pub(crate) async fn run(command: Command) -> Result<()> {
                 options.prefix.clone(),
             );
             return repeat(identity, &options, into, |it| {
-                let environments = it.environments.iter().map(|file| disk::document(file));
+                let environments = it.environments.iter().map(|file| disk::read_document(file));
                 postman::convert(&root, &environments.collect::<Result<Vec<_>>>()?, it)
             })
             .await;
@@ -70,7 +70,7 @@ pub(crate) async fn run(command: Command) -> Result<()> {
     once(&imported, &into).await
 }
 
-async fn once(imported: &Imported, into: &Into) -> Result<()> {
+async fn once(imported: &ImportOutput, into: &Into) -> Result<()> {
     output::report(imported)?;
     let mut files = output::files(imported, into.into.as_deref());
     trial::run(&mut files, into).await?;
@@ -83,7 +83,7 @@ async fn repeat<T: Serialize + DeserializeOwned>(
     identity: Identity,
     given: &T,
     Repeatable { into, confirm }: Repeatable,
-    convert: impl FnOnce(&T) -> Result<Imported>,
+    convert: impl FnOnce(&T) -> Result<ImportOutput>,
 ) -> Result<()> {
     let Some(folder) = &into.into else { return once(&convert(given)?, &into).await };
 

@@ -6,7 +6,7 @@ use crate::print::{self, aside};
 use crate::session::yaml;
 use anyhow::{Context, Result, ensure};
 use hyperverge_import::name::UniqueNames;
-use hyperverge_import::{Imported, each_text};
+use hyperverge_import::{ImportOutput, for_each_string};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -71,8 +71,8 @@ impl File {
 }
 
 /// Prints the skipped items and warnings. Fails if no monitors could be imported.
-pub(super) fn report(imported: &Imported) -> Result<()> {
-    for (word, lines) in [("not imported", &imported.left_out), ("warning", &imported.warnings)] {
+pub(super) fn report(imported: &ImportOutput) -> Result<()> {
+    for (word, lines) in [("not imported", &imported.omissions), ("warning", &imported.warnings)] {
         lines.iter().for_each(|(whose, what)| aside(&format!("{word}: {whose}: {what}")));
     }
     ensure!(imported.has_monitors(), "found no monitor that can be imported");
@@ -80,10 +80,10 @@ pub(super) fn report(imported: &Imported) -> Result<()> {
 }
 
 /// Builds the output files for an import that overwrites any existing files.
-pub(super) fn files(imported: &Imported, folder: Option<&Path>) -> Vec<File> {
+pub(super) fn files(imported: &ImportOutput, folder: Option<&Path>) -> Vec<File> {
     let mut names = UniqueNames::default();
     let file = |(name, fields): (String, Value)| {
-        let name = names.add(&name, '-');
+        let name = names.allocate(&name, '-');
         let exists = folder.is_some_and(|folder| File::path(folder, &name).exists());
         File::new(name, fields, if exists { Standing::Existing } else { Standing::New })
     };
@@ -91,10 +91,10 @@ pub(super) fn files(imported: &Imported, folder: Option<&Path>) -> Vec<File> {
 }
 
 /// Writes the files to `dir`, or prints them if `dir` is `None`.
-pub(super) fn write(imported: &Imported, files: &[File], folder: Option<&Path>) -> Result<()> {
+pub(super) fn write(imported: &ImportOutput, files: &[File], folder: Option<&Path>) -> Result<()> {
     let mut variables = BTreeSet::new();
     for file in files {
-        each_text(&mut file.fields.clone(), &mut |text| variables.extend(required_variables(text)));
+        for_each_string(&mut file.fields.clone(), &mut |text| variables.extend(required_variables(text)));
     }
 
     match folder {

@@ -2,7 +2,7 @@
 
 use crate::client;
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use hyperverge_import::openapi::{BYTES, Bundle};
+use hyperverge_import::openapi::{MAX_BUNDLE_BYTES, Bundle};
 use serde_json::Value;
 use std::io::Read;
 use std::path::Path;
@@ -15,13 +15,13 @@ const REDIRECTS: usize = 5;
 
 /// Reads a file, or standard input if `path` is `-`.
 pub(super) fn bytes(path: &Path) -> Result<Vec<u8>> {
-    let (mut bytes, most) = (Vec::new(), BYTES as u64 + 1);
+    let (mut bytes, most) = (Vec::new(), MAX_BUNDLE_BYTES as u64 + 1);
     let read = match path.to_str() {
         Some("-") => std::io::stdin().take(most).read_to_end(&mut bytes),
         _ => std::fs::File::open(path).and_then(|it| it.take(most).read_to_end(&mut bytes)),
     };
     let length = read.with_context(|| format!("reading {}", path.display()))?;
-    ensure!(length <= BYTES, "{} is longer than {BYTES} bytes", path.display());
+    ensure!(length <= MAX_BUNDLE_BYTES, "{} is longer than {MAX_BUNDLE_BYTES} bytes", path.display());
     Ok(bytes)
 }
 
@@ -102,8 +102,8 @@ async fn download(http: &reqwest::Client, mut url: Url) -> Result<(Vec<u8>, Url)
                     response.chunk().await.map_err(reqwest::Error::without_url)?
                 {
                     ensure!(
-                        content.len() + chunk.len() <= BYTES,
-                        "it is longer than {BYTES} bytes"
+                        content.len() + chunk.len() <= MAX_BUNDLE_BYTES,
+                        "it is longer than {MAX_BUNDLE_BYTES} bytes"
                     );
                     content.extend_from_slice(&chunk);
                 }

@@ -6,7 +6,7 @@ use super::output::{File, Standing};
 use crate::print;
 use crate::session::yaml;
 use anyhow::{Context, Result, bail, ensure};
-use hyperverge_import::{Imported, disk, name};
+use hyperverge_import::{ImportOutput, disk, name};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -51,14 +51,14 @@ impl State {
     /// Loads the state of the import with the same prefix, falling back to one with the same title
     /// and source.
     pub(super) fn read(folder: &Path, api: &Identity) -> Result<Self> {
-        let prefix = name::prefix(api.prefix.as_ref().unwrap_or(&api.title));
+        let prefix = name::prefix_from_title(api.prefix.as_ref().unwrap_or(&api.title));
         let mut others = Vec::new();
         for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
             let (path, file) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
             let Some(own) = file.strip_prefix(START).and_then(|it| it.strip_suffix(".yaml")) else {
                 continue;
             };
-            let read: Self = serde_json::from_value(disk::document(&path)?)
+            let read: Self = serde_json::from_value(disk::read_document(&path)?)
                 .with_context(|| format!("reading {}", path.display()))?;
             let state = Self { path, prefix: own.to_owned(), ..read };
             if state.prefix == prefix {
@@ -111,10 +111,10 @@ impl State {
     pub(super) fn follow(
         &mut self,
         api: Identity,
-        imported: &Imported,
+        imported: &ImportOutput,
         confirmed: &[String],
     ) -> Result<()> {
-        let (servers, path) = (imported.receivers(), self.path.display());
+        let (servers, path) = (imported.credential_destinations(), self.path.display());
         if !self.monitors.is_empty() {
             ensure!(
                 self.format == api.format,

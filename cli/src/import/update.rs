@@ -6,13 +6,13 @@ use super::output::{File, Standing};
 use super::state::{State, Written};
 use super::text;
 use crate::print::aside;
-use hyperverge_import::{Imported, ImportedMonitor};
+use hyperverge_import::{ImportOutput, ImportedMonitor};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// Returns the files to write, and records their monitors in `state`.
-pub(super) fn files(folder: &Path, state: &mut State, imported: &Imported) -> Vec<File> {
+pub(super) fn files(folder: &Path, state: &mut State, imported: &ImportOutput) -> Vec<File> {
     let mut earlier = std::mem::take(&mut state.monitors);
     // If the user deleted all the files, start again from scratch.
     if !earlier.keys().any(|name| File::path(folder, name).exists()) {

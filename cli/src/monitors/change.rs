@@ -126,6 +126,6 @@ fn edited(present: &Value) -> Result<Value> {
 
     let text = std::fs::read_to_string(&file).context("reading the edited file")?;
     serde_saphyr::from_str(&text)
-        .map_err(|error| hyperverge_import::yaml_message(&error))
+        .map_err(|error| hyperverge_import::format_yaml_error(&error))
         .map_err(|why| anyhow::anyhow!("the edited file is not YAML: {why}"))
 }

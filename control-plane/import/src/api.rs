@@ -2,7 +2,7 @@
 //! with earlier output.
 
 use crate::draft::Draft;
-use crate::imported::{Imported, slug};
+use crate::imported::{ImportOutput, slugify};
 use crate::resource;
 use hyperverge_control_core::secrets::redact_target;
 use serde_json::Value;
@@ -18,41 +18,41 @@ pub struct ImportedMonitor {
     pub resource: Value,
 }
 
-impl Imported {
+impl ImportOutput {
     pub fn monitors(&self) -> impl Iterator<Item = ImportedMonitor> {
-        self.monitors.iter().map(|one| ImportedMonitor {
-            name: one.spec.name.clone(),
-            origin: one.origin.clone(),
-            resource: resource::of(one),
+        self.monitors.iter().map(|draft| ImportedMonitor {
+            name: draft.spec.name.clone(),
+            origin: draft.origin.clone(),
+            resource: resource::from_monitor(draft),
         })
     }
 
     /// Returns every destination that receives the monitors' credentials: request origins and OAuth
     /// 2.0 token URLs.
-    pub fn receivers(&self) -> BTreeSet<String> {
-        let mut receivers = BTreeSet::new();
+    pub fn credential_destinations(&self) -> BTreeSet<String> {
+        let mut destinations = BTreeSet::new();
         for Draft { spec, .. } in &self.monitors {
-            let steps = spec.flow.steps.iter().map(|step| step.address(&spec.target));
-            let urls = steps.chain([spec.target.clone()]).filter_map(|it| Url::parse(&it).ok());
-            receivers.extend(urls.map(|url| url.origin().ascii_serialization()));
-            receivers.extend(spec.oauth2_clients().map(|client| redact_target(&client.token_url)));
+            let step_urls = spec.flow.steps.iter().map(|step| step.address(&spec.target));
+            let urls = step_urls.chain([spec.target.clone()]).filter_map(|url| Url::parse(&url).ok());
+            destinations.extend(urls.map(|url| url.origin().ascii_serialization()));
+            destinations.extend(spec.oauth2_clients().map(|client| redact_target(&client.token_url)));
         }
-        receivers
+        destinations
     }
 
     /// Chooses the prefix for an API's monitor and variable names, and warns if it might collide
     /// with another API's prefix.
-    pub(super) fn prefix(&mut self, given: Option<&str>, title: &str) -> String {
-        const COMMON: [&str; 6] =
+    pub(super) fn choose_prefix(&mut self, explicit: Option<&str>, title: &str) -> String {
+        const GENERIC_PREFIXES: [&str; 6] =
             ["api", "fastapi", "monitor", "new-collection", "openapi-definition", "swagger"];
-        let prefix = crate::name::prefix(given.unwrap_or(title));
-        let is_cut = prefix != slug(given.unwrap_or(title));
-        if is_cut || (given.is_none() && COMMON.contains(&prefix.as_str())) {
-            let what = format!(
+        let prefix = crate::name::prefix_from_title(explicit.unwrap_or(title));
+        let is_truncated = prefix != slugify(explicit.unwrap_or(title));
+        if is_truncated || (explicit.is_none() && GENERIC_PREFIXES.contains(&prefix.as_str())) {
+            let message = format!(
                 "names and variables begin with `{prefix}`. Another API with a similar title would share \
                 them, and get the credentials of this one. Choose a short --prefix for each API"
             );
-            self.warn("the title", what);
+            self.warn("the title", message);
         }
         prefix
     }

@@ -1,7 +1,7 @@
 //! Converts another tool's notification providers to channels.
 
 use super::draft::has_variable;
-use super::imported::title;
+use super::imported::string_field_or;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -24,17 +24,17 @@ pub(super) struct Channel {
 
 /// Maps a notification provider to a channel, as
 /// `(provider name, channel kind, [(channel field, source key)])`.
-pub(super) type Service = (&'static str, &'static str, &'static [(&'static str, &'static str)]);
+pub(super) type ProviderMapping = (&'static str, &'static str, &'static [(&'static str, &'static str)]);
 
 impl Channel {
-    pub(super) fn new(services: &[Service], word: &str, settings: &Value) -> Result<Self, String> {
-        let service = services.iter().find(|service| service.0.eq_ignore_ascii_case(word));
-        let (_, kind, fields) = service.ok_or_else(|| match word {
+    pub(super) fn new(mappings: &[ProviderMapping], provider: &str, settings: &Value) -> Result<Self, String> {
+        let mapping = mappings.iter().find(|mapping| mapping.0.eq_ignore_ascii_case(provider));
+        let (_, kind, fields) = mapping.ok_or_else(|| match provider {
             "" => "a notification without a type: create a channel for it".to_owned(),
-            _ => format!("a notification by `{word}`: create a channel, such as a `custom` one"),
+            _ => format!("a notification by `{provider}`: create a channel, such as a `custom` one"),
         })?;
 
-        let values = fields.iter().map(|(field, key)| (*field, title(settings, key, "")));
+        let values = fields.iter().map(|(field, key)| (*field, string_field_or(settings, key, "")));
         let mut config: BTreeMap<_, _> = values.filter(|(_, value)| !value.is_empty()).collect();
         if let Some(topic) = config.remove("topic") {
             let server =
@@ -51,23 +51,23 @@ impl Channel {
     }
 
     /// Validates the channel, returning the reason if `apply` would reject it.
-    pub(super) fn check(&self) -> Result<(), String> {
+    pub(super) fn validate(&self) -> Result<(), String> {
         if self.config.get("url").is_some_and(|url| url.starts_with("http:")) {
             return Err(
                 "its channel: create it yourself, because `http` needs `[egress] allow`".into()
             );
         }
 
-        let kind = self.r#type.parse::<ChannelKind>().map_err(|rule| rule.to_string())?;
+        let kind = self.r#type.parse::<ChannelKind>().map_err(|error| error.to_string())?;
         // Ignore errors in fields that contain a variable, because its value is unknown until
         // `apply` runs.
-        let waits = |field: &str| {
-            let has_it =
+        let depends_on_variable = |field: &str| {
+            let is_variable_field =
                 |(name, text): (&&str, &String)| field.contains(name) && has_variable(text);
-            self.has_variables && self.config.iter().any(has_it)
+            self.has_variables && self.config.iter().any(is_variable_field)
         };
         let problems = ChannelConfig::parse(kind, json!(self.config)).err().unwrap_or_default();
-        match problems.iter().find(|problem| !waits(&problem.field)) {
+        match problems.iter().find(|problem| !depends_on_variable(&problem.field)) {
             Some(problem) => Err(format!("its channel: `{}` {}", problem.field, problem.rule)),
             None => Ok(()),
         }

@@ -2,14 +2,14 @@
 
 use super::draft::Draft;
 use super::file;
-use super::imported::Imported;
+use super::imported::ImportOutput;
 use anyhow::{Context, Result, anyhow, bail};
 use hyperverge_protocol::curl::{self, COMMAND_BYTES, Conversion};
 use std::io::Read;
 use std::path::Path;
 
 /// Maximum input size, large enough for the longest allowed command encoded as UTF-16.
-const INPUT_BYTES: u64 = 2 * COMMAND_BYTES as u64 + 2;
+const MAX_INPUT_BYTES: u64 = 2 * COMMAND_BYTES as u64 + 2;
 
 /// Options for `import curl`.
 #[derive(Debug, clap::Args)]
@@ -22,11 +22,11 @@ pub struct Options {
     name: Option<String>,
 }
 
-pub fn read(options: &Options) -> Result<Imported> {
-    convert(&command(&options.source)?, options.name.as_deref())
+pub fn import(options: &Options) -> Result<ImportOutput> {
+    convert(&read_command(&options.source)?, options.name.as_deref())
 }
 
-fn command(source: &str) -> Result<String> {
+fn read_command(source: &str) -> Result<String> {
     let input: Box<dyn Read> = match source {
         "-" => Box::new(std::io::stdin()),
         _ if source.contains(char::is_whitespace) && !Path::new(source).exists() => {
@@ -36,44 +36,44 @@ fn command(source: &str) -> Result<String> {
     };
 
     let mut bytes = Vec::new();
-    input.take(INPUT_BYTES + 1).read_to_end(&mut bytes).context("reading the command")?;
-    if bytes.len() as u64 > INPUT_BYTES {
+    input.take(MAX_INPUT_BYTES + 1).read_to_end(&mut bytes).context("reading the command")?;
+    if bytes.len() as u64 > MAX_INPUT_BYTES {
         bail!("the command {}", curl::CurlError::Length);
     }
-    Ok(file::decoded(&bytes))
+    Ok(file::decode_text(&bytes))
 }
 
-fn convert(command: &str, name: Option<&str>) -> Result<Imported> {
-    let Conversion { monitor, left_out } =
-        curl::convert(command).map_err(|rule| anyhow!("the command {rule}"))?;
+fn convert(command: &str, name: Option<&str>) -> Result<ImportOutput> {
+    let Conversion { monitor, left_out: omissions } =
+        curl::convert(command).map_err(|error| anyhow!("the command {error}"))?;
     let title = name.unwrap_or(&monitor.name).to_owned();
-    let mut imported = Imported::default();
-    imported.add(&title, Ok(Draft { left_out, ..Draft::of(monitor) }));
+    let mut imported = ImportOutput::default();
+    imported.add_monitor(&title, Ok(Draft { omissions, ..Draft::from_spec(monitor) }));
     Ok(imported)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::assert_gives;
+    use crate::tests::assert_imported;
 
     #[test]
-    fn a_command_gives_one_monitor_whose_texts_have_no_variables() {
+    fn curl_import_escapes_variable_syntax() {
         let command = "curl -L https://a.example/cart -H 'X-A: ${a}' --retry 2";
         let monitors = r#"
 - { name: my-cart, target: "https://a.example/cart", http: { headers: { X-A: "$${a}" } } }
 "#;
         let imported = convert(command, Some("My Cart")).expect("a monitor");
-        assert_gives(&imported, monitors, &["My Cart: the option `--retry`"]);
+        assert_imported(&imported, monitors, &["My Cart: the option `--retry`"]);
     }
 
     #[test]
-    fn the_source_is_a_file_if_it_exists() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("my request.txt");
+    fn argument_is_read_as_file_if_it_exists() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("my request.txt");
         std::fs::write(&path, "\u{feff}curl a.example").expect("written");
-        assert_eq!(command(path.to_str().expect("text")).expect("read"), "curl a.example");
-        assert_eq!(command("curl b.example").expect("read"), "curl b.example");
-        assert_eq!(command("missing.txt").expect_err("no file").to_string(), "reading missing.txt");
+        assert_eq!(read_command(path.to_str().expect("text")).expect("read"), "curl a.example");
+        assert_eq!(read_command("curl b.example").expect("read"), "curl b.example");
+        assert_eq!(read_command("missing.txt").expect_err("no file").to_string(), "reading missing.txt");
     }
 }

@@ -1,17 +1,17 @@
 //! Locates a tool's configuration within directories, Helm values and Kubernetes manifests.
 
 use super::file;
-use super::imported::Imported;
-use super::upload::Budget;
+use super::imported::ImportOutput;
+use super::upload::MemoryBudget;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 /// Maximum number of directory entries scanned by an import.
-const ENTRIES: usize = 20_000;
+const MAX_DIR_ENTRIES: usize = 20_000;
 /// Maximum nesting depth when searching documents that are embedded in strings.
-const TEXT_DEPTH: usize = 2;
+const MAX_EMBEDDING_DEPTH: usize = 2;
 
 /// A parsed YAML document and the path of its file.
 #[derive(Default)]
@@ -26,19 +26,19 @@ pub(super) struct Document {
 #[derive(Clone)]
 pub(super) enum Origin {
     Disk,
-    Upload { documents: Rc<[(PathBuf, Value)]>, budget: Budget },
+    Upload { documents: Rc<[(PathBuf, Value)]>, budget: MemoryBudget },
 }
 
 impl Default for Origin {
     fn default() -> Self {
-        Self::Upload { documents: Rc::default(), budget: Budget::default() }
+        Self::Upload { documents: Rc::default(), budget: MemoryBudget::default() }
     }
 }
 
 impl Origin {
     fn parse(&self, text: &str) -> Result<Vec<Value>, String> {
         match self {
-            Self::Disk => file::parse(text, file::NODES),
+            Self::Disk => file::parse(text, file::MAX_YAML_NODES),
             Self::Upload { budget, .. } => budget.parse(text, file::parse),
         }
     }
@@ -52,15 +52,15 @@ impl Origin {
 ///
 /// An unreadable file is an error if it was listed explicitly. Otherwise it is reported and
 /// skipped.
-pub(super) fn read(paths: &[PathBuf], imported: &mut Imported) -> Result<Vec<Document>> {
+pub(super) fn read_all(paths: &[PathBuf], imported: &mut ImportOutput) -> Result<Vec<Document>> {
     let mut documents = Vec::new();
-    for given in paths {
-        for path in if given.is_dir() { below(given)? } else { vec![given.clone()] } {
-            match file::documents(&path) {
+    for root in paths {
+        for path in if root.is_dir() { find_yaml_files(root)? } else { vec![root.clone()] } {
+            match file::read_documents(&path) {
                 Ok(values) => documents
                     .extend(values.into_iter().map(|value| Origin::Disk.document(&path, value))),
-                Err(error) if path == *given => return Err(error),
-                Err(error) => imported.leave_out("a file", format!("{error:#}")),
+                Err(error) if path == *root => return Err(error),
+                Err(error) => imported.add_omission("a file", format!("{error:#}")),
             }
         }
     }
@@ -70,22 +70,22 @@ pub(super) fn read(paths: &[PathBuf], imported: &mut Imported) -> Result<Vec<Doc
 /// Recursively lists the YAML files under `dir`.
 ///
 /// Hidden entries are skipped, because a mounted ConfigMap duplicates each file under `..data`.
-fn below(folder: &Path) -> Result<Vec<PathBuf>> {
-    let (mut open, mut files, mut seen) = (vec![folder.to_owned()], Vec::new(), 0);
-    while let Some(next) = open.pop() {
-        let reading = || format!("reading {}", next.display());
-        for entry in std::fs::read_dir(&next).with_context(reading)? {
-            let entry = entry.with_context(reading)?;
-            seen += 1;
-            ensure!(seen <= ENTRIES, "{} has more than {ENTRIES} files", folder.display());
+fn find_yaml_files(dir: &Path) -> Result<Vec<PathBuf>> {
+    let (mut pending_dirs, mut files, mut entry_count) = (vec![dir.to_owned()], Vec::new(), 0);
+    while let Some(current_dir) = pending_dirs.pop() {
+        let error_context = || format!("reading {}", current_dir.display());
+        for entry in std::fs::read_dir(&current_dir).with_context(error_context)? {
+            let entry = entry.with_context(error_context)?;
+            entry_count += 1;
+            ensure!(entry_count <= MAX_DIR_ENTRIES, "{} has more than {MAX_DIR_ENTRIES} files", dir.display());
 
             let path = entry.path();
             if entry.file_name().to_string_lossy().starts_with('.') {
                 continue;
             }
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                open.push(path);
-            } else if path.extension().is_some_and(|end| end == "yaml" || end == "yml") {
+                pending_dirs.push(path);
+            } else if path.extension().is_some_and(|extension| extension == "yaml" || extension == "yml") {
                 files.push(path);
             }
         }
@@ -96,65 +96,65 @@ fn below(folder: &Path) -> Result<Vec<PathBuf>> {
 }
 
 /// Describes how to recognise a tool's configuration within a document.
-pub(super) struct Search {
+pub(super) struct ConfigSearch {
     /// Strings that contain any of these keys are parsed as embedded YAML or JSON.
-    pub(super) keys: &'static [&'static str],
-    pub(super) is_wanted: fn(&Value) -> bool,
+    pub(super) marker_keys: &'static [&'static str],
+    pub(super) is_match: fn(&Value) -> bool,
 }
 
-impl Search {
+impl ConfigSearch {
     /// Returns the outermost matching values at any depth, including values embedded in strings
     /// such as ConfigMap data.
-    pub(super) fn run(&self, document: &Document, imported: &mut Imported) -> Vec<Value> {
-        let (mut open, mut found) = (vec![(document.value.clone(), 0)], Vec::new());
-        while let Some((value, depth)) = open.pop() {
-            let inner = match value {
-                wanted if (self.is_wanted)(&wanted) => {
-                    found.push(wanted);
+    pub(super) fn find_all(&self, document: &Document, imported: &mut ImportOutput) -> Vec<Value> {
+        let (mut stack, mut matches) = (vec![(document.value.clone(), 0)], Vec::new());
+        while let Some((value, depth)) = stack.pop() {
+            let children = match value {
+                matched if (self.is_match)(&matched) => {
+                    matches.push(matched);
                     continue;
                 }
                 Value::Array(items) => items,
                 Value::Object(fields) => fields.into_values().collect(),
-                Value::String(text) if depth < TEXT_DEPTH && self.may_hold(&text) => {
+                Value::String(text) if depth < MAX_EMBEDDING_DEPTH && self.may_contain_config(&text) => {
                     match document.origin.parse(&text) {
-                        Ok(inner) => open.extend(inner.into_iter().rev().map(|it| (it, depth + 1))),
-                        Err(why) => {
+                        Ok(embedded) => stack.extend(embedded.into_iter().rev().map(|child| (child, depth + 1))),
+                        Err(error) => {
                             let name = document.path.display().to_string();
-                            imported.leave_out(&name, format!("a text that is not YAML: {why}"));
+                            imported.add_omission(&name, format!("a text that is not YAML: {error}"));
                         }
                     }
                     continue;
                 }
                 _ => continue,
             };
-            open.extend(inner.into_iter().rev().map(|value| (value, depth)));
+            stack.extend(children.into_iter().rev().map(|value| (value, depth)));
         }
-        found
+        matches
     }
 
-    fn may_hold(&self, text: &str) -> bool {
+    fn may_contain_config(&self, text: &str) -> bool {
         let has_key =
             |key: &str| text.contains(&format!("{key}:")) || text.contains(&format!("\"{key}\""));
-        self.keys.iter().any(|key| has_key(key))
+        self.marker_keys.iter().any(|key| has_key(key))
     }
 }
 
 /// Returns the elements of an array, or an empty slice for any other value.
-pub(super) fn items(value: &Value) -> &[Value] {
+pub(super) fn array_items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// Deep-merges `source` into `target`. Objects are merged, arrays are concatenated, and other
 /// values are overwritten.
-pub(super) fn merge(into: &mut Value, more: Value) {
-    match (into, more) {
+pub(super) fn merge(target: &mut Value, source: Value) {
+    match (target, source) {
         (_, Value::Null) => {}
-        (Value::Array(items), Value::Array(more)) => items.extend(more),
-        (Value::Object(fields), Value::Object(more)) => {
-            for (key, value) in more {
+        (Value::Array(items), Value::Array(new_items)) => items.extend(new_items),
+        (Value::Object(fields), Value::Object(new_fields)) => {
+            for (key, value) in new_fields {
                 merge(fields.entry(key).or_insert(Value::Null), value);
             }
         }
-        (into, more) => *into = more,
+        (target, source) => *target = source,
     }
 }

@@ -14,7 +14,7 @@ pub(super) struct Draft {
     /// The monitor specification. Its name is assigned when the draft is added to the import.
     pub(super) spec: MonitorSpec,
     /// Descriptions of the settings that could not be converted.
-    pub(super) left_out: Vec<String>,
+    pub(super) omissions: Vec<String>,
     /// Descriptions of settings that were converted but should be reviewed.
     pub(super) warnings: Vec<String>,
     /// The name of the entry in the source document.
@@ -25,7 +25,7 @@ pub(super) struct Draft {
     pub(super) has_variables: bool,
     /// Non-string fields that are written to the output as `${NAME}` references, keyed by field
     /// name.
-    pub(super) variables: BTreeMap<&'static str, String>,
+    pub(super) variable_fields: BTreeMap<&'static str, String>,
     /// Maps environment variable names to the placeholders that represent them in `spec`.
     pub(super) secrets: BTreeMap<String, String>,
     /// The value of `warn.schema` in the output. Kept separate because `spec` is cloned repeatedly
@@ -37,8 +37,8 @@ pub(super) struct Draft {
 /// seconds.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(untagged, expecting = "must be a duration such as 30s")]
-pub(super) enum Period {
-    Known(#[serde(deserialize_with = "duration::seconds")] Span),
+pub(super) enum DurationValue {
+    Literal(#[serde(deserialize_with = "duration::seconds")] Span),
     Variable(#[serde(deserialize_with = "variable")] String),
 }
 
@@ -50,35 +50,35 @@ fn variable<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<String,
 /// Returns `true` if `text` contains an unescaped `${`, which `apply` treats as an environment
 /// variable.
 pub(super) fn has_variable(text: &str) -> bool {
-    text.match_indices("${").any(|(at, _)| !text[..at].ends_with('$'))
+    text.match_indices("${").any(|(index, _)| !text[..index].ends_with('$'))
 }
 
 /// Calls `visit` on every string value. Object keys are skipped, because `apply` doesn't substitute
 /// variables in them.
-pub fn each_text(value: &mut Value, visit: &mut impl FnMut(&mut String)) {
+pub fn for_each_string(value: &mut Value, visit: &mut impl FnMut(&mut String)) {
     match value {
         Value::String(text) => visit(text),
-        Value::Array(items) => items.iter_mut().for_each(|item| each_text(item, visit)),
-        Value::Object(fields) => fields.values_mut().for_each(|field| each_text(field, visit)),
+        Value::Array(items) => items.iter_mut().for_each(|item| for_each_string(item, visit)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| for_each_string(field, visit)),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }
 
 impl Draft {
     pub(super) fn new(kind: Kind, target: &str) -> Self {
-        let least = json!({ "name": "monitor", "kind": kind, "target": target });
-        Self::of(serde_json::from_value(least).expect("all other fields have defaults"))
+        let minimal = json!({ "name": "monitor", "kind": kind, "target": target });
+        Self::from_spec(serde_json::from_value(minimal).expect("all other fields have defaults"))
     }
 
-    pub(super) fn of(spec: MonitorSpec) -> Self {
+    pub(super) fn from_spec(spec: MonitorSpec) -> Self {
         Self {
             spec,
-            left_out: Vec::new(),
+            omissions: Vec::new(),
             warnings: Vec::new(),
             origin: String::new(),
             notes: Vec::new(),
             has_variables: false,
-            variables: BTreeMap::new(),
+            variable_fields: BTreeMap::new(),
             secrets: BTreeMap::new(),
             schema: None,
         }
@@ -86,24 +86,24 @@ impl Draft {
 
     /// Returns a placeholder that is written to the output as `${variable}`. The placeholder is
     /// valid in URLs and HTTP tokens.
-    pub(super) fn secret(&mut self, variable: &str) -> String {
+    pub(super) fn secret_placeholder(&mut self, variable: &str) -> String {
         let placeholder = format!("__variable-{variable}-__");
         self.secrets.insert(variable.to_owned(), placeholder.clone());
         placeholder
     }
 
-    pub(super) fn leave_out(&mut self, what: impl Into<String>) {
-        self.left_out.push(what.into());
+    pub(super) fn add_omission(&mut self, description: impl Into<String>) {
+        self.omissions.push(description.into());
     }
 
     /// Records an omission that would make the check's results wrong, and pauses the monitor.
-    pub(super) fn pause(&mut self, what: &str) {
+    pub(super) fn pause(&mut self, omission: &str) {
         self.spec.enabled = false;
-        self.leave_out(format!("{what}. The monitor is paused"));
+        self.add_omission(format!("{omission}. The monitor is paused"));
     }
 
     /// Notes that an empty DNS answer fails our `dns` check, although the source tool accepts it.
-    pub(super) fn note_empty_answer(&mut self) {
+    pub(super) fn note_empty_dns_answer(&mut self) {
         let rcode = &self.spec.expect.rcode;
         if rcode.is_empty() || rcode.iter().any(|code| code.eq_ignore_ascii_case("NOERROR")) {
             self.notes.push("that NOERROR without a record is up: it is down for a `dns` check");
@@ -111,25 +111,25 @@ impl Draft {
     }
 
     /// Notes that an imported heartbeat monitor gets a new ping URL.
-    pub(super) fn note_report_address(&mut self) {
-        self.leave_out("its address for reports: the page of the new monitor shows another one");
+    pub(super) fn note_new_ping_url(&mut self) {
+        self.add_omission("its address for reports: the page of the new monitor shows another one");
     }
 
     /// Sets the interval and timeout. Zero selects the default, as it does in the source formats.
-    pub(super) fn set_periods(&mut self, interval: Option<Period>, timeout: Option<Period>) {
-        let mut known = |field, period| match period? {
-            Period::Known(span) => Some(span).filter(|span| !span.0.is_zero()),
-            Period::Variable(text) => {
-                self.variables.insert(field, text);
+    pub(super) fn set_interval_and_timeout(&mut self, interval: Option<DurationValue>, timeout: Option<DurationValue>) {
+        let mut resolve = |field, duration| match duration? {
+            DurationValue::Literal(span) => Some(span).filter(|span| !span.0.is_zero()),
+            DurationValue::Variable(text) => {
+                self.variable_fields.insert(field, text);
                 None
             }
         };
-        self.spec.interval = known("interval", interval).unwrap_or(self.spec.interval);
-        self.spec.timeout = known("timeout", timeout);
+        self.spec.interval = resolve("interval", interval).unwrap_or(self.spec.interval);
+        self.spec.timeout = resolve("timeout", timeout);
     }
 
     /// Disables TLS certificate verification.
-    pub(super) fn skip_verification(&mut self) {
+    pub(super) fn disable_tls_verification(&mut self) {
         match self.spec.kind {
             Kind::Http => self.spec.http.verify = false,
             _ => self.spec.tls.verify = false,
@@ -137,20 +137,20 @@ impl Draft {
     }
 
     /// Restricts the expected status codes to those that are also in `allowed`.
-    pub(super) fn narrow_status(&mut self, allowed: &[StatusRange]) {
-        let shared = |one: &StatusRange, other: &StatusRange| {
-            let (first, last) = (one.first.max(other.first), one.last.min(other.last));
+    pub(super) fn restrict_status_codes(&mut self, allowed: &[StatusRange]) {
+        let intersect = |a: &StatusRange, b: &StatusRange| {
+            let (first, last) = (a.first.max(b.first), a.last.min(b.last));
             (first <= last).then_some(StatusRange { first, last })
         };
         let status = &mut self.spec.expect.status;
-        let each = |one| allowed.iter().filter_map(move |other| shared(one, other));
-        *status = status.iter().flat_map(each).collect();
+        let intersections = |range| allowed.iter().filter_map(move |allowed_range| intersect(range, allowed_range));
+        *status = status.iter().flat_map(intersections).collect();
     }
 
     /// Requires the response body to contain, or not contain, `text`. Falls back to an assertion if
     /// the corresponding `expect` field is already set.
-    pub(super) fn expect_text(&mut self, text: &str, is_wanted: bool) {
-        let (field, not) = match is_wanted {
+    pub(super) fn expect_body_text(&mut self, text: &str, must_contain: bool) {
+        let (field, negation) = match must_contain {
             true => (&mut self.spec.expect.body, ""),
             false => (&mut self.spec.expect.body_without, "!"),
         };
@@ -158,7 +158,7 @@ impl Draft {
             _ if text.is_empty() => {}
             None => *field = Some(text.to_owned()),
             Some(_) => {
-                self.spec.assert.push(format!("{not}response.body.contains({})", json!(text)))
+                self.spec.assert.push(format!("{negation}response.body.contains({})", json!(text)))
             }
         }
     }
@@ -166,16 +166,16 @@ impl Draft {
 
 /// Explains why a check type can't be imported. `term` is what the source format calls a type, such
 /// as "prober".
-pub(super) fn unknown_type(what: &str, word: &str) -> String {
-    match Kind::ALL.into_iter().map(Kind::as_str).find(|kind| kind.eq_ignore_ascii_case(word)) {
-        _ if word.is_empty() => format!("it has no {what}"),
-        Some(kind) => format!("the {what} `{word}`: write a monitor with `type: {kind}`"),
-        None => format!("HyperVerge has no check of the {what} `{word}`"),
+pub(super) fn unsupported_type_message(term: &str, type_name: &str) -> String {
+    match Kind::ALL.into_iter().map(Kind::as_str).find(|kind| kind.eq_ignore_ascii_case(type_name)) {
+        _ if type_name.is_empty() => format!("it has no {term}"),
+        Some(kind) => format!("the {term} `{type_name}`: write a monitor with `type: {kind}`"),
+        None => format!("HyperVerge has no check of the {term} `{type_name}`"),
     }
 }
 
 /// Formats a host and optional port as `host:port`, putting IPv6 addresses in brackets.
-pub(super) fn host_and_port(host: &str, port: Option<u32>) -> String {
+pub(super) fn join_host_port(host: &str, port: Option<u32>) -> String {
     let host = host.trim();
     match port {
         None => host.to_owned(),

@@ -5,7 +5,7 @@ use super::draft::Draft;
 use hyperverge_protocol::egress::parse_endpoint;
 use url::{Host, Url};
 
-const ADVICE: &str =
+const HOST_HEADER_HINT: &str =
     "the header `Host`: put its name into `target`, and the address into `network.addresses`";
 
 /// Moves the `Host` header's value into the target URL, and the URL's IP address into
@@ -13,17 +13,17 @@ const ADVICE: &str =
 pub(super) fn move_to_target(draft: &mut Draft) {
     let headers = &mut draft.spec.http.headers;
     let header = headers.extract_if(.., |name, _| name.eq_ignore_ascii_case("host")).last();
-    if header.is_some_and(|(_, name)| rename(draft, name.trim()).is_none()) {
-        draft.pause(ADVICE);
+    if header.is_some_and(|(_, name)| replace_target_host(draft, name.trim()).is_none()) {
+        draft.pause(HOST_HEADER_HINT);
     }
 }
 
 /// Replaces the target's host with the host in `header`. Returns `None` if that isn't possible, for
 /// example because the target is a different domain whose IP address is unknown.
-fn rename(draft: &mut Draft, header: &str) -> Option<()> {
+fn replace_target_host(draft: &mut Draft, header: &str) -> Option<()> {
     let mut url = Url::parse(&draft.spec.target).ok()?;
-    let wanted = parse_endpoint(header).ok()?.url;
-    let name = wanted.host_str()?;
+    let header_url = parse_endpoint(header).ok()?.url;
+    let name = header_url.host_str()?;
     let address = match url.host()? {
         _ if url.host_str()?.eq_ignore_ascii_case(name) => return Some(()),
         Host::Domain(_) => return None,

@@ -43,6 +43,6 @@ mod values;
 pub mod variables;
 
 pub use api::ImportedMonitor;
-pub use draft::each_text;
-pub use file::{Json, decoded, yaml_message};
-pub use imported::Imported;
+pub use draft::for_each_string;
+pub use file::{Json, decode_text, format_yaml_error};
+pub use imported::ImportOutput;

@@ -22,27 +22,27 @@ use std::cell::RefCell;
 
 /// Returns `true` if an unused key and its value have no effect on the check, and so need not be
 /// reported.
-pub(super) type IsNeutral = fn(&str, &Value) -> bool;
+pub(super) type IgnoreKeyFn = fn(&str, &Value) -> bool;
 
 /// Deserialises `value`. Also returns a message for each unused key that `is_ignorable` doesn't
 /// accept.
-pub(super) fn read<T: DeserializeOwned>(
+pub(super) fn deserialize<T: DeserializeOwned>(
     value: &Value,
-    is_neutral: IsNeutral,
+    is_ignorable: IgnoreKeyFn,
 ) -> Result<(T, Vec<String>), String> {
-    let log = RefCell::default();
-    let read = T::deserialize(Reader { value, path: String::new(), is_neutral, log: &log });
-    let Log { reading, left_over } = log.into_inner();
-    match read {
-        Ok(read) => Ok((read, left_over)),
-        Err(error) if reading.is_empty() => Err(format!("it {error}")),
-        Err(error) => Err(format!("`{reading}` {error}")),
+    let diagnostics = RefCell::default();
+    let result = T::deserialize(LenientDeserializer { value, path: String::new(), is_ignorable, diagnostics: &diagnostics });
+    let Diagnostics { current_path, unused_keys } = diagnostics.into_inner();
+    match result {
+        Ok(parsed) => Ok((parsed, unused_keys)),
+        Err(error) if current_path.is_empty() => Err(format!("it {error}")),
+        Err(error) => Err(format!("`{current_path}` {error}")),
     }
 }
 
 /// Deserialises a simple value without reporting unused keys. Returns `None` on error.
-pub(super) fn plain<T: DeserializeOwned>(value: &Value) -> Option<T> {
-    read(value, |_, _| true).ok().map(|(read, _)| read)
+pub(super) fn from_value<T: DeserializeOwned>(value: &Value) -> Option<T> {
+    deserialize(value, |_, _| true).ok().map(|(parsed, _)| parsed)
 }
 
 /// Returns `true` for null and for empty strings, arrays and objects, which are all treated as
@@ -58,23 +58,23 @@ pub(super) fn is_empty(value: &Value) -> bool {
 }
 
 #[derive(Default)]
-struct Log {
+struct Diagnostics {
     /// The path of the most recently visited value, used in error messages.
-    reading: String,
-    left_over: Vec<String>,
+    current_path: String,
+    unused_keys: Vec<String>,
 }
 
-struct Reader<'a> {
+struct LenientDeserializer<'a> {
     value: &'a Value,
     path: String,
-    is_neutral: IsNeutral,
-    log: &'a RefCell<Log>,
+    is_ignorable: IgnoreKeyFn,
+    diagnostics: &'a RefCell<Diagnostics>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> LenientDeserializer<'a> {
     fn field(&self, key: &str, value: &'a Value) -> Self {
-        let dot = if self.path.is_empty() { "" } else { "." };
-        Self { value, path: format!("{}{dot}{key}", self.path), ..*self }
+        let separator = if self.path.is_empty() { "" } else { "." };
+        Self { value, path: format!("{}{separator}{key}", self.path), ..*self }
     }
 
     fn fields(&self) -> Result<impl Iterator<Item = (&'a str, Self)>, Error> {
@@ -86,7 +86,7 @@ impl<'a> Reader<'a> {
         Ok(fields.map(|(key, value)| (key.as_str(), self.field(key, value))))
     }
 
-    fn text(&self) -> Option<String> {
+    fn coerce_string(&self) -> Option<String> {
         match self.value {
             Value::Null => Some(String::new()),
             Value::String(text) => Some(text.clone()),
@@ -95,29 +95,29 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn number(&self) -> Option<f64> {
-        self.text()?.trim().parse().ok().filter(|number: &f64| number.is_finite())
+    fn coerce_number(&self) -> Option<f64> {
+        self.coerce_string()?.trim().parse().ok().filter(|number: &f64| number.is_finite())
     }
 
-    fn whole(&self, most: u32) -> Result<u32, Error> {
-        let fits = |number: &f64| number.fract() == 0.0 && (0.0..=most.into()).contains(number);
-        let rule = || Error::custom(format!("must be a whole number from 0 to {most}"));
-        self.number().filter(fits).map(|number| number as u32).ok_or_else(rule)
+    fn coerce_integer(&self, max: u32) -> Result<u32, Error> {
+        let is_valid = |number: &f64| number.fract() == 0.0 && (0.0..=max.into()).contains(number);
+        let error = || Error::custom(format!("must be a whole number from 0 to {max}"));
+        self.coerce_number().filter(is_valid).map(|number| number as u32).ok_or_else(error)
     }
 }
 
-impl IntoDeserializer<'_, Error> for Reader<'_> {
+impl IntoDeserializer<'_, Error> for LenientDeserializer<'_> {
     type Deserializer = Self;
 
     /// Records the current path. Serde calls this just before reading a value, so any error that
     /// follows refers to this path.
     fn into_deserializer(self) -> Self {
-        self.log.borrow_mut().reading.clone_from(&self.path);
+        self.diagnostics.borrow_mut().current_path.clone_from(&self.path);
         self
     }
 }
 
-impl<'de> Deserializer<'de> for Reader<'_> {
+impl<'de> Deserializer<'de> for LenientDeserializer<'_> {
     type Error = Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -129,11 +129,11 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     }
 
     fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_string(self.text().ok_or_else(|| Error::custom("must be a text"))?)
+        visitor.visit_string(self.coerce_string().ok_or_else(|| Error::custom("must be a text"))?)
     }
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        match self.text().unwrap_or_default().trim().to_lowercase().as_str() {
+        match self.coerce_string().unwrap_or_default().trim().to_lowercase().as_str() {
             "true" | "yes" | "on" | "y" | "1" | "1.0" => visitor.visit_bool(true),
             "false" | "no" | "off" | "n" | "0" | "0.0" => visitor.visit_bool(false),
             _ => Err(Error::custom("must be true or false")),
@@ -141,34 +141,34 @@ impl<'de> Deserializer<'de> for Reader<'_> {
     }
 
     fn deserialize_u8<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_u32(self.whole(u8::MAX.into())?)
+        visitor.visit_u32(self.coerce_integer(u8::MAX.into())?)
     }
 
     fn deserialize_u32<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_u32(self.whole(u32::MAX)?)
+        visitor.visit_u32(self.coerce_integer(u32::MAX)?)
     }
 
     fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_f64(self.number().ok_or_else(|| Error::custom("must be a number"))?)
+        visitor.visit_f64(self.coerce_number().ok_or_else(|| Error::custom("must be a number"))?)
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
         self,
         _: &'static str,
-        words: &'static [&'static str],
+        variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        let text = self.text().unwrap_or_default();
-        let word = words.iter().find(|word| word.eq_ignore_ascii_case(text.trim()));
-        let rule = || Error::custom(format!("must be one of {}", words.join(", ")));
-        visitor.visit_enum(word.copied().ok_or_else(rule)?.into_deserializer())
+        let text = self.coerce_string().unwrap_or_default();
+        let variant = variants.iter().find(|variant| variant.eq_ignore_ascii_case(text.trim()));
+        let error = || Error::custom(format!("must be one of {}", variants.join(", ")));
+        visitor.visit_enum(variant.copied().ok_or_else(error)?.into_deserializer())
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         let items = self.value.as_array().map_or(std::slice::from_ref(self.value), Vec::as_slice);
         let items = items.iter().enumerate().filter(|(_, value)| !value.is_null());
-        let item = |(at, value)| Self { value, path: format!("{}[{at}]", self.path), ..self };
-        visitor.visit_seq(SeqDeserializer::new(items.map(item)))
+        let item_deserializer = |(index, value)| Self { value, path: format!("{}[{index}]", self.path), ..self };
+        visitor.visit_seq(SeqDeserializer::new(items.map(item_deserializer)))
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -181,11 +181,11 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         keys: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        let present = self.fields()?.filter(|(_, field)| !is_empty(field.value));
-        let (known, unknown): (Vec<_>, Vec<_>) = present.partition(|(key, _)| keys.contains(key));
+        let non_empty = self.fields()?.filter(|(_, field)| !is_empty(field.value));
+        let (known, unknown): (Vec<_>, Vec<_>) = non_empty.partition(|(key, _)| keys.contains(key));
         for (key, field) in unknown {
-            if !(self.is_neutral)(key, field.value) {
-                self.log.borrow_mut().left_over.push(format!("the option `{}`", field.path));
+            if !(self.is_ignorable)(key, field.value) {
+                self.diagnostics.borrow_mut().unused_keys.push(format!("the option `{}`", field.path));
             }
         }
         visitor.visit_map(MapDeserializer::new(known.into_iter()))

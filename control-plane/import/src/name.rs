@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 /// Maximum length of a generated name, leaving room for a numeric suffix.
-pub const NAME_CHARS: usize = 58;
+pub const MAX_NAME_LEN: usize = 58;
 /// Maximum length of a name prefix, in characters.
-const PREFIX_CHARS: usize = 24;
+const MAX_PREFIX_LEN: usize = 24;
 /// Length of a hash suffix, including its leading hyphen.
-const HASH_CHARS: usize = 7;
+const HASH_SUFFIX_LEN: usize = 7;
 
 /// Allocates unique names. Maps each name in use to the last numeric suffix tried for it.
 #[derive(Debug, Default)]
@@ -15,11 +15,11 @@ pub struct UniqueNames(BTreeMap<String, usize>);
 
 impl UniqueNames {
     /// Reserves and returns `name`, appending `separator` and a number if it is already in use.
-    pub fn add(&mut self, name: &str, gap: char) -> String {
+    pub fn allocate(&mut self, name: &str, separator: char) -> String {
         let (mut unique, mut number) = (name.to_owned(), self.0.get(name).copied().unwrap_or(1));
         while self.0.contains_key(&unique) {
             number += 1;
-            unique = format!("{name}{gap}{number}");
+            unique = format!("{name}{separator}{number}");
         }
         self.0.extend([(unique.clone(), 1), (name.to_owned(), number)]);
         unique
@@ -31,33 +31,33 @@ impl UniqueNames {
 }
 
 /// Converts text to a slug that the control plane accepts as a resource name.
-pub fn slug(text: &str) -> String {
+pub fn slugify(text: &str) -> String {
     let lower = any_ascii::any_ascii(text).to_lowercase();
     let words = lower.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    let name: String = words.collect::<Vec<_>>().join("-").chars().take(NAME_CHARS).collect();
+    let name: String = words.collect::<Vec<_>>().join("-").chars().take(MAX_NAME_LEN).collect();
     let name = name.trim_matches('-');
     if name.is_empty() { "monitor".to_owned() } else { name.to_owned() }
 }
 
 /// Derives a monitor name prefix from an API's title.
-pub fn prefix(title: &str) -> String {
-    cut(&slug(title), PREFIX_CHARS).to_owned()
+pub fn prefix_from_title(title: &str) -> String {
+    truncate_slug(&slugify(title), MAX_PREFIX_LEN).to_owned()
 }
 
 /// Makes `(name, identity)` pairs unique, regardless of their order. Names that are duplicated or
 /// too long get a hash of their identity as a suffix.
-pub(crate) fn distinct(names: &[(String, &str)]) -> Vec<String> {
-    let mut uses = BTreeMap::<&str, usize>::new();
-    names.iter().for_each(|(name, _)| *uses.entry(name).or_default() += 1);
-    let is_free = |name: &str| name.len() <= NAME_CHARS && uses.get(name) == Some(&1);
+pub(crate) fn make_unique(names: &[(String, &str)]) -> Vec<String> {
+    let mut counts = BTreeMap::<&str, usize>::new();
+    names.iter().for_each(|(name, _)| *counts.entry(name).or_default() += 1);
+    let is_usable = |name: &str| name.len() <= MAX_NAME_LEN && counts.get(name) == Some(&1);
     names
         .iter()
-        .map(|(name, of)| if is_free(name) { name.clone() } else { hashed(name, of) })
+        .map(|(name, identity)| if is_usable(name) { name.clone() } else { with_hash_suffix(name, identity) })
         .collect()
 }
 
 /// Converts `listOrders` and `list_orders` to `list-orders`.
-pub(crate) fn words(text: &str) -> String {
+pub(crate) fn to_kebab_case(text: &str) -> String {
     let (mut spaced, mut was_lower) = (String::new(), false);
     for c in text.chars() {
         if was_lower && c.is_uppercase() {
@@ -66,26 +66,26 @@ pub(crate) fn words(text: &str) -> String {
         spaced.push(c);
         was_lower = c.is_lowercase() || c.is_ascii_digit();
     }
-    slug(&spaced)
+    slugify(&spaced)
 }
 
 /// Returns the environment variable name for an API secret. The `API_` prefix prevents a document
 /// from referencing unrelated variables.
-pub(crate) fn variable(prefix: &str, name: &str) -> String {
-    format!("API_{prefix}_{}", words(name)).replace('-', "_").to_uppercase()
+pub(crate) fn secret_env_var(prefix: &str, name: &str) -> String {
+    format!("API_{prefix}_{}", to_kebab_case(name)).replace('-', "_").to_uppercase()
 }
 
 /// Appends a hash of `identity` to `slug`, truncating the slug if necessary.
-pub fn hashed(slug: &str, identity: &str) -> String {
-    format!("{}-{:06x}", cut(slug, NAME_CHARS - HASH_CHARS), hash(identity))
+pub fn with_hash_suffix(slug: &str, identity: &str) -> String {
+    format!("{}-{:06x}", truncate_slug(slug, MAX_NAME_LEN - HASH_SUFFIX_LEN), stable_hash(identity))
 }
 
-pub fn cut(slug: &str, chars: usize) -> &str {
-    slug.get(..chars).unwrap_or(slug).trim_end_matches('-')
+pub fn truncate_slug(slug: &str, max_len: usize) -> &str {
+    slug.get(..max_len).unwrap_or(slug).trim_end_matches('-')
 }
 
 /// Returns the low 24 bits of the FNV-1a hash, which is stable across releases.
-pub fn hash(text: &str) -> u32 {
+pub fn stable_hash(text: &str) -> u32 {
     let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     text.bytes().fold(0x811c_9dc5, step) & 0x00ff_ffff
 }
@@ -95,17 +95,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn taken_name_gets_the_next_free_number() {
+    fn duplicate_name_gets_next_free_suffix() {
         let mut names = UniqueNames::default();
-        let given = ["a", "a-3", "a", "a", "a-2"].map(|name| names.add(name, '-'));
-        assert_eq!(given, ["a", "a-3", "a-2", "a-4", "a-2-2"]);
+        let allocated = ["a", "a-3", "a", "a", "a-2"].map(|name| names.allocate(name, '-'));
+        assert_eq!(allocated, ["a", "a-3", "a-2", "a-4", "a-2-2"]);
     }
 
     #[test]
-    fn names_are_spelt_in_latin_letters() {
-        assert_eq!(slug("Käse-Shop (EU)"), "kase-shop-eu");
-        assert_eq!(slug("магазин"), "magazin");
-        assert_eq!(slug("🧀"), "cheese");
-        assert_eq!(slug("…"), "monitor");
+    fn slugify_transliterates_to_ascii() {
+        assert_eq!(slugify("Käse-Shop (EU)"), "kase-shop-eu");
+        assert_eq!(slugify("магазин"), "magazin");
+        assert_eq!(slugify("🧀"), "cheese");
+        assert_eq!(slugify("…"), "monitor");
     }
 }

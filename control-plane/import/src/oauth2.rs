@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 #[derive(Default, Clone, Deserialize)]
 #[serde(default)]
-pub(super) struct Client {
+pub(super) struct ClientCredentials {
     #[serde(alias = "token-url")]
     token_url: String,
     #[serde(alias = "client-id")]
@@ -14,18 +14,18 @@ pub(super) struct Client {
     #[serde(alias = "client-secret")]
     client_secret: String,
     scopes: Vec<String>,
-    endpoint_params: Parameters,
+    endpoint_params: EndpointParams,
 }
 
 #[derive(Default, Clone, Deserialize)]
 #[serde(default)]
-struct Parameters {
+struct EndpointParams {
     audience: Option<String>,
 }
 
-impl From<Client> for Auth {
-    fn from(client: Client) -> Self {
-        let Client { token_url, client_id, client_secret, scopes, endpoint_params } = client;
+impl From<ClientCredentials> for Auth {
+    fn from(client: ClientCredentials) -> Self {
+        let ClientCredentials { token_url, client_id, client_secret, scopes, endpoint_params } = client;
         let audience = endpoint_params.audience;
         Self::Oauth2(Oauth2 { token_url, client_id, client_secret, scopes, audience })
     }

@@ -1,7 +1,7 @@
 //! Imports an openstatus CLI configuration file, in which each top-level key defines a monitor.
 
-use super::draft::{ANY_STATUS, Draft, Period, host_and_port, unknown_type};
-use super::imported::{Imported, title};
+use super::draft::{ANY_STATUS, Draft, DurationValue, join_host_port, unsupported_type_message};
+use super::imported::{ImportOutput, string_field_or};
 use super::loose;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, Method, StatusRange};
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 struct Monitor {
     kind: String,
     active: bool,
-    frequency: Option<Period>,
+    frequency: Option<DurationValue>,
     /// Request timeout in milliseconds.
     timeout: u32,
     /// Response time in milliseconds above which the check is degraded.
@@ -47,61 +47,61 @@ struct Assertion {
 }
 
 /// Maps openstatus comparison names to CEL operators.
-const SIGNS: [(&str, &str); 6] =
+const OPERATORS: [(&str, &str); 6] =
     [("eq", "=="), ("not_eq", "!="), ("gt", ">"), ("gte", ">="), ("lt", "<"), ("lte", "<=")];
 
-fn is_neutral(key: &str, value: &Value) -> bool {
-    key == "name" || (key == "public" && loose::plain(value) == Some(false))
+fn is_ignorable(key: &str, value: &Value) -> bool {
+    key == "name" || (key == "public" && loose::from_value(value) == Some(false))
 }
 
-pub(super) fn convert(file: &Value) -> Imported {
-    add(file, Imported::default())
+pub(super) fn convert(file: &Value) -> ImportOutput {
+    convert_into(file, ImportOutput::default())
 }
 
-pub(super) fn add(file: &Value, mut imported: Imported) -> Imported {
-    let entries: Option<BTreeMap<String, Value>> = imported.read("the file", file, is_neutral);
+pub(super) fn convert_into(file: &Value, mut imported: ImportOutput) -> ImportOutput {
+    let entries: Option<BTreeMap<String, Value>> = imported.parse_section("the file", file, is_ignorable);
     for (key, entry) in entries.unwrap_or_default() {
-        imported.add_entry(&title(&entry, "name", &key), &entry, is_neutral, monitor);
+        imported.add_entry(&string_field_or(&entry, "name", &key), &entry, is_ignorable, convert_monitor);
     }
     imported
 }
 
-fn monitor(monitor: Monitor) -> Result<Draft, String> {
+fn convert_monitor(monitor: Monitor) -> Result<Draft, String> {
     let request = monitor.request;
     let mut draft = match monitor.kind.trim().to_lowercase().as_str() {
-        "http" => http(request),
-        "tcp" => Draft::new(Kind::Tcp, &host_and_port(&request.host, request.port)),
-        other => return Err(unknown_type("kind", other)),
+        "http" => create_http_draft(request),
+        "tcp" => Draft::new(Kind::Tcp, &join_host_port(&request.host, request.port)),
+        other => return Err(unsupported_type_message("kind", other)),
     };
 
-    let millis = |ms: u32| (ms > 0).then(|| Span::from_millis(ms.into()));
-    draft.set_periods(monitor.frequency, millis(monitor.timeout).map(Period::Known));
-    draft.spec.warn.latency = millis(monitor.degraded_after);
+    let nonzero_millis = |ms: u32| (ms > 0).then(|| Span::from_millis(ms.into()));
+    draft.set_interval_and_timeout(monitor.frequency, nonzero_millis(monitor.timeout).map(DurationValue::Literal));
+    draft.spec.warn.latency = nonzero_millis(monitor.degraded_after);
     draft.spec.enabled = monitor.active;
     if let Some(retries) = monitor.retry {
         draft.spec.policy.fail_after = retries.saturating_add(1);
     }
 
     let is_http = draft.spec.kind == Kind::Http;
-    if is_http && monitor.assertions.iter().any(|assertion| assertion.status().is_some()) {
+    if is_http && monitor.assertions.iter().any(|assertion| assertion.status_comparison().is_some()) {
         // Allow all status codes and let the assertions restrict them, because our default only
         // accepts 2xx.
         draft.spec.expect.status = vec![ANY_STATUS];
     }
     for assertion in &monitor.assertions {
-        if !is_http || assertion.add_to(&mut draft).is_none() {
+        if !is_http || assertion.apply_to(&mut draft).is_none() {
             let Assertion { kind, compare, target, .. } = assertion;
             draft.pause(&format!("the assertion `{kind} {compare} {target}`"));
         }
     }
 
     if !monitor.regions.is_empty() {
-        draft.leave_out("its regions: all your regions check it");
+        draft.add_omission("its regions: all your regions check it");
     }
     Ok(draft)
 }
 
-fn http(request: Request) -> Draft {
+fn create_http_draft(request: Request) -> Draft {
     let mut draft = Draft::new(Kind::Http, &request.url);
     let http = &mut draft.spec.http;
     (http.method, http.headers, http.body) = (request.method, request.headers, request.body);
@@ -112,32 +112,32 @@ fn http(request: Request) -> Draft {
 }
 
 impl Assertion {
-    fn sign(&self) -> Option<&'static str> {
-        SIGNS.iter().find(|(word, _)| *word == self.compare).map(|(_, sign)| *sign)
+    fn operator(&self) -> Option<&'static str> {
+        OPERATORS.iter().find(|(name, _)| *name == self.compare).map(|(_, operator)| *operator)
     }
 
     /// If this is a status code assertion, returns its operator and status code.
-    fn status(&self) -> Option<(&'static str, u16)> {
+    fn status_comparison(&self) -> Option<(&'static str, u16)> {
         if self.kind != "statusCode" {
             return None;
         }
         let code = self.target.trim().parse().ok()?;
-        Some((self.sign()?, code))
+        Some((self.operator()?, code))
     }
 
     /// Adds the assertion to `draft`. Returns `None` if the assertion is unsupported.
-    fn add_to(&self, draft: &mut Draft) -> Option<()> {
+    fn apply_to(&self, draft: &mut Draft) -> Option<()> {
         let header = format!("response.headers[{}]", json!(self.key));
         let target = json!(self.target);
         match (self.kind.as_str(), self.compare.as_str()) {
-            ("statusCode", _) => match self.status()? {
-                ("==", code) => draft.narrow_status(&[StatusRange { first: code, last: code }]),
-                (sign, code) => draft.spec.assert.push(format!("response.status {sign} {code}")),
+            ("statusCode", _) => match self.status_comparison()? {
+                ("==", code) => draft.restrict_status_codes(&[StatusRange { first: code, last: code }]),
+                (operator, code) => draft.spec.assert.push(format!("response.status {operator} {code}")),
             },
-            ("textBody", "contains") => draft.expect_text(&self.target, true),
-            ("textBody", "not_contains") => draft.expect_text(&self.target, false),
+            ("textBody", "contains") => draft.expect_body_text(&self.target, true),
+            ("textBody", "not_contains") => draft.expect_body_text(&self.target, false),
             ("header", "eq" | "not_eq") => {
-                draft.spec.assert.push(format!("{header} {} {target}", self.sign()?));
+                draft.spec.assert.push(format!("{header} {} {target}", self.operator()?));
             }
             ("header", "contains") => {
                 draft.spec.assert.push(format!("{header}.contains({target})"))

@@ -1,7 +1,7 @@
 //! Serialises monitors, status pages and channels in the file format used by `apply`.
 
 use super::channel::Channel;
-use super::draft::{Draft, each_text};
+use super::draft::{Draft, for_each_string};
 use crate::minimal::remove_defaults;
 use crate::variables::escape;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -22,19 +22,19 @@ pub(super) struct StatusPage {
 #[derive(Debug, Serialize)]
 pub(super) struct Group {
     pub(super) name: String,
-    pub(super) parts: Vec<Part>,
+    pub(super) parts: Vec<Component>,
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Part {
+pub(super) struct Component {
     pub(super) name: String,
     pub(super) monitors: Vec<String>,
 }
 
 /// Serialises a monitor, omitting fields that have their default value.
-pub(super) fn of(monitor: &Draft) -> Value {
+pub(super) fn from_monitor(monitor: &Draft) -> Value {
     let mut resource = json!(monitor.spec);
-    remove_defaults(&mut resource, |it| MonitorSpec::deserialize(it).ok());
+    remove_defaults(&mut resource, |value| MonitorSpec::deserialize(value).ok());
     if let Some(schema) = &monitor.schema {
         resource["warn"]["schema"] = schema.clone();
     }
@@ -44,7 +44,7 @@ pub(super) fn of(monitor: &Draft) -> Value {
     }
     for (name, placeholder) in &monitor.secrets {
         let variable = format!("${{{name}}}");
-        each_text(&mut resource, &mut |text| *text = text.replace(placeholder, &variable));
+        for_each_string(&mut resource, &mut |text| *text = text.replace(placeholder, &variable));
     }
 
     // Resource files use `kind` for the resource kind, so move the monitor's kind to `type`.
@@ -52,19 +52,19 @@ pub(super) fn of(monitor: &Draft) -> Value {
         resource["type"] = kind;
     }
     resource["kind"] = json!("Monitor");
-    for (field, text) in &monitor.variables {
+    for (field, text) in &monitor.variable_fields {
         resource[field] = json!(text);
     }
     resource
 }
 
-pub(super) fn of_page(page: &StatusPage) -> Value {
+pub(super) fn from_page(page: &StatusPage) -> Value {
     let mut resource = json!(page);
     escape(&mut resource);
     resource
 }
 
-pub(super) fn of_channel(channel: &Channel) -> Value {
+pub(super) fn from_channel(channel: &Channel) -> Value {
     let mut resource = json!(channel);
     if !channel.has_variables {
         escape(&mut resource);

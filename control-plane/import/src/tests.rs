@@ -1,50 +1,50 @@
 //! Tests that convert entire files in each format and check the resulting resources and reports.
 
 use super::documents::Document;
-use super::{Imported, blackbox, gatus, openstatus, resource, uptime_kuma};
+use super::{ImportOutput, blackbox, gatus, openstatus, resource, uptime_kuma};
 use hyperverge_protocol::monitor::Kind;
 use serde_json::{Value, json};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{Connection, SqliteConnection};
 
-pub(super) fn yaml(text: &str) -> Value {
+pub(super) fn parse_yaml(text: &str) -> Value {
     let options = serde_saphyr::options! { strict_booleans: true };
     serde_saphyr::from_str_with_options(text, options).expect("YAML")
 }
 
-pub(super) fn import(values: &[&Value], add: fn(&[Document], &mut Imported)) -> Imported {
+pub(super) fn import_documents(values: &[&Value], importer: fn(&[Document], &mut ImportOutput)) -> ImportOutput {
     let document = |value: &&Value| Document { value: (*value).clone(), ..Document::default() };
-    let mut imported = Imported::default();
-    add(&values.iter().map(document).collect::<Vec<_>>(), &mut imported);
+    let mut imported = ImportOutput::default();
+    importer(&values.iter().map(document).collect::<Vec<_>>(), &mut imported);
     imported
 }
 
-pub(super) fn from_gatus(file: &Value) -> Imported {
-    import(&[file], gatus::add)
+pub(super) fn from_gatus(file: &Value) -> ImportOutput {
+    import_documents(&[file], gatus::import)
 }
 
-pub(super) fn from_blackbox(modules: &Value, prometheus: &Value) -> Imported {
-    import(&[modules, prometheus], blackbox::add)
+pub(super) fn from_blackbox(modules: &Value, prometheus: &Value) -> ImportOutput {
+    import_documents(&[modules, prometheus], blackbox::import)
 }
 
 /// Asserts that the import produced the expected monitors and report lines.
 #[track_caller]
-pub(super) fn assert_gives(imported: &Imported, monitors: &str, report: &[&str]) {
-    let lines = imported.left_out.iter().map(|(whose, what)| format!("{whose}: {what}"));
+pub(super) fn assert_imported(imported: &ImportOutput, monitors: &str, report: &[&str]) {
+    let lines = imported.omissions.iter().map(|(source, message)| format!("{source}: {message}"));
     assert_eq!(lines.collect::<Vec<_>>(), report);
-    let mut expected: Vec<Value> = serde_json::from_value(yaml(monitors)).expect("a list");
+    let mut expected: Vec<Value> = serde_json::from_value(parse_yaml(monitors)).expect("a list");
     expected.iter_mut().for_each(|monitor| monitor["kind"] = json!("Monitor"));
-    assert_eq!(imported.monitors.iter().map(resource::of).collect::<Vec<_>>(), expected);
+    assert_eq!(imported.monitors.iter().map(resource::from_monitor).collect::<Vec<_>>(), expected);
 }
 
 /// Imports one entry of type `type_name` in each format.
-fn import_type(word: &str) -> [Imported; 4] {
-    let (host, address, url) = ("a.example", "a.example:81", format!("{word}://a.example:81"));
-    let is_url = ["http", "ws", "websocket"].contains(&word);
-    let module = json!({ "prober": word, "dns": { "query_name": host } });
+fn import_type(type_name: &str) -> [ImportOutput; 4] {
+    let (host, address, url) = ("a.example", "a.example:81", format!("{type_name}://a.example:81"));
+    let is_url = ["http", "ws", "websocket"].contains(&type_name);
+    let module = json!({ "prober": type_name, "dns": { "query_name": host } });
     let target = if is_url {
         "http://a.example"
-    } else if word == "icmp" {
+    } else if type_name == "icmp" {
         host
     } else {
         address
@@ -52,24 +52,24 @@ fn import_type(word: &str) -> [Imported; 4] {
     let job = json!({ "params": { "module": "a" }, "static_configs": { "targets": target } });
     let request = json!({ "url": url, "host": host, "port": 81 });
     let entry = json!({
-        "name": "a", "type": word, "url": "http://a.example", "hostname": host, "port": 81,
+        "name": "a", "type": type_name, "url": "http://a.example", "hostname": host, "port": 81,
         "grpcUrl": address, "databaseConnectionString": url,
     });
 
     [
         from_blackbox(&json!({ "modules": { "a": module } }), &json!({ "scrape_configs": job })),
         from_gatus(&json!({ "endpoints": [{ "url": url, "body": "a" }] })),
-        openstatus::convert(&json!({ "a": { "kind": word, "request": request } })),
+        openstatus::convert(&json!({ "a": { "kind": type_name, "request": request } })),
         uptime_kuma::convert(&json!({ "monitorList": [entry] })),
     ]
 }
 
 #[test]
-fn no_importer_denies_a_kind_that_exists() {
+fn importers_recognise_all_supported_monitor_kinds() {
     for kind in Kind::ALL {
         // The type names in blackbox_exporter, Gatus, openstatus and Uptime Kuma. An empty string
         // means that there is no equivalent.
-        let words = match kind {
+        let type_names = match kind {
             Kind::Http => ["http", "http", "http", "keyword"],
             Kind::Tcp => ["tcp", "tcp", "tcp", "port"],
             Kind::Icmp => ["icmp", "", "", "ping"],
@@ -85,22 +85,22 @@ fn no_importer_denies_a_kind_that_exists() {
             Kind::Imap | Kind::Flow | Kind::Domain => [""; 4],
         };
 
-        for (format, word) in words.into_iter().enumerate().filter(|(_, word)| !word.is_empty()) {
-            let imported = &import_type(word)[format];
-            let kinds: Vec<Kind> = imported.monitors.iter().map(|one| one.spec.kind).collect();
-            assert_eq!(kinds, [kind], "{word} of format {format}: {:?}", imported.left_out);
+        for (format, type_name) in type_names.into_iter().enumerate().filter(|(_, type_name)| !type_name.is_empty()) {
+            let imported = &import_type(type_name)[format];
+            let kinds: Vec<Kind> = imported.monitors.iter().map(|monitor| monitor.spec.kind).collect();
+            assert_eq!(kinds, [kind], "{type_name} of format {format}: {:?}", imported.omissions);
         }
-        let report = format!("{:?}", import_type(kind.as_str()).map(|one| one.left_out));
+        let report = format!("{:?}", import_type(kind.as_str()).map(|imported| imported.omissions));
         assert!(!report.contains("has no check"), "{report}");
     }
 
     for imported in import_type("mqtt") {
-        assert!(format!("{:?}", imported.left_out).contains("has no check"), "{imported:?}");
+        assert!(format!("{:?}", imported.omissions).contains("has no check"), "{imported:?}");
     }
 }
 
 #[test]
-fn gatus_reports_bad_entries_and_left_over_keys() {
+fn gatus_reports_invalid_entries_and_unknown_keys() {
     let file = r#"
 web: { port: 8080 }
 remote: { instances: [a] }
@@ -133,11 +133,11 @@ endpoints:
         "404: the option `enabeld`",
         "404: the option `client.dns-resolver`",
     ];
-    assert_gives(&from_gatus(&yaml(file)), monitors, &report);
+    assert_imported(&from_gatus(&parse_yaml(file)), monitors, &report);
 }
 
 #[test]
-fn gatus_keeps_variables_and_every_condition() {
+fn gatus_preserves_variables_and_conditions() {
     let file = r#"
 endpoints:
   - name: api
@@ -155,15 +155,15 @@ endpoints:
 - { name: rpc, type: grpc, target: "a.example:443", grpc: { tls: true }, tls: { verify: false } }
 - { name: ping, type: icmp, target: a.example }
 "#;
-    assert_gives(
-        &from_gatus(&yaml(file)),
+    assert_imported(
+        &from_gatus(&parse_yaml(file)),
         monitors,
         &["feed: the condition `[IP] == 1`. The monitor is paused"],
     );
 }
 
 #[test]
-fn openstatus_monitor_is_lowered_to_the_limits() {
+fn openstatus_monitor_is_clamped_to_limits() {
     let file = r#"
 shop:
   active: true
@@ -190,11 +190,11 @@ shop:
         "shop: the header `Connection`: it must not be a header that frames or routes the message",
         "shop: its body, because a GET request has none",
     ];
-    assert_gives(&openstatus::convert(&yaml(file)), monitors, &report);
+    assert_imported(&openstatus::convert(&parse_yaml(file)), monitors, &report);
 }
 
 #[test]
-fn blackbox_job_gives_a_monitor_for_each_target() {
+fn blackbox_job_creates_one_monitor_per_target() {
     let modules = r#"
 modules:
   post: { prober: http, timeout: 5s, http: { method: POST, body: '{}', fail_if_ssl: true, fail_if_not_ssl: false } }
@@ -235,11 +235,11 @@ scrape_configs:
         "hops a.example: the whole monitor: the module `hops` is missing or unreadable",
         "web: the option `dns_sd_configs`",
     ];
-    assert_gives(&from_blackbox(&yaml(modules), &yaml(prometheus)), monitors, &report);
+    assert_imported(&from_blackbox(&parse_yaml(modules), &parse_yaml(prometheus)), monitors, &report);
 }
 
 #[test]
-fn kuma_logins_and_jobs_are_converted() {
+fn kuma_converts_login_and_push_monitors() {
     let file = r#"
 monitorList:
   - { name: pg, type: postgres, databaseConnectionString: "postgres://u:p%40@a.example:5433/shop?sslmode=no-verify&x=1" }
@@ -269,11 +269,11 @@ monitorList:
         "Job: its address for reports: the page of the new monitor shows another one",
         "Job: its retries: `heartbeat.grace` says how late a report may be",
     ];
-    assert_gives(&uptime_kuma::convert(&yaml(file)), monitors, &report);
+    assert_imported(&uptime_kuma::convert(&parse_yaml(file)), monitors, &report);
 }
 
 #[tokio::test]
-async fn kuma_backup_and_database_give_the_same_monitors() {
+async fn kuma_backup_and_database_import_identically() {
     let monitors = r#"
 - { name: my-shop, title: My Shop, target: "https://shop.example.com/", timeout: 48s, policy: { fail_after: 3 },
     http: { method: POST, headers: { X-A: "1" }, auth: { basic: { username: u, password: p } } },
@@ -288,10 +288,10 @@ async fn kuma_backup_and_database_give_the_same_monitors() {
     });
     let backup = json!({ "version": "1.23.0", "monitorList": { "1": entry } });
 
-    assert_gives(&uptime_kuma::convert(&backup), monitors, &report);
+    assert_imported(&uptime_kuma::convert(&backup), monitors, &report);
 
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("kuma.db");
+    let dir = tempfile::tempdir().expect("a folder");
+    let file = dir.path().join("kuma.db");
     let options = SqliteConnectOptions::new().filename(&file).create_if_missing(true);
     let mut connection = SqliteConnection::connect_with(&options).await.expect("a database");
     let sql = "CREATE TABLE monitor (id INTEGER PRIMARY KEY, name, type, url, interval, timeout DOUBLE, maxretries,
@@ -313,7 +313,7 @@ async fn kuma_backup_and_database_give_the_same_monitors() {
     connection.close().await.expect("closed");
 
     let imported = uptime_kuma::read(&file).await.expect("read");
-    assert_gives(&imported, monitors, &report);
+    assert_imported(&imported, monitors, &report);
     let group = |name: &str, part: &str| json!({ "name": name, "parts": [{ "name": part, "monitors": ["my-shop"] }] });
     let page = json!({
         "kind": "StatusPage", "name": "shop", "title": "Shop", "published": true, "host": "status.example.com",

@@ -12,33 +12,33 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde_json::json;
 
 /// Repairs `draft`, and returns the remaining validation errors if it is still invalid.
-pub(super) fn make(draft: &mut Draft) -> Result<(), String> {
+pub(super) fn repair(draft: &mut Draft) -> Result<(), String> {
     super::host::move_to_target(draft);
-    lower_to_limits(draft);
-    remove_invalid_lists(draft);
+    clamp_to_limits(draft);
+    remove_invalid_labels_and_assertions(draft);
 
     let mut problems = draft.spec.check();
     if !problems.is_empty() {
-        problems.iter().for_each(|problem| remove_refused(draft, problem));
+        problems.iter().for_each(|problem| remove_invalid_field(draft, problem));
         problems = draft.spec.check();
     }
-    problems.retain(|problem| !waits_for_variable(draft, &problem.field));
+    problems.retain(|problem| !depends_on_variable(draft, &problem.field));
 
-    let rules = problems.iter().map(|one| format!("`{}` {}", one.field, one.rule));
+    let rules = problems.iter().map(|problem| format!("`{}` {}", problem.field, problem.rule));
     match rules.collect::<Vec<_>>().join("; ") {
         rules if rules.is_empty() => Ok(()),
         rules => Err(format!("the whole monitor: {rules}")),
     }
 }
 
-fn lower_to_limits(draft: &mut Draft) {
-    let Draft { spec, left_out, variables, .. } = draft;
-    lower(&mut spec.interval, Span(spec.kind.longest_interval()), "interval", left_out);
-    lower(&mut spec.http.redirects, limits::MAX_REDIRECTS, "http.redirects", left_out);
-    lower(&mut spec.policy.fail_after, limits::STREAK_MAX, "policy.fail_after", left_out);
-    lower(&mut spec.policy.recover_after, limits::STREAK_MAX, "policy.recover_after", left_out);
+fn clamp_to_limits(draft: &mut Draft) {
+    let Draft { spec, omissions, variable_fields, .. } = draft;
+    clamp_and_report(&mut spec.interval, Span(spec.kind.longest_interval()), "interval", omissions);
+    clamp_and_report(&mut spec.http.redirects, limits::MAX_REDIRECTS, "http.redirects", omissions);
+    clamp_and_report(&mut spec.policy.fail_after, limits::STREAK_MAX, "policy.fail_after", omissions);
+    clamp_and_report(&mut spec.policy.recover_after, limits::STREAK_MAX, "policy.recover_after", omissions);
     if let Some(timeout) = &mut spec.timeout {
-        lower(timeout, spec.interval.min(Span(limits::TIMEOUT_MAX)), "timeout", left_out);
+        clamp_and_report(timeout, spec.interval.min(Span(limits::TIMEOUT_MAX)), "timeout", omissions);
     }
 
     if spec.kind == Kind::Icmp {
@@ -50,7 +50,7 @@ fn lower_to_limits(draft: &mut Draft) {
         }
     }
 
-    if variables.is_empty() {
+    if variable_fields.is_empty() {
         // Drop latency thresholds above the timeout, because the check would time out first.
         let timeout = spec.timeout();
         spec.expect.latency.take_if(|latency| *latency > timeout);
@@ -58,54 +58,54 @@ fn lower_to_limits(draft: &mut Draft) {
     }
 }
 
-fn lower<T: Ord + std::fmt::Display>(
+fn clamp_and_report<T: Ord + std::fmt::Display>(
     value: &mut T,
-    most: T,
+    max: T,
     field: &str,
     report: &mut Vec<String>,
 ) {
-    if *value > most {
-        report.push(format!("`{field}` of {value}: it is {most} instead"));
-        *value = most;
+    if *value > max {
+        report.push(format!("`{field}` of {value}: it is {max} instead"));
+        *value = max;
     }
 }
 
 /// Removes invalid labels and assertions. These are checked directly, because validation errors may
 /// omit them to avoid leaking secrets.
-fn remove_invalid_lists(draft: &mut Draft) {
-    let Draft { spec, left_out, has_variables, .. } = draft;
-    let fits = |text: &str| {
+fn remove_invalid_labels_and_assertions(draft: &mut Draft) {
+    let Draft { spec, omissions, has_variables, .. } = draft;
+    let is_valid = |text: &str| {
         (1..=limits::MAX_NAME_BYTES).contains(&text.len()) && !text.contains(char::is_control)
     };
-    for (name, _) in spec.labels.extract_if(.., |name, value| !fits(name) || !fits(value)) {
-        let most = limits::MAX_NAME_BYTES;
-        left_out.push(format!("the label `{name}`: it must have 1 to {most} bytes on one line"));
+    for (name, _) in spec.labels.extract_if(.., |name, value| !is_valid(name) || !is_valid(value)) {
+        let max_bytes = limits::MAX_NAME_BYTES;
+        omissions.push(format!("the label `{name}`: it must have 1 to {max_bytes} bytes on one line"));
     }
 
-    let mut lost = Vec::new();
+    let mut removed = Vec::new();
     spec.assert.retain(|source| {
         let rule = match Expression::parse(source, spec.kind) {
             _ if *has_variables && has_variable(source) => None,
             Ok(expression) => expression.find_type_mismatch().map(|rule| rule.to_string()),
             Err(rule) => Some(rule.to_string()),
         };
-        lost.extend(rule.iter().map(|rule| format!("the assertion `{source}`: it {rule}")));
+        removed.extend(rule.iter().map(|rule| format!("the assertion `{source}`: it {rule}")));
         rule.is_none()
     });
 
-    let most = limits::MAX_ASSERTIONS;
-    let beyond = spec.assert.split_off(spec.assert.len().min(most)).into_iter();
-    lost.extend(beyond.map(|source| format!("the assertion `{source}`: a monitor has {most}")));
-    lost.iter().for_each(|what| draft.pause(what));
+    let max_assertions = limits::MAX_ASSERTIONS;
+    let excess = spec.assert.split_off(spec.assert.len().min(max_assertions)).into_iter();
+    removed.extend(excess.map(|source| format!("the assertion `{source}`: a monitor has {max_assertions}")));
+    removed.iter().for_each(|reason| draft.pause(reason));
 }
 
 /// Removes the field that failed validation, if the check is still useful without it.
-fn remove_refused(draft: &mut Draft, problem: &FieldProblem) {
-    if waits_for_variable(draft, &problem.field) {
+fn remove_invalid_field(draft: &mut Draft, problem: &FieldProblem) {
+    if depends_on_variable(draft, &problem.field) {
         return;
     }
     let MonitorSpec { http, tls, .. } = &mut draft.spec;
-    let what = match (problem.field.as_str(), problem.field.strip_prefix("http.headers.")) {
+    let description = match (problem.field.as_str(), problem.field.strip_prefix("http.headers.")) {
         // TLS options have no effect on a check that doesn't use TLS, so drop them silently.
         ("tls", _) => return *tls = TlsOptions::default(),
         ("http.body", _) if matches!(http.method, Method::Get | Method::Head) => {
@@ -118,14 +118,14 @@ fn remove_refused(draft: &mut Draft, problem: &FieldProblem) {
         },
         _ => return,
     };
-    draft.leave_out(what);
+    draft.add_omission(description);
 }
 
 /// Returns `true` if `field` depends on an environment variable, so it can't be validated until
 /// `apply`.
-fn waits_for_variable(draft: &Draft, field: &str) -> bool {
+fn depends_on_variable(draft: &Draft, field: &str) -> bool {
     if field.ends_with(".latency") {
-        return !draft.variables.is_empty();
+        return !draft.variable_fields.is_empty();
     }
 
     let pointer = format!("/{field}").replace(['.', '['], "/").replace(']', "");
@@ -133,6 +133,6 @@ fn waits_for_variable(draft: &Draft, field: &str) -> bool {
     let text = spec.pointer(&pointer).and_then(|value| value.as_str());
     // Header and body errors concern the header name or the request method, so they apply whatever
     // the variable's value is.
-    let is_about_value = !field.starts_with("http.headers.") && field != "http.body";
-    draft.has_variables && is_about_value && text.is_some_and(has_variable)
+    let error_depends_on_value = !field.starts_with("http.headers.") && field != "http.body";
+    draft.has_variables && error_depends_on_value && text.is_some_and(has_variable)
 }

@@ -5,33 +5,33 @@ use serde::{Deserialize, Deserializer, Serializer};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-pub(crate) type Pairs = Vec<(String, String)>;
+pub(crate) type NameValuePairs = Vec<(String, String)>;
 
-pub(crate) fn pair(text: &str) -> Result<(String, String), &'static str> {
+pub(crate) fn parse_pair(text: &str) -> Result<(String, String), &'static str> {
     let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
     let (name, value) = pair.ok_or("it must be NAME=VALUE, such as id=42")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 
 /// Returns the string to use for `value` in `draft`, preserving `${NAME}` as a variable reference.
-pub(crate) fn text(value: &str, draft: &mut Draft) -> String {
-    let is_name = |name: &&str| {
+pub(crate) fn resolve(value: &str, draft: &mut Draft) -> String {
+    let is_variable_name = |name: &&str| {
         !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_')
     };
     let variable = value.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
-    variable.filter(is_name).map_or_else(|| value.to_owned(), |name| draft.secret(name))
+    variable.filter(is_variable_name).map_or_else(|| value.to_owned(), |name| draft.secret_placeholder(name))
 }
 
 /// Formats a value as JSON, except that strings are not quoted.
-pub(crate) fn plain(value: &Value) -> String {
+pub(crate) fn to_unquoted_string(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-pub(crate) fn serialize<S: Serializer>(pairs: &Pairs, serializer: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn serialize<S: Serializer>(pairs: &NameValuePairs, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_map(pairs.iter().map(|(name, value)| (name, value)))
 }
 
-pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Pairs, D::Error> {
+pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<NameValuePairs, D::Error> {
     let pairs = BTreeMap::<String, Value>::deserialize(deserializer)?;
-    Ok(pairs.into_iter().map(|(name, value)| (name, plain(&value))).collect())
+    Ok(pairs.into_iter().map(|(name, value)| (name, to_unquoted_string(&value))).collect())
 }

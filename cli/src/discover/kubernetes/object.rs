@@ -112,7 +112,7 @@ impl<S: Spec> Item<S> {
             let identity = [S::KIND, &object.namespace, &object.name, &site.host].join("/");
             listing.add(Target {
                 origin,
-                name: name::hashed(&name::slug(&site.host), &identity),
+                name: name::with_hash_suffix(&name::slugify(&site.host), &identity),
                 endpoint: metadata.endpoint(site),
                 monitor_labels: monitor_labels.clone(),
                 labels: labels.clone(),

@@ -1,6 +1,6 @@
 //! Converts the `blackbox_exporter` `dns` prober.
 
-use super::module::{TlsConfig, family};
+use super::module::{TlsConfig, ip_family};
 use crate::draft::Draft;
 use hyperverge_protocol::monitor::{DnsTransport, Kind, RecordType};
 use serde::Deserialize;
@@ -8,7 +8,7 @@ use serde_json::json;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Dns {
+pub(super) struct DnsProber {
     preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     query_name: String,
@@ -18,24 +18,24 @@ pub(super) struct Dns {
     tls_config: TlsConfig,
     recursion_desired: Option<bool>,
     valid_rcodes: Vec<String>,
-    validate_answer_rrs: Records,
+    validate_answer_rrs: RecordValidator,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Records {
+struct RecordValidator {
     fail_if_matches_regexp: Vec<String>,
     fail_if_all_match_regexp: Vec<String>,
     fail_if_not_matches_regexp: Vec<String>,
     fail_if_none_matches_regexp: Vec<String>,
 }
 
-impl Dns {
+impl DnsProber {
     /// Creates a DNS monitor. For this prober, the scrape target is the name server to query.
     pub(super) fn convert(&self, server: &str) -> Draft {
         let mut draft = Draft::new(Kind::Dns, &self.query_name);
         let spec = &mut draft.spec;
-        spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         spec.dns.server = Some(server.to_owned());
         spec.dns.record = self.query_type;
         spec.dns.transport =
@@ -43,8 +43,8 @@ impl Dns {
         spec.dns.recursion = self.recursion_desired.unwrap_or(true);
         spec.expect.rcode.clone_from(&self.valid_rcodes);
         spec.assert = self.assertions();
-        self.tls_config.add_to(&mut draft);
-        draft.note_empty_answer();
+        self.tls_config.apply_to(&mut draft);
+        draft.note_empty_dns_answer();
         draft
     }
 
@@ -56,7 +56,7 @@ impl Dns {
         let name = json!(format!("{}.\t", self.query_name.trim_end_matches('.')));
         let kind = json!(self.query_type).as_str().map(|kind| format!("\tIN\t{kind}\t"));
         let line = format!("({name} + string(dns.ttl) + {} + data)", json!(kind));
-        let test = |pattern: &String| format!("{line}.matches({})", json!(pattern));
+        let match_expression = |pattern: &String| format!("{line}.matches({})", json!(pattern));
 
         let rules = &self.validate_answer_rrs;
         let mut assertions = Vec::new();
@@ -67,8 +67,8 @@ impl Dns {
             (&rules.fail_if_not_matches_regexp, "dns.answers.all"),
             (&rules.fail_if_none_matches_regexp, "dns.answers.exists"),
         ] {
-            let each = patterns.iter().map(test);
-            assertions.extend(each.map(|test| format!("{quantifier}(data, {test})")));
+            let conditions = patterns.iter().map(match_expression);
+            assertions.extend(conditions.map(|condition| format!("{quantifier}(data, {condition})")));
         }
         assertions
     }

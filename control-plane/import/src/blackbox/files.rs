@@ -2,54 +2,54 @@
 
 use crate::documents::{Document, Origin};
 use crate::file;
-use crate::imported::Imported;
+use crate::imported::ImportOutput;
 use std::path::{Path, PathBuf};
 
 /// Reads the files that match a `pattern` referenced by `configuration`. If none match, records an
 /// omission for `entry_name`.
-pub(super) fn read(
+pub(super) fn read_matching(
     pattern: &str,
     configuration: &Document,
-    whose: &str,
-    imported: &mut Imported,
+    entry_name: &str,
+    imported: &mut ImportOutput,
 ) -> Vec<Document> {
     let Document { path, origin, .. } = configuration;
     let Origin::Upload { documents, budget } = origin else {
-        return read_disk(pattern, path, whose, imported);
+        return read_from_disk(pattern, path, entry_name, imported);
     };
 
     // Uploads have no directories, so match on file names only. A pattern like `*.yml` would then
     // also match configuration files, so restrict it to documents that are lists.
-    let wanted = file_name(Path::new(pattern));
-    let named = documents.iter().filter(|(other, value)| {
-        let is_part = value.is_array() || !wanted.starts_with('*');
-        other != path && is_part && fits(&wanted, &file_name(other)) && budget.take(value)
+    let name_pattern = file_name(Path::new(pattern));
+    let matches = documents.iter().filter(|(candidate, value)| {
+        let is_eligible = value.is_array() || !name_pattern.starts_with('*');
+        candidate != path && is_eligible && matches_glob(&name_pattern, &file_name(candidate)) && budget.consume(value)
     });
-    let found: Vec<_> = named.map(|(path, value)| origin.document(path, value.clone())).collect();
-    if found.is_empty() {
-        imported.leave_out(whose, format!("the file `{pattern}`: upload it too"));
+    let matched: Vec<_> = matches.map(|(path, value)| origin.document(path, value.clone())).collect();
+    if matched.is_empty() {
+        imported.add_omission(entry_name, format!("the file `{pattern}`: upload it too"));
     }
-    found
+    matched
 }
 
-fn read_disk(
+fn read_from_disk(
     pattern: &str,
     configuration: &Path,
-    whose: &str,
-    imported: &mut Imported,
+    entry_name: &str,
+    imported: &mut ImportOutput,
 ) -> Vec<Document> {
-    let paths = find(Path::new(pattern), configuration);
+    let paths = find_files(Path::new(pattern), configuration);
     if paths.is_empty() {
-        let why = format!("the file `{pattern}`: put it beside {}", configuration.display());
-        imported.leave_out(whose, why);
+        let message = format!("the file `{pattern}`: put it beside {}", configuration.display());
+        imported.add_omission(entry_name, message);
     }
 
     let mut documents = Vec::new();
     for path in paths {
         let values =
-            file::documents(&path).map_err(|why| imported.leave_out(whose, format!("{why:#}")));
-        let each = values.unwrap_or_default().into_iter();
-        documents.extend(each.map(|value| Origin::Disk.document(&path, value)));
+            file::read_documents(&path).map_err(|error| imported.add_omission(entry_name, format!("{error:#}")));
+        let values = values.unwrap_or_default().into_iter();
+        documents.extend(values.map(|value| Origin::Disk.document(&path, value)));
     }
     documents
 }
@@ -58,14 +58,14 @@ fn read_disk(
 ///
 /// Patterns often use paths inside a container, so this tries successively shorter path suffixes
 /// relative to the configuration file.
-fn find(pattern: &Path, configuration: &Path) -> Vec<PathBuf> {
-    let folder = Path::new(".").join(configuration.parent().unwrap_or(Path::new("")));
+fn find_files(pattern: &Path, configuration: &Path) -> Vec<PathBuf> {
+    let base_dir = Path::new(".").join(configuration.parent().unwrap_or(Path::new("")));
     let parts: Vec<_> = pattern.iter().collect();
-    let ends = (0..parts.len()).map(|at| (at, parts[at..].iter().collect::<PathBuf>()));
+    let suffixes = (0..parts.len()).map(|start| (start, parts[start..].iter().collect::<PathBuf>()));
     // Don't shorten a pattern to a bare wildcard like `*.yml`, which would match other jobs' files.
-    let ends = ends.filter(|(at, end)| *at == 0 || !end.to_string_lossy().starts_with('*'));
-    let mut found = ends.map(|(_, end)| matching(&folder.join(end)));
-    found.find(|paths| !paths.is_empty()).unwrap_or_default()
+    let suffixes = suffixes.filter(|(start, suffix)| *start == 0 || !suffix.to_string_lossy().starts_with('*'));
+    let mut matches = suffixes.map(|(_, suffix)| expand_glob(&base_dir.join(suffix)));
+    matches.find(|paths| !paths.is_empty()).unwrap_or_default()
 }
 
 fn file_name(path: &Path) -> String {
@@ -74,20 +74,20 @@ fn file_name(path: &Path) -> String {
 
 /// Returns `true` if a file name matches `pattern`. As in Prometheus, the pattern may contain a
 /// single `*`.
-fn fits(pattern: &str, name: &str) -> bool {
-    pattern.split_once('*').map_or(pattern == name, |(begin, end)| {
-        name.strip_prefix(begin).is_some_and(|rest| rest.ends_with(end))
+fn matches_glob(pattern: &str, name: &str) -> bool {
+    pattern.split_once('*').map_or(pattern == name, |(prefix, suffix)| {
+        name.strip_prefix(prefix).is_some_and(|rest| rest.ends_with(suffix))
     })
 }
 
-fn matching(pattern: &Path) -> Vec<PathBuf> {
+fn expand_glob(pattern: &Path) -> Vec<PathBuf> {
     let name = file_name(pattern);
     if !name.contains('*') {
         return Vec::from_iter(pattern.is_file().then(|| pattern.to_owned()));
     }
-    let entries = pattern.parent().and_then(|folder| folder.read_dir().ok()).into_iter().flatten();
+    let entries = pattern.parent().and_then(|dir| dir.read_dir().ok()).into_iter().flatten();
     let paths =
-        entries.flatten().map(|entry| entry.path()).filter(|path| fits(&name, &file_name(path)));
+        entries.flatten().map(|entry| entry.path()).filter(|path| matches_glob(&name, &file_name(path)));
     let mut paths: Vec<_> = paths.filter(|path| path.is_file()).collect();
     paths.sort();
     paths

@@ -1,8 +1,8 @@
 //! Converts the `blackbox_exporter` `http` and `websocket` probers.
 
 use super::answer::{self, HeaderMatch};
-use super::dialogue::{self, Exchange};
-use super::module::{TlsConfig, family};
+use super::dialogue::{self, QueryResponse};
+use super::module::{TlsConfig, ip_family};
 use crate::draft::Draft;
 use crate::loose;
 use hyperverge_protocol::monitor::{Auth, Basic, HttpVersion, Kind, Method, StatusRange};
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Http {
+pub(super) struct HttpProber {
     preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     tls_config: TlsConfig,
@@ -21,7 +21,7 @@ pub(super) struct Http {
     http_headers: BTreeMap<String, Header>,
     body: Option<String>,
     basic_auth: Option<BasicAuth>,
-    oauth2: Option<crate::oauth2::Client>,
+    oauth2: Option<crate::oauth2::ClientCredentials>,
     follow_redirects: Option<bool>,
     proxy_url: Option<String>,
     valid_status_codes: Vec<StatusRange>,
@@ -51,13 +51,13 @@ struct Authorization {
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Websocket {
+pub(super) struct WebsocketProber {
     preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     http_config: HttpConfig,
     /// Request headers. Each value is either a string or a [`Header`].
     headers: BTreeMap<String, Value>,
-    query_response: Vec<Exchange>,
+    query_response: Vec<QueryResponse>,
 }
 
 #[derive(Default, Deserialize)]
@@ -80,17 +80,17 @@ struct BasicAuth {
     password: String,
 }
 
-impl Http {
+impl HttpProber {
     pub(super) fn convert(&self, target: &str) -> Draft {
         let scheme = if target.contains("://") { "" } else { "http://" };
         let mut draft = Draft::new(Kind::Http, &format!("{scheme}{target}"));
-        self.tls_config.add_to(&mut draft);
+        self.tls_config.apply_to(&mut draft);
 
         let spec = &mut draft.spec;
-        spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         spec.http.method = self.method;
         spec.http.headers.clone_from(&self.headers);
-        spec.http.headers.extend(joined(&self.http_headers));
+        spec.http.headers.extend(join_header_values(&self.http_headers));
         spec.http.body.clone_from(&self.body);
         spec.http.proxy.clone_from(&self.proxy_url);
 
@@ -106,7 +106,7 @@ impl Http {
 
         spec.http.compression = !["", "identity"].contains(&self.compression.as_str());
         if spec.http.compression {
-            draft.left_out.push("that an answer without compression fails".to_owned());
+            draft.omissions.push("that an answer without compression fails".to_owned());
         }
         if self.enable_http3 {
             spec.http.version = HttpVersion::Http3;
@@ -125,27 +125,27 @@ impl Http {
     }
 }
 
-impl Websocket {
+impl WebsocketProber {
     pub(super) fn convert(&self, target: &str) -> Draft {
         let mut draft = Draft::new(Kind::Websocket, target);
-        draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         for (name, header) in &self.headers {
             let values = if header.is_object() { &header["values"] } else { header };
-            match loose::plain::<Vec<String>>(values).filter(|values| !values.is_empty()) {
+            match loose::from_value::<Vec<String>>(values).filter(|values| !values.is_empty()) {
                 Some(values) => {
                     drop(draft.spec.websocket.headers.insert(name.clone(), values.join(", ")))
                 }
-                None => draft.leave_out(format!("the header `{name}`, which has no plain value")),
+                None => draft.add_omission(format!("the header `{name}`, which has no plain value")),
             }
         }
-        self.http_config.tls_config.add_to(&mut draft);
-        dialogue::add_messages(&self.query_response, &mut draft);
+        self.http_config.tls_config.apply_to(&mut draft);
+        dialogue::add_websocket_messages(&self.query_response, &mut draft);
         draft
     }
 }
 
 /// Joins each header's inline values with commas, skipping headers that have none.
-fn joined(headers: &BTreeMap<String, Header>) -> impl Iterator<Item = (String, String)> {
-    let plain = headers.iter().filter(|(_, header)| !header.values.is_empty());
-    plain.map(|(name, header)| (name.clone(), header.values.join(", ")))
+fn join_header_values(headers: &BTreeMap<String, Header>) -> impl Iterator<Item = (String, String)> {
+    let inline = headers.iter().filter(|(_, header)| !header.values.is_empty());
+    inline.map(|(name, header)| (name.clone(), header.values.join(", ")))
 }

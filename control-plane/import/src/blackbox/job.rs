@@ -1,96 +1,96 @@
 //! Converts a Prometheus scrape job, which specifies an exporter module and the targets to probe.
 
 use super::files;
-use super::modules::Modules;
-use super::periods::Periods;
-use super::relabel::{Labels, Rules};
+use super::modules::ModuleRegistry;
+use super::periods::ScrapeTiming;
+use super::relabel::{Labels, RelabelRules};
 use crate::documents::Document;
-use crate::draft::{Draft, Period, has_variable};
-use crate::imported::Imported;
+use crate::draft::{Draft, DurationValue, has_variable};
+use crate::imported::ImportOutput;
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
-const ADDRESS: &str = "__address__";
-const TARGET: &str = "__param_target";
+const ADDRESS_LABEL: &str = "__address__";
+const TARGET_LABEL: &str = "__param_target";
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Job {
-    scrape_interval: Option<Period>,
-    scrape_timeout: Option<Period>,
+pub(super) struct ScrapeJob {
+    scrape_interval: Option<DurationValue>,
+    scrape_timeout: Option<DurationValue>,
     params: BTreeMap<String, Vec<String>>,
-    static_configs: Vec<Group>,
-    file_sd_configs: Vec<Files>,
+    static_configs: Vec<TargetGroup>,
+    file_sd_configs: Vec<FileSdConfig>,
     relabel_configs: Vec<Value>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Files {
+struct FileSdConfig {
     files: Vec<String>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Group {
+struct TargetGroup {
     targets: Vec<String>,
     labels: Labels,
 }
 
-impl Job {
+impl ScrapeJob {
     /// Imports a monitor for each of the job's targets. `document` is the file that defines the
     /// job.
-    pub(super) fn add(
+    pub(super) fn import_targets(
         mut self,
         name: &str,
         document: &Document,
-        global: &Periods,
-        modules: &mut Modules,
-        imported: &mut Imported,
+        global: &ScrapeTiming,
+        modules: &mut ModuleRegistry,
+        imported: &mut ImportOutput,
     ) {
-        let rules = match Rules::read(&self.relabel_configs) {
+        let rules = match RelabelRules::parse(&self.relabel_configs) {
             Ok(rules) => rules,
-            Err(why) => return imported.leave_out(name, why),
+            Err(error) => return imported.add_omission(name, error),
         };
-        self.read_files(name, document, imported);
+        self.load_file_sd_targets(name, document, imported);
         let (scrape_interval, scrape_timeout) =
             (self.scrape_interval.take(), self.scrape_timeout.take());
-        let periods = Periods { scrape_interval, scrape_timeout }.or(global);
+        let timing = ScrapeTiming { scrape_interval, scrape_timeout }.with_defaults(global);
 
         let mut seen = BTreeSet::new();
         for (address, labels) in self.targets(name) {
             let Some(labels) = rules.apply(labels) else {
-                imported.leave_out(&format!("{name} {address}"), "`relabel_configs` drops it");
+                imported.add_omission(&format!("{name} {address}"), "`relabel_configs` drops it");
                 continue;
             };
             if !seen.insert(labels.clone()) {
                 continue;
             }
 
-            let target = labels.get(TARGET).map_or(address, String::as_str).trim();
+            let target = labels.get(TARGET_LABEL).map_or(address, String::as_str).trim();
             let module = labels.get("__param_module").map_or("http_2xx", |name| name.trim());
             let draft = modules.convert(module, target, imported).map(|mut draft| {
                 // Real targets never contain `${`, so treat it as a variable that a tool such as
                 // Flux substitutes.
                 draft.has_variables = has_variable(target);
-                Periods::of(&labels).or(&periods).set(&mut draft);
+                ScrapeTiming::from_labels(&labels).with_defaults(&timing).apply_to(&mut draft);
                 add_labels(name, &labels, &mut draft);
                 draft
             });
-            let short = target.trim_start_matches("https://").trim_start_matches("http://");
-            imported.add(&format!("{name} {short}"), draft);
+            let display_target = target.trim_start_matches("https://").trim_start_matches("http://");
+            imported.add_monitor(&format!("{name} {display_target}"), draft);
         }
     }
 
-    fn read_files(&mut self, name: &str, document: &Document, imported: &mut Imported) {
+    fn load_file_sd_targets(&mut self, name: &str, document: &Document, imported: &mut ImportOutput) {
         for pattern in self.file_sd_configs.iter().flat_map(|config| &config.files) {
-            for file in files::read(pattern, document, name, imported) {
-                let whose = file.path.display().to_string();
-                let groups: Option<Vec<Group>> = imported.read(&whose, &file.value, |_, _| false);
+            for file in files::read_matching(pattern, document, name, imported) {
+                let file_path = file.path.display().to_string();
+                let groups: Option<Vec<TargetGroup>> = imported.parse_section(&file_path, &file.value, |_, _| false);
                 for mut group in groups.unwrap_or_default() {
-                    group.labels.insert("__meta_filepath".to_owned(), whose.clone());
+                    group.labels.insert("__meta_filepath".to_owned(), file_path.clone());
                     self.static_configs.push(group);
                 }
             }
@@ -100,15 +100,15 @@ impl Job {
     /// Returns each target's address and its labels before relabelling. Labels take precedence over
     /// `params`.
     fn targets<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, Labels)> {
-        let param = |(key, values): (&String, &Vec<String>)| {
+        let param_to_label = |(key, values): (&String, &Vec<String>)| {
             Some((format!("__param_{key}"), values.first()?.clone()))
         };
         self.static_configs.iter().flat_map(move |group| {
             group.targets.iter().map(move |address| {
-                let mut labels: Labels = self.params.iter().filter_map(param).collect();
+                let mut labels: Labels = self.params.iter().filter_map(param_to_label).collect();
                 labels.insert("job".to_owned(), name.to_owned());
-                labels.extend(group.labels.clone().into_iter().filter(|(_, it)| !it.is_empty()));
-                labels.insert(ADDRESS.to_owned(), address.clone());
+                labels.extend(group.labels.clone().into_iter().filter(|(_, value)| !value.is_empty()));
+                labels.insert(ADDRESS_LABEL.to_owned(), address.clone());
                 (address.as_str(), labels)
             })
         })
@@ -129,7 +129,7 @@ fn add_labels(job: &str, labels: &Labels, draft: &mut Draft) {
             ("__param_hostname", Kind::Tcp) => {
                 spec.tls.server_name.get_or_insert_with(|| value.clone());
             }
-            ("instance", _) if labels.get(TARGET) == Some(value) => {}
+            ("instance", _) if labels.get(TARGET_LABEL) == Some(value) => {}
             ("job", _) if value == job => {}
             _ if name.starts_with("__") => {}
             _ => drop(spec.labels.insert(name.clone(), value.clone())),

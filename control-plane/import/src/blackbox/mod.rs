@@ -15,34 +15,34 @@ mod relabel;
 #[cfg(test)]
 mod tests;
 
-use super::documents::{Document, Search, items};
-use super::imported::{Imported, title};
+use super::documents::{Document, ConfigSearch, array_items};
+use super::imported::{ImportOutput, string_field_or};
 use super::loose;
-use job::Job;
-use modules::Modules;
-use periods::Periods;
+use job::ScrapeJob;
+use modules::ModuleRegistry;
+use periods::ScrapeTiming;
 use serde_json::Value;
 
-const MODULES: Search = Search {
-    keys: &["prober"],
-    is_wanted: |value| {
+const MODULE_SEARCH: ConfigSearch = ConfigSearch {
+    marker_keys: &["prober"],
+    is_match: |value| {
         value["modules"]
             .as_object()
-            .is_some_and(|all| all.values().any(|it| it["prober"].is_string()))
+            .is_some_and(|modules| modules.values().any(|module| module["prober"].is_string()))
     },
 };
 
-const JOBS: Search = Search {
-    keys: &["job_name"],
-    is_wanted: |value| {
+const JOB_SEARCH: ConfigSearch = ConfigSearch {
+    marker_keys: &["job_name"],
+    is_match: |value| {
         let keys = ["scrape_configs", "scrape_config_files", "job_name"];
-        keys.iter().any(|key| value.get(key).is_some()) || !kubernetes::jobs(value).is_empty()
+        keys.iter().any(|key| value.get(key).is_some()) || !kubernetes::extract_jobs(value).is_empty()
     },
 };
 
 /// Job keys that are ignored because they only configure Prometheus or its connection to the
 /// exporter.
-const SERVER: [&str; 15] = [
+const IGNORED_JOB_KEYS: [&str; 15] = [
     "authorization",
     "basic_auth",
     "enable_compression",
@@ -61,21 +61,21 @@ const SERVER: [&str; 15] = [
 ];
 
 /// An unparsed scrape job, with the document that defines it and that document's `global` settings.
-struct Entry<'a> {
+struct RawJob<'a> {
     job: Value,
     document: &'a Document,
-    global: Periods,
+    global: ScrapeTiming,
 }
 
-pub(super) fn add(documents: &[Document], imported: &mut Imported) {
-    let (mut modules, mut entries) = (Modules::default(), Vec::new());
+pub(super) fn import(documents: &[Document], imported: &mut ImportOutput) {
+    let (mut modules, mut entries) = (ModuleRegistry::default(), Vec::new());
     for document in documents {
-        modules.is_complete |= (MODULES.is_wanted)(&document.value);
-        for section in MODULES.run(document, imported) {
+        modules.has_full_config |= (MODULE_SEARCH.is_match)(&document.value);
+        for section in MODULE_SEARCH.find_all(document, imported) {
             modules.entries.extend(section["modules"].as_object().cloned().unwrap_or_default());
         }
-        for section in JOBS.run(document, imported) {
-            entries.extend(jobs(&section, document, imported));
+        for section in JOB_SEARCH.find_all(document, imported) {
+            entries.extend(collect_jobs(&section, document, imported));
         }
     }
 
@@ -83,40 +83,40 @@ pub(super) fn add(documents: &[Document], imported: &mut Imported) {
     // passed in directly.
     let mut seen = std::collections::BTreeSet::new();
     entries.sort_by_key(|entry| entry.global.is_empty());
-    entries.retain(|entry| asks_exporter(&entry.job) && seen.insert(entry.job.to_string()));
+    entries.retain(|entry| is_blackbox_job(&entry.job) && seen.insert(entry.job.to_string()));
     if entries.is_empty() {
-        imported.leave_out("Prometheus", "no job or `Probe` in these files asks the exporter");
+        imported.add_omission("Prometheus", "no job or `Probe` in these files asks the exporter");
     }
 
-    for Entry { job, document, global } in entries {
-        let name = title(&job, "job_name", "job");
-        if let Some(job) = imported.read::<Job>(&name, &job, |key, _| SERVER.contains(&key)) {
-            job.add(&name, document, &global, &mut modules, imported);
+    for RawJob { job, document, global } in entries {
+        let name = string_field_or(&job, "job_name", "job");
+        if let Some(job) = imported.parse_section::<ScrapeJob>(&name, &job, |key, _| IGNORED_JOB_KEYS.contains(&key)) {
+            job.import_targets(&name, document, &global, &mut modules, imported);
         }
     }
 }
 
-fn jobs<'a>(section: &Value, document: &'a Document, imported: &mut Imported) -> Vec<Entry<'a>> {
-    let listed = |section: &Value| -> Vec<Value> {
-        loose::plain(&section["scrape_configs"]).unwrap_or_default()
+fn collect_jobs<'a>(section: &Value, document: &'a Document, imported: &mut ImportOutput) -> Vec<RawJob<'a>> {
+    let scrape_configs = |section: &Value| -> Vec<Value> {
+        loose::from_value(&section["scrape_configs"]).unwrap_or_default()
     };
-    let mut jobs = listed(section);
-    jobs.extend(kubernetes::jobs(section));
+    let mut jobs = scrape_configs(section);
+    jobs.extend(kubernetes::extract_jobs(section));
     jobs.extend(section.get("job_name").map(|_| section.clone()));
-    for pattern in items(&section["scrape_config_files"]).iter().filter_map(Value::as_str) {
-        let more = files::read(pattern, document, "Prometheus", imported);
-        jobs.extend(more.iter().flat_map(|file| listed(&file.value)));
+    for pattern in array_items(&section["scrape_config_files"]).iter().filter_map(Value::as_str) {
+        let included = files::read_matching(pattern, document, "Prometheus", imported);
+        jobs.extend(included.iter().flat_map(|file| scrape_configs(&file.value)));
     }
 
-    let global: Periods =
-        imported.read("global", &section["global"], |_, _| true).unwrap_or_default();
-    let entry = |job| Entry { job, document, global: global.clone() };
-    jobs.into_iter().map(entry).collect()
+    let global: ScrapeTiming =
+        imported.parse_section("global", &section["global"], |_, _| true).unwrap_or_default();
+    let to_raw_job = |job| RawJob { job, document, global: global.clone() };
+    jobs.into_iter().map(to_raw_job).collect()
 }
 
 /// Returns `true` if the job scrapes `blackbox_exporter`, rather than ordinary metrics or another
 /// module-based exporter such as the SNMP exporter.
-fn asks_exporter(job: &Value) -> bool {
+fn is_blackbox_job(job: &Value) -> bool {
     match job["metrics_path"].as_str() {
         Some(path) if path != "/metrics" => path.trim_end_matches('/').ends_with("/probe"),
         _ => !job["params"]["module"].is_null() || job.to_string().contains("\"/probe\""),

@@ -1,9 +1,9 @@
 //! Converts `blackbox_exporter` modules, including the `tcp`, `icmp` and `grpc` probers.
 
-use super::dialogue::{self, Exchange};
-use super::dns::Dns;
-use super::http::{Http, Websocket};
-use crate::draft::{Draft, Period, host_and_port, unknown_type};
+use super::dialogue::{self, QueryResponse};
+use super::dns::DnsProber;
+use super::http::{HttpProber, WebsocketProber};
+use crate::draft::{Draft, DurationValue, join_host_port, unsupported_type_message};
 use crate::loose;
 use hyperverge_protocol::egress::parse_endpoint;
 use hyperverge_protocol::monitor::{Family, Kind, TlsVersion};
@@ -15,28 +15,28 @@ use std::collections::BTreeMap;
 #[serde(default)]
 pub(super) struct Module {
     prober: String,
-    pub(super) timeout: Option<Period>,
-    http: Http,
-    websocket: Websocket,
-    tcp: Tcp,
-    icmp: Icmp,
-    dns: Dns,
-    grpc: Grpc,
+    pub(super) timeout: Option<DurationValue>,
+    http: HttpProber,
+    websocket: WebsocketProber,
+    tcp: TcpProber,
+    icmp: IcmpProber,
+    dns: DnsProber,
+    grpc: GrpcProber,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Tcp {
+struct TcpProber {
     preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     tls: bool,
     tls_config: TlsConfig,
-    query_response: Vec<Exchange>,
+    query_response: Vec<QueryResponse>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Icmp {
+struct IcmpProber {
     preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     ttl: u8,
@@ -46,7 +46,7 @@ struct Icmp {
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Grpc {
+struct GrpcProber {
     preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     service: Option<String>,
@@ -65,11 +65,11 @@ pub(super) struct TlsConfig {
 
 /// Returns `true` if an unsupported option can be safely ignored, typically because it has its
 /// default value.
-pub(super) fn is_neutral(key: &str, value: &Value) -> bool {
+pub(super) fn is_ignorable(key: &str, value: &Value) -> bool {
     match key {
-        "enable_http2" | "follow_redirects" => loose::plain(value) == Some(true),
+        "enable_http2" | "follow_redirects" => loose::from_value(value) == Some(true),
         "query_class" => value == "IN",
-        "proxy_from_environment" => loose::plain(value) == Some(false),
+        "proxy_from_environment" => loose::from_value(value) == Some(false),
         // Our checks always leave DNS resolution to the proxy.
         "skip_resolve_phase_with_proxy" => true,
         _ => false,
@@ -78,7 +78,7 @@ pub(super) fn is_neutral(key: &str, value: &Value) -> bool {
 
 /// Returns the IP address family to use. Our checks can't express a preference, so the family is
 /// only restricted if the exporter's fallback is disabled.
-pub(super) fn family(preferred: &str, fallback: Option<bool>) -> Family {
+pub(super) fn ip_family(preferred: &str, fallback: Option<bool>) -> Family {
     match (preferred, fallback) {
         ("ip6" | "", Some(false)) => Family::Ipv6,
         // The exporter treats any other value as `ip4`.
@@ -96,15 +96,15 @@ impl Module {
             "icmp" => Ok(self.icmp.convert(target)),
             "dns" => Ok(self.dns.convert(target)),
             "grpc" => Ok(self.grpc.convert(target)),
-            other => Err(unknown_type("prober", other)),
+            other => Err(unsupported_type_message("prober", other)),
         }
     }
 }
 
 impl TlsConfig {
-    pub(super) fn add_to(&self, draft: &mut Draft) {
+    pub(super) fn apply_to(&self, draft: &mut Draft) {
         if self.insecure_skip_verify {
-            draft.skip_verification();
+            draft.disable_tls_verification();
         }
         if self.min_version == "TLS13" {
             draft.spec.tls.min_version = TlsVersion::Tls13;
@@ -116,21 +116,21 @@ impl TlsConfig {
     }
 }
 
-impl Tcp {
+impl TcpProber {
     fn convert(&self, target: &str) -> Result<Draft, String> {
         let mut draft = Draft::new(Kind::Tcp, target);
-        draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.tcp.tls = self.tls;
-        draft.spec.tcp.steps = dialogue::steps(&self.query_response)?;
-        self.tls_config.add_to(&mut draft);
+        draft.spec.tcp.steps = dialogue::to_tcp_steps(&self.query_response)?;
+        self.tls_config.apply_to(&mut draft);
         Ok(draft)
     }
 }
 
-impl Icmp {
+impl IcmpProber {
     fn convert(&self, target: &str) -> Draft {
         let mut draft = Draft::new(Kind::Icmp, target);
-        draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.icmp.ttl = Some(self.ttl).filter(|ttl| *ttl > 0);
         draft.spec.icmp.dont_fragment = self.dont_fragment;
         if self.payload_size > 0 {
@@ -140,7 +140,7 @@ impl Icmp {
     }
 }
 
-impl Grpc {
+impl GrpcProber {
     fn convert(&self, target: &str) -> Draft {
         // Like the exporter, ignore the URL scheme and default to the HTTP or HTTPS port.
         let host = target.split_once("://").map_or(target, |(_, host)| host.trim_end_matches('/'));
@@ -148,13 +148,13 @@ impl Grpc {
         let lacks_port = parse_endpoint(host).is_ok_and(|endpoint| endpoint.port.is_none());
         let port = lacks_port.then_some(default_port);
 
-        let mut draft = Draft::new(Kind::Grpc, &host_and_port(host, port));
-        draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        let mut draft = Draft::new(Kind::Grpc, &join_host_port(host, port));
+        draft.spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.grpc.tls = self.tls;
         draft.spec.grpc.service.clone_from(&self.service);
         let metadata = self.metadata.iter().map(|(name, values)| (name.clone(), values.join(",")));
         draft.spec.grpc.metadata = metadata.collect();
-        self.tls_config.add_to(&mut draft);
+        self.tls_config.apply_to(&mut draft);
         draft
     }
 }

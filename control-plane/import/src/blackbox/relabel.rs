@@ -6,19 +6,19 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 
 /// Maximum length of a label value in bytes. Without a limit, each rule could double the length.
-const VALUE_BYTES: usize = 16 * 1024;
+const MAX_LABEL_BYTES: usize = 16 * 1024;
 
 /// Maximum number of labels per target, which bounds how often a value can be copied.
-const LABELS: usize = 256;
+const MAX_LABELS: usize = 256;
 /// Maximum number of `$` references or source labels per rule, since each one copies a value.
-const REPEATS: usize = 64;
+const MAX_REFERENCES_PER_RULE: usize = 64;
 
 pub(super) type Labels = BTreeMap<String, String>;
 
 /// A relabelling rule. The camel-case aliases are the field names used by the Prometheus Operator.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Rule {
+pub(super) struct RelabelRule {
     action: Action,
     #[serde(alias = "sourceLabels")]
     source_labels: Vec<String>,
@@ -47,12 +47,12 @@ enum Action {
     Uppercase,
 }
 
-pub(super) struct Rules(Vec<(Rule, Regex)>);
+pub(super) struct RelabelRules(Vec<(RelabelRule, Regex)>);
 
-impl Rules {
-    pub(super) fn read(rules: &[serde_json::Value]) -> Result<Self, String> {
-        let read = |written: &serde_json::Value| {
-            let (mut rule, _): (Rule, _) = crate::loose::read(written, |_, _| true)?;
+impl RelabelRules {
+    pub(super) fn parse(rules: &[serde_json::Value]) -> Result<Self, String> {
+        let parse_rule = |raw: &serde_json::Value| {
+            let (mut rule, _): (RelabelRule, _) = crate::loose::deserialize(raw, |_, _| true)?;
             // Restore empty strings, because for these fields an empty value differs from an
             // omitted one.
             for (key, field) in [
@@ -60,15 +60,15 @@ impl Rules {
                 ("regex", &mut rule.regex),
                 ("replacement", &mut rule.replacement),
             ] {
-                if written[key] == "" {
+                if raw[key] == "" {
                     *field = Some(String::new());
                 }
             }
 
-            let texts = [Some(&rule.target_label), rule.replacement.as_ref()].into_iter().flatten();
-            let groups: usize = texts.map(|text| text.matches('$').count()).sum();
-            if groups.max(rule.source_labels.len()) > REPEATS {
-                return Err(format!("there are more than {REPEATS} source labels or groups"));
+            let templates = [Some(&rule.target_label), rule.replacement.as_ref()].into_iter().flatten();
+            let reference_count: usize = templates.map(|text| text.matches('$').count()).sum();
+            if reference_count.max(rule.source_labels.len()) > MAX_REFERENCES_PER_RULE {
+                return Err(format!("there are more than {MAX_REFERENCES_PER_RULE} source labels or groups"));
             }
 
             let anchored = format!("^(?s:{})$", rule.regex.as_deref().unwrap_or("(.*)"));
@@ -76,10 +76,10 @@ impl Rules {
             Ok::<_, String>((rule, regex))
         };
 
-        let each = rules.iter().enumerate().map(|(at, rule)| {
-            read(rule).map_err(|why| format!("the whole job: in `relabel_configs[{at}]`, {why}"))
+        let parsed = rules.iter().enumerate().map(|(index, rule)| {
+            parse_rule(rule).map_err(|error| format!("the whole job: in `relabel_configs[{index}]`, {error}"))
         });
-        each.collect::<Result<_, _>>().map(Self)
+        parsed.collect::<Result<_, _>>().map(Self)
     }
 
     /// Applies the rules to a target's labels. Returns `None` if the target is dropped or ends up
@@ -89,9 +89,9 @@ impl Rules {
             if !rule.apply(regex, &mut labels) {
                 return None;
             }
-            let fits = |text: &str| (1..=VALUE_BYTES).contains(&text.len());
-            labels.retain(|name, value| fits(name) && fits(value));
-            if labels.len() > LABELS {
+            let has_valid_length = |text: &str| (1..=MAX_LABEL_BYTES).contains(&text.len());
+            labels.retain(|name, value| has_valid_length(name) && has_valid_length(value));
+            if labels.len() > MAX_LABELS {
                 return None;
             }
         }
@@ -99,24 +99,24 @@ impl Rules {
     }
 }
 
-impl Rule {
+impl RelabelRule {
     /// Applies the rule to `labels`. Returns `false` if the target should be dropped.
     fn apply(&self, regex: &Regex, labels: &mut Labels) -> bool {
-        let value = |name: &String| labels.get(name).map_or("", String::as_str);
-        let values: Vec<&str> = self.source_labels.iter().map(value).collect();
+        let label_value = |name: &String| labels.get(name).map_or("", String::as_str);
+        let values: Vec<&str> = self.source_labels.iter().map(label_value).collect();
         let source = values.join(self.separator.as_deref().unwrap_or(";"));
-        let source = &source[..source.floor_char_boundary(VALUE_BYTES + 1)];
+        let source = &source[..source.floor_char_boundary(MAX_LABEL_BYTES + 1)];
         let replacement = self.replacement.as_deref().unwrap_or("$1");
         let target = || self.target_label.clone();
 
         match self.action {
             Action::Keep => return regex.is_match(source),
             Action::Drop => return !regex.is_match(source),
-            Action::KeepEqual => return source == value(&self.target_label),
-            Action::DropEqual => return source != value(&self.target_label),
+            Action::KeepEqual => return source == label_value(&self.target_label),
+            Action::DropEqual => return source != label_value(&self.target_label),
             Action::Replace => {
-                let name = expanded(regex, source, &self.target_label);
-                labels.extend(name.zip(expanded(regex, source, replacement)));
+                let name = expand_captures(regex, source, &self.target_label);
+                labels.extend(name.zip(expand_captures(regex, source, replacement)));
             }
             Action::Lowercase => labels.extend([(target(), source.to_lowercase())]),
             Action::Uppercase => labels.extend([(target(), source.to_uppercase())]),
@@ -127,7 +127,7 @@ impl Rule {
             }
             Action::LabelMap => {
                 for (name, value) in labels.clone() {
-                    labels.extend(expanded(regex, &name, replacement).map(|name| (name, value)));
+                    labels.extend(expand_captures(regex, &name, replacement).map(|name| (name, value)));
                 }
             }
             Action::LabelDrop => labels.retain(|name, _| !regex.is_match(name)),
@@ -139,8 +139,8 @@ impl Rule {
 
 /// Expands `$1` and `${name}` in `template` using the captures from `text`. Returns `None` if the
 /// regex doesn't match.
-fn expanded(regex: &Regex, text: &str, template: &str) -> Option<String> {
-    let mut groups = regex.create_captures();
-    regex.captures(text, &mut groups);
-    groups.is_match().then(|| groups.interpolate_string(text, template))
+fn expand_captures(regex: &Regex, text: &str, template: &str) -> Option<String> {
+    let mut captures = regex.create_captures();
+    regex.captures(text, &mut captures);
+    captures.is_match().then(|| captures.interpolate_string(text, template))
 }

@@ -1,31 +1,31 @@
 //! Tests for the `blackbox_exporter` importer.
 
-use crate::tests::{assert_gives, from_blackbox as convert, import, yaml};
+use crate::tests::{assert_imported, from_blackbox as convert, import_documents, parse_yaml};
 use hyperverge_protocol::monitor::Step;
 use hyperverge_protocol::pattern::Pattern;
 
 #[test]
-fn each_expect_uses_up_a_line() {
+fn consecutive_expect_patterns_match_separate_lines() {
     let modules = "modules: { a: { prober: tcp, tcp: { query_response: [{ expect: 220 }, { expect: hello$ }] } } }";
     let jobs =
         "scrape_configs: [{ params: { module: a }, static_configs: { targets: 'a.example:25' } }]";
-    let imported = convert(&yaml(modules), &yaml(jobs));
+    let imported = convert(&parse_yaml(modules), &parse_yaml(jobs));
     let [Step::ExpectRegex(source)] = imported.monitors[0].spec.tcp.steps.as_slice() else {
         panic!("{imported:?}");
     };
     let pattern = Pattern::parse(source).expect("valid");
-    for (answer, is_up) in [
+    for (response, is_up) in [
         ("220 hello\r\n", false),
         ("hello\r\n220\r\n", false),
         ("220 a\r\nhello\r\n", true),
         ("220\nb\nsay hello\n", true),
     ] {
-        assert_eq!(pattern.is_match(answer.as_bytes()), Ok(is_up), "{answer:?}");
+        assert_eq!(pattern.is_match(response.as_bytes()), Ok(is_up), "{response:?}");
     }
 }
 
 #[test]
-fn labels_and_rules_choose_module_and_target() {
+fn labels_and_relabel_rules_select_module_and_target() {
     let modules = "modules: { web: { prober: http }, port: { prober: tcp } }";
     let jobs = r#"
 scrape_configs:
@@ -50,11 +50,11 @@ scrape_configs:
 - { name: fixed-a-example, target: "http://a.example" }
 - { name: path-a-example-b, target: "http://a.example/b" }
 "#;
-    assert_gives(&convert(&yaml(modules), &yaml(jobs)), monitors, &[]);
+    assert_imported(&convert(&parse_yaml(modules), &parse_yaml(jobs)), monitors, &[]);
 }
 
 #[test]
-fn shared_differences_are_reported_once() {
+fn note_shared_by_monitors_is_reported_once() {
     let modules = r#"
 modules:
   web: { prober: http, http: { fail_if_body_matches_regexp: [ERROR] } }
@@ -65,13 +65,13 @@ scrape_configs:
   - { job_name: web, params: { module: [web] }, static_configs: [{ targets: [a.example, b.example] }] }
   - { job_name: name, params: { module: [name] }, static_configs: [{ targets: [192.0.2.1, 192.0.2.2] }] }
 "#;
-    let imported = convert(&yaml(modules), &yaml(jobs));
-    let [(_, empty)] = imported.left_out.as_slice() else { panic!("{imported:?}") };
-    assert!(empty.contains("NOERROR without a record"), "{empty}");
+    let imported = convert(&parse_yaml(modules), &parse_yaml(jobs));
+    let [(_, note)] = imported.omissions.as_slice() else { panic!("{imported:?}") };
+    assert!(note.contains("NOERROR without a record"), "{note}");
 }
 
 #[test]
-fn oauth2_keeps_its_client_credentials_and_audience() {
+fn oauth2_credentials_and_audience_are_imported() {
     let modules = r#"
 modules:
   web: { prober: http, http: { oauth2: { token_url: "https://id.example/token", client_id: probe,
@@ -88,11 +88,11 @@ scrape_configs: [{ job_name: web, params: { module: [web] }, static_configs: [{ 
         "module web: the option `http.oauth2.endpoint_params.resource`",
         "web a.example: an option of the module `web`. The monitor is paused",
     ];
-    assert_gives(&convert(&yaml(modules), &yaml(jobs)), monitors, &report);
+    assert_imported(&convert(&parse_yaml(modules), &parse_yaml(jobs)), monitors, &report);
 }
 
 #[test]
-fn probe_and_helm_values_give_monitors() {
+fn imports_probe_resource_and_helm_values() {
     let values = r#"
 config: { modules: { port: { prober: tcp, timeout: 1m } } }
 serviceMonitor: { defaults: { interval: 5s }, targets: [{ name: db, url: "a.example:5432", module: port }] }
@@ -112,12 +112,12 @@ spec:
         "module http_2xx: its definition: the exporter's default is used",
         "shop old.example: `relabel_configs` drops it",
     ];
-    assert_gives(&import(&[&yaml(values), &yaml(probe)], super::add), monitors, &report);
+    assert_imported(&import_documents(&[&parse_yaml(values), &parse_yaml(probe)], super::import), monitors, &report);
 }
 
 #[test]
-fn file_sd_is_found_beside_the_configuration() {
-    let folder = tempfile::tempdir().unwrap();
+fn file_sd_path_resolves_relative_to_config() {
+    let dir = tempfile::tempdir().unwrap();
     let configuration = r#"
 modules: { port: { prober: tcp } }
 scrape_configs:
@@ -129,25 +129,25 @@ scrape_configs:
       - { source_labels: [__address__], regex: '(.*)\|(?P<host>.*)', target_label: __param_target, replacement: "${host}:22" }
       - { source_labels: [__address__], regex: '(.*)\|.*', target_label: __param_module }
 "#;
-    std::fs::write(folder.path().join("prometheus.yml"), configuration).unwrap();
-    std::fs::create_dir(folder.path().join("targets")).unwrap();
+    std::fs::write(dir.path().join("prometheus.yml"), configuration).unwrap();
+    std::fs::create_dir(dir.path().join("targets")).unwrap();
     let targets =
         r#"[{ "targets": ["port|a.example", "port|a.example"], "labels": { "team": "db" } }]"#;
-    std::fs::write(folder.path().join("targets/one.json"), targets).unwrap();
+    std::fs::write(dir.path().join("targets/one.json"), targets).unwrap();
 
-    let imported = crate::disk::blackbox(&[folder.path().to_owned()]).unwrap();
+    let imported = crate::disk::import_blackbox(&[dir.path().to_owned()]).unwrap();
     let monitors =
         r#"[{ name: a-a-example-22, type: tcp, target: "a.example:22", labels: { team: db } }]"#;
-    assert_gives(&imported, monitors, &[]);
+    assert_imported(&imported, monitors, &[]);
 }
 
 #[test]
-fn ping_fits_into_a_short_interval() {
+fn icmp_packets_and_timeout_shrink_for_short_interval() {
     let modules = "modules: { a: { prober: icmp, icmp: { preferred_ip_protocol: ipv4, ip_protocol_fallback: false } } }";
     let jobs = "[{ job_name: a, scrape_interval: 1s, params: { module: a }, static_configs: { targets: a.example } }]";
     let monitors = r#"
 - { name: a-a-example, type: icmp, target: a.example, interval: 1s, timeout: 500ms, icmp: { packets: 1 },
     network: { family: ipv4 } }
 "#;
-    assert_gives(&convert(&yaml(modules), &yaml(jobs)), monitors, &[]);
+    assert_imported(&convert(&parse_yaml(modules), &parse_yaml(jobs)), monitors, &[]);
 }

@@ -2,27 +2,27 @@
 //! alerting policy.
 
 use super::variables;
-use crate::channel::{Channel, Service};
+use crate::channel::{Channel, ProviderMapping};
 use crate::draft::Draft;
-use crate::imported::Imported;
+use crate::imported::ImportOutput;
 use crate::loose;
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-const WEBHOOK: &[(&str, &str)] = &[("url", "webhook-url")];
-const SERVICES: [Service; 11] = [
-    ("discord", "discord", WEBHOOK),
+const WEBHOOK_FIELDS: &[(&str, &str)] = &[("url", "webhook-url")];
+const PROVIDER_MAPPINGS: [ProviderMapping; 11] = [
+    ("discord", "discord", WEBHOOK_FIELDS),
     ("email", "email", &[("to", "to")]),
-    ("googlechat", "google_chat", WEBHOOK),
-    ("mattermost", "mattermost", WEBHOOK),
+    ("googlechat", "google_chat", WEBHOOK_FIELDS),
+    ("mattermost", "mattermost", WEBHOOK_FIELDS),
     ("ntfy", "ntfy", &[("url", "url"), ("topic", "topic"), ("token", "token")]),
     ("opsgenie", "opsgenie", &[("api_key", "api-key")]),
     ("pagerduty", "pagerduty", &[("routing_key", "integration-key")]),
     ("pushover", "pushover", &[("token", "application-token"), ("user", "user-key")]),
-    ("slack", "slack_webhook", WEBHOOK),
-    ("teams-workflows", "teams", WEBHOOK),
+    ("slack", "slack_webhook", WEBHOOK_FIELDS),
+    ("teams-workflows", "teams", WEBHOOK_FIELDS),
     (
         "telegram",
         "telegram",
@@ -30,9 +30,9 @@ const SERVICES: [Service; 11] = [
     ),
 ];
 /// Gatus's default number of failures needed to trigger an alert.
-const FAILURES: u32 = 3;
+const DEFAULT_FAILURE_THRESHOLD: u32 = 3;
 /// Gatus's default number of successes needed to resolve an alert.
-const SUCCESSES: u32 = 2;
+const DEFAULT_SUCCESS_THRESHOLD: u32 = 2;
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
@@ -46,36 +46,36 @@ struct Alert {
 
 /// Maps each provider to the name of its imported channel, if any, and its `default-alert`
 /// settings.
-pub(super) struct Providers(BTreeMap<String, (Option<String>, Alert)>);
+pub(super) struct AlertProviders(BTreeMap<String, (Option<String>, Alert)>);
 
-impl Providers {
-    pub(super) fn add(section: BTreeMap<String, Value>, imported: &mut Imported) -> Self {
+impl AlertProviders {
+    pub(super) fn import(section: BTreeMap<String, Value>, imported: &mut ImportOutput) -> Self {
         let mut providers = BTreeMap::new();
-        for (word, mut settings) in section {
-            let title = format!("alerting {word}");
+        for (provider, mut settings) in section {
+            let title = format!("alerting {provider}");
             let channel = variables::rewrite(&mut settings).and_then(|()| {
-                let mut channel = Channel::new(&SERVICES, &word, &settings)?;
+                let mut channel = Channel::new(&PROVIDER_MAPPINGS, &provider, &settings)?;
                 channel.has_variables = true;
                 Ok(channel)
             });
-            let name = imported.add_channel(&word, &title, channel);
+            let name = imported.add_channel(&provider, &title, channel);
             if name.is_some() && !loose::is_empty(&settings["overrides"]) {
-                imported.leave_out(&title, "its overrides: create a route for each group");
+                imported.add_omission(&title, "its overrides: create a route for each group");
             }
-            let default = loose::plain(&settings["default-alert"]).unwrap_or_default();
-            providers.insert(word, (name, default));
+            let default_alert = loose::from_value(&settings["default-alert"]).unwrap_or_default();
+            providers.insert(provider, (name, default_alert));
         }
         Self(providers)
     }
 
     /// Applies an endpoint's alerts to its monitor. A monitor has a single policy, so the lowest
     /// thresholds are used.
-    pub(super) fn connect(&self, alerts: &Value, draft: &mut Draft) {
-        let Some(alerts) = loose::plain::<Vec<Alert>>(alerts) else {
-            return draft.leave_out("its alerts: name channels in `notify`, or create a route");
+    pub(super) fn apply_alerts(&self, alerts: &Value, draft: &mut Draft) {
+        let Some(alerts) = loose::from_value::<Vec<Alert>>(alerts) else {
+            return draft.add_omission("its alerts: name channels in `notify`, or create a route");
         };
 
-        let (mut failures, mut successes) = (Vec::new(), Vec::new());
+        let (mut failure_thresholds, mut success_thresholds) = (Vec::new(), Vec::new());
         for alert in alerts {
             // Skip alerts whose provider is not configured, as Gatus does.
             let Some((channel, default)) = self.0.get(&alert.r#type) else {
@@ -85,23 +85,23 @@ impl Providers {
                 continue;
             }
 
-            let threshold = |own: Option<u32>, shared| own.or(shared).filter(|count| *count > 0);
-            let failed = threshold(alert.failure_threshold, default.failure_threshold);
-            let succeeded = threshold(alert.success_threshold, default.success_threshold);
-            failures.push(failed.unwrap_or(FAILURES));
-            successes.push(succeeded.unwrap_or(SUCCESSES));
+            let threshold = |explicit: Option<u32>, fallback| explicit.or(fallback).filter(|count| *count > 0);
+            let failure_threshold = threshold(alert.failure_threshold, default.failure_threshold);
+            let success_threshold = threshold(alert.success_threshold, default.success_threshold);
+            failure_thresholds.push(failure_threshold.unwrap_or(DEFAULT_FAILURE_THRESHOLD));
+            success_thresholds.push(success_threshold.unwrap_or(DEFAULT_SUCCESS_THRESHOLD));
 
-            let new = channel.clone().filter(|name| !draft.spec.notify.contains(name));
-            draft.spec.notify.extend(new);
+            let new_channel = channel.clone().filter(|name| !draft.spec.notify.contains(name));
+            draft.spec.notify.extend(new_channel);
             if alert.provider_override.is_some() {
-                draft.leave_out(format!("the `provider-override` of its alert `{}`", alert.r#type));
+                draft.add_omission(format!("the `provider-override` of its alert `{}`", alert.r#type));
             }
         }
 
         if draft.spec.kind != Kind::Heartbeat {
             let policy = &mut draft.spec.policy;
-            policy.fail_after = failures.into_iter().min().unwrap_or(policy.fail_after);
-            policy.recover_after = successes.into_iter().min().unwrap_or(policy.recover_after);
+            policy.fail_after = failure_thresholds.into_iter().min().unwrap_or(policy.fail_after);
+            policy.recover_after = success_thresholds.into_iter().min().unwrap_or(policy.recover_after);
         }
     }
 }

@@ -3,153 +3,153 @@
 //! Gatus compares values as strings for `==` and `!=`, and as integers for the other operators. A
 //! missing or null value is not equal to anything.
 
-use super::pattern::{argument, choices, regex};
+use super::pattern::{call_argument, parse_choices, glob_to_regex};
 use crate::draft::has_variable;
 use serde_json::json;
 
 /// Maximum length of a JSON path. A longer path would not fit in an assertion.
-const PATH_BYTES: usize = 1_024;
+const MAX_PATH_BYTES: usize = 1_024;
 
 /// The left-hand side of a condition, translated to CEL.
 struct Operand {
-    value: String,
-    sort: Sort,
+    expression: String,
+    value_type: ValueType,
     /// CEL conditions that must all hold for the value to exist.
     guards: Vec<String>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
-enum Sort {
+enum ValueType {
     Text,
     Number,
     Json,
 }
 
-pub(super) fn of(left: &str, sign: &str, right: &str) -> Option<String> {
-    if let Some(inner) = argument("has", left) {
-        return presence(&Operand::new(inner)?, truth(sign, right)?);
+pub(super) fn to_cel(left: &str, operator: &str, right: &str) -> Option<String> {
+    if let Some(inner) = call_argument("has", left) {
+        return presence_expression(&Operand::parse(inner)?, expected_bool(operator, right)?);
     }
-    let operand = Operand::new(left)?;
-    if !matches!(sign, "==" | "!=") {
-        return order(&operand, sign, right);
+    let operand = Operand::parse(left)?;
+    if !matches!(operator, "==" | "!=") {
+        return ordering_expression(&operand, operator, right);
     }
-    let test = equality(&operand, right)?;
-    Some(match (sign, operand.guards.join(" && ")) {
-        ("==", _) => test,
-        (_, guards) if guards.is_empty() && argument("pat", right).is_some() => format!("!{test}"),
-        (_, guards) if guards.is_empty() => format!("!({test})"),
-        (_, guards) => format!("!({guards} && {test})"),
+    let comparison = equality_expression(&operand, right)?;
+    Some(match (operator, operand.guards.join(" && ")) {
+        ("==", _) => comparison,
+        (_, guards) if guards.is_empty() && call_argument("pat", right).is_some() => format!("!{comparison}"),
+        (_, guards) if guards.is_empty() => format!("!({comparison})"),
+        (_, guards) => format!("!({guards} && {comparison})"),
     })
 }
 
 /// Returns the CEL expression for a placeholder such as `[BODY].id`.
-pub(super) fn value(text: &str) -> Option<String> {
-    Operand::new(text).map(|operand| operand.value)
+pub(super) fn placeholder_to_cel(text: &str) -> Option<String> {
+    Operand::parse(text).map(|operand| operand.expression)
 }
 
 /// For a comparison with `true` or `false`, returns the left-hand value that satisfies it.
-pub(super) fn truth(sign: &str, right: &str) -> Option<bool> {
+pub(super) fn expected_bool(operator: &str, right: &str) -> Option<bool> {
     let value: bool = right.parse().ok()?;
-    matches!(sign, "==" | "!=").then_some(value == (sign == "=="))
+    matches!(operator, "==" | "!=").then_some(value == (operator == "=="))
 }
 
 impl Operand {
-    fn new(text: &str) -> Option<Self> {
-        let plain =
-            |value: &str, sort| Some(Self { value: value.to_owned(), sort, guards: vec![] });
-        match (text, argument("len", text)) {
-            ("[STATUS]", _) => plain("response.status", Sort::Number),
-            ("[BODY]", _) => plain("response.body.trim()", Sort::Text),
+    fn parse(text: &str) -> Option<Self> {
+        let unguarded =
+            |value: &str, value_type| Some(Self { expression: value.to_owned(), value_type, guards: vec![] });
+        match (text, call_argument("len", text)) {
+            ("[STATUS]", _) => unguarded("response.status", ValueType::Number),
+            ("[BODY]", _) => unguarded("response.body.trim()", ValueType::Text),
             (_, Some(inner)) => {
-                let Self { value, guards, .. } = Self::in_json(inner)?;
-                Some(Self { value: format!("size({value})"), sort: Sort::Number, guards })
+                let Self { expression, guards, .. } = Self::from_json_path(inner)?;
+                Some(Self { expression: format!("size({expression})"), value_type: ValueType::Number, guards })
             }
-            _ => Self::in_json(text),
+            _ => Self::from_json_path(text),
         }
     }
 
     /// Parses a JSON path such as `[BODY].items[0].id`.
-    fn in_json(text: &str) -> Option<Self> {
-        let fits = |c: char| c.is_ascii_alphanumeric() || "._-[]".contains(c);
+    fn from_json_path(text: &str) -> Option<Self> {
+        let is_path_char = |c: char| c.is_ascii_alphanumeric() || "._-[]".contains(c);
         let path = text.strip_prefix("[BODY]").filter(|path| path.starts_with(['.', '[']))?;
         // Limit the path length, because each segment's guards repeat all preceding segments.
-        let mut rest = Some(path).filter(|it| it.len() <= PATH_BYTES && it.chars().all(fits))?;
+        let mut rest = Some(path).filter(|path| path.len() <= MAX_PATH_BYTES && path.chars().all(is_path_char))?;
 
-        let (mut value, mut guards) = ("response.json()".to_owned(), Vec::new());
+        let (mut expression, mut guards) = ("response.json()".to_owned(), Vec::new());
         while !rest.is_empty() {
-            let step;
-            (step, rest) =
-                rest.split_at(rest[1..].find(['.', '[']).map_or(rest.len(), |at| at + 1));
-            let (guard, access) = match step.strip_prefix('[') {
+            let segment;
+            (segment, rest) =
+                rest.split_at(rest[1..].find(['.', '[']).map_or(rest.len(), |offset| offset + 1));
+            let (guard, accessor) = match segment.strip_prefix('[') {
                 Some(index) => {
-                    (format!("size({value}) > {}", index.strip_suffix(']')?), step.to_owned())
+                    (format!("size({expression}) > {}", index.strip_suffix(']')?), segment.to_owned())
                 }
-                None if step.contains('-')
-                    || step[1..].starts_with(|c: char| c.is_ascii_digit()) =>
+                None if segment.contains('-')
+                    || segment[1..].starts_with(|c: char| c.is_ascii_digit()) =>
                 {
-                    let key = json!(step[1..]);
-                    (format!("{key} in {value}"), format!("[{key}]"))
+                    let key = json!(segment[1..]);
+                    (format!("{key} in {expression}"), format!("[{key}]"))
                 }
-                None => (format!("has({value}{step})"), step.to_owned()),
+                None => (format!("has({expression}{segment})"), segment.to_owned()),
             };
             guards.push(guard);
-            value.push_str(&access);
-            guards.push(format!("{value} != null"));
+            expression.push_str(&accessor);
+            guards.push(format!("{expression} != null"));
         }
-        Some(Self { value, sort: Sort::Json, guards })
+        Some(Self { expression, value_type: ValueType::Json, guards })
     }
 
-    fn text(&self) -> String {
-        if self.sort == Sort::Text { self.value.clone() } else { format!("string({})", self.value) }
+    fn string_expression(&self) -> String {
+        if self.value_type == ValueType::Text { self.expression.clone() } else { format!("string({})", self.expression) }
     }
 }
 
-fn presence(operand: &Operand, is_wanted: bool) -> Option<String> {
-    let test = match operand.sort {
-        Sort::Json => operand.guards.join(" && "),
-        Sort::Text => format!("{} != \"\"", operand.value),
-        Sort::Number => return None,
+fn presence_expression(operand: &Operand, must_exist: bool) -> Option<String> {
+    let condition = match operand.value_type {
+        ValueType::Json => operand.guards.join(" && "),
+        ValueType::Text => format!("{} != \"\"", operand.expression),
+        ValueType::Number => return None,
     };
-    Some(if is_wanted { test } else { format!("!({test})") })
+    Some(if must_exist { condition } else { format!("!({condition})") })
 }
 
-fn order(operand: &Operand, sign: &str, right: &str) -> Option<String> {
+fn ordering_expression(operand: &Operand, operator: &str, right: &str) -> Option<String> {
     let limit = match has_variable(right) {
         true => format!("int(double({}))", json!(right)),
         false => (right.parse().ok().filter(|limit: &f64| limit.is_finite())? as i64).to_string(),
     };
-    Some(match operand.sort {
-        Sort::Number => format!("{} {sign} {limit}", operand.value),
-        Sort::Text | Sort::Json => format!("int(double({})) {sign} {limit}", operand.value),
+    Some(match operand.value_type {
+        ValueType::Number => format!("{} {operator} {limit}", operand.expression),
+        ValueType::Text | ValueType::Json => format!("int(double({})) {operator} {limit}", operand.expression),
     })
 }
 
-fn equality(operand: &Operand, right: &str) -> Option<String> {
-    if let Some(pattern) = argument("pat", right) {
-        return Some(format!("{}.matches({})", operand.text(), json!(regex(pattern)?)));
+fn equality_expression(operand: &Operand, right: &str) -> Option<String> {
+    if let Some(pattern) = call_argument("pat", right) {
+        return Some(format!("{}.matches({})", operand.string_expression(), json!(glob_to_regex(pattern)?)));
     }
-    let (value, sort) = match has_variable(right) {
-        true => (operand.text(), Sort::Text),
-        false => (operand.value.clone(), operand.sort),
+    let (value, value_type) = match has_variable(right) {
+        true => (operand.string_expression(), ValueType::Text),
+        false => (operand.expression.clone(), operand.value_type),
     };
-    let each = choices(right).into_iter().map(|one| literals(one, sort));
-    Some(match each.collect::<Option<Vec<_>>>()?.concat().as_slice() {
-        [one] => format!("{value} == {one}"),
-        many => format!("{value} in [{}]", many.join(", ")),
+    let literal_sets = parse_choices(right).into_iter().map(|choice| matching_literals(choice, value_type));
+    Some(match literal_sets.collect::<Option<Vec<_>>>()?.concat().as_slice() {
+        [literal] => format!("{value} == {literal}"),
+        alternatives => format!("{value} in [{}]", alternatives.join(", ")),
     })
 }
 
 /// Returns the CEL literals of the given type that Gatus would format as `text`.
-fn literals(text: &str, sort: Sort) -> Option<Vec<String>> {
+fn matching_literals(text: &str, value_type: ValueType) -> Option<Vec<String>> {
     let quoted = json!(text).to_string();
-    let is_number = text.parse().is_ok_and(|it: f64| it.is_finite() && it.to_string() == text)
-        || text.parse().is_ok_and(|it: i64| it.to_string() == text);
-    match sort {
-        Sort::Text => Some(vec![quoted]),
-        Sort::Number => is_number.then(|| vec![text.to_owned()]),
-        Sort::Json if is_number || ["true", "false", "[]", "{}"].contains(&text) => {
+    let is_number = text.parse().is_ok_and(|number: f64| number.is_finite() && number.to_string() == text)
+        || text.parse().is_ok_and(|number: i64| number.to_string() == text);
+    match value_type {
+        ValueType::Text => Some(vec![quoted]),
+        ValueType::Number => is_number.then(|| vec![text.to_owned()]),
+        ValueType::Json if is_number || ["true", "false", "[]", "{}"].contains(&text) => {
             Some(vec![text.to_owned(), quoted])
         }
-        Sort::Json => (!text.starts_with(['[', '{'])).then(|| vec![quoted]),
+        ValueType::Json => (!text.starts_with(['[', '{'])).then(|| vec![quoted]),
     }
 }

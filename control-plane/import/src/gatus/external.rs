@@ -1,14 +1,14 @@
 //! Converts a Gatus external (push-based) endpoint to a heartbeat monitor.
 
 use super::endpoint::group_label;
-use crate::draft::{Draft, Period};
+use crate::draft::{Draft, DurationValue};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct External {
+pub(super) struct ExternalEndpoint {
     name: String,
     group: Option<String>,
     enabled: Option<bool>,
@@ -18,10 +18,10 @@ pub(super) struct External {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Heartbeat {
-    interval: Option<Period>,
+    interval: Option<DurationValue>,
 }
 
-pub(super) fn convert(external: External) -> Draft {
+pub(super) fn convert(external: ExternalEndpoint) -> Draft {
     let mut draft = Draft::new(Kind::Heartbeat, &external.name);
     draft.has_variables = true;
     draft.spec.enabled = external.enabled.unwrap_or(true);
@@ -29,7 +29,7 @@ pub(super) fn convert(external: External) -> Draft {
     // Default to the maximum interval, because Gatus never reports a missed ping if no interval is
     // set.
     draft.spec.interval = Span(Kind::Heartbeat.longest_interval());
-    draft.set_periods(external.heartbeat.interval, None);
-    draft.note_report_address();
+    draft.set_interval_and_timeout(external.heartbeat.interval, None);
+    draft.note_new_ping_url();
     draft
 }

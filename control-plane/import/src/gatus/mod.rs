@@ -12,11 +12,11 @@ mod suite;
 mod tests;
 mod variables;
 
-use super::documents::{self, Document, Search, items};
+use super::documents::{self, Document, ConfigSearch, array_items};
 use super::draft::Draft;
-use super::imported::{Imported, title};
+use super::imported::{ImportOutput, string_field_or};
 use super::loose;
-use alerting::Providers;
+use alerting::AlertProviders;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -37,7 +37,7 @@ struct Configuration {
 }
 
 /// Top-level keys that are ignored because they only configure the Gatus server.
-const SERVER: [&str; 10] = [
+const IGNORED_SERVER_KEYS: [&str; 10] = [
     "concurrency",
     "connectivity",
     "debug",
@@ -50,17 +50,17 @@ const SERVER: [&str; 10] = [
     "web",
 ];
 
-const SEARCH: Search =
-    Search { keys: &["conditions", "external-endpoints", "alerting"], is_wanted: is_configuration };
+const CONFIG_SEARCH: ConfigSearch =
+    ConfigSearch { marker_keys: &["conditions", "external-endpoints", "alerting"], is_match: is_gatus_config };
 
 /// Returns `true` if `value` looks like a Gatus configuration. Key names alone are not enough,
 /// because Kubernetes also uses `endpoints` and Prometheus uses `alerting`.
-fn is_configuration(value: &Value) -> bool {
+fn is_gatus_config(value: &Value) -> bool {
     let is_check = |entry: &Value| entry.get("url").or(entry.get("conditions")).is_some();
     let has_providers = value["alerting"].as_object().is_some_and(|providers| {
         providers.values().any(Value::is_object) && !providers.contains_key("alertmanagers")
     });
-    ["endpoints", "services"].iter().any(|key| items(&value[key]).iter().any(is_check))
+    ["endpoints", "services"].iter().any(|key| array_items(&value[key]).iter().any(is_check))
         || ["external-endpoints", "suites"].iter().any(|key| value[key].is_array())
         || has_providers
         || value["maintenance"]["start"].is_string()
@@ -68,66 +68,66 @@ fn is_configuration(value: &Value) -> bool {
 
 /// Imports all Gatus configurations in `documents`, merging them the way Gatus merges the files in
 /// a directory.
-pub(super) fn add(documents: &[Document], imported: &mut Imported) {
-    let mut file = Value::Null;
+pub(super) fn import(documents: &[Document], imported: &mut ImportOutput) {
+    let mut merged = Value::Null;
     for document in documents {
-        for part in SEARCH.run(document, imported) {
-            documents::merge(&mut file, part);
+        for part in CONFIG_SEARCH.find_all(document, imported) {
+            documents::merge(&mut merged, part);
         }
     }
 
     // Also ignore keys that are conventionally used to hold YAML anchors.
-    let read = imported.read("the file", &file, |key, _| {
-        SERVER.contains(&key) || key.starts_with("x-") || key.starts_with(['.', '_'])
+    let parsed = imported.parse_section("the file", &merged, |key, _| {
+        IGNORED_SERVER_KEYS.contains(&key) || key.starts_with("x-") || key.starts_with(['.', '_'])
     });
-    let configuration: Configuration = read.unwrap_or_default();
+    let configuration: Configuration = parsed.unwrap_or_default();
 
-    let providers = Providers::add(configuration.alerting, imported);
-    let mut entries = Entries { providers, imported };
+    let providers = AlertProviders::import(configuration.alerting, imported);
+    let mut importer = EntryImporter { providers, imported };
     for entry in configuration.endpoints.into_iter().chain(configuration.services) {
-        entries.add(entry, endpoint::convert);
+        importer.add(entry, endpoint::convert);
     }
     for entry in configuration.external_endpoints {
-        entries.add(entry, |external| Ok(external::convert(external)));
+        importer.add(entry, |external| Ok(external::convert(external)));
     }
     for entry in configuration.suites {
-        entries.add(entry, suite::convert);
+        importer.add(entry, suite::convert);
     }
     if configuration.maintenance.is_some() {
-        imported.leave_out("maintenance", "create a maintenance window");
+        imported.add_omission("maintenance", "create a maintenance window");
     }
 }
 
-struct Entries<'a> {
-    providers: Providers,
-    imported: &'a mut Imported,
+struct EntryImporter<'a> {
+    providers: AlertProviders,
+    imported: &'a mut ImportOutput,
 }
 
-impl Entries<'_> {
-    fn add<T: DeserializeOwned>(&mut self, mut entry: Value, read: fn(T) -> Result<Draft, String>) {
-        let title = format!("{} {}", title(&entry, "group", ""), title(&entry, "name", "monitor"));
+impl EntryImporter<'_> {
+    fn add<T: DeserializeOwned>(&mut self, mut entry: Value, convert: fn(T) -> Result<Draft, String>) {
+        let title = format!("{} {}", string_field_or(&entry, "group", ""), string_field_or(&entry, "name", "monitor"));
         let title = title.trim();
-        if let Err(why) = variables::rewrite(&mut entry) {
-            return self.imported.leave_out(title, why);
+        if let Err(error) = variables::rewrite(&mut entry) {
+            return self.imported.add_omission(title, error);
         }
 
-        let domain = domain::take(&mut entry);
+        let domain_monitor = domain::extract_monitor(&mut entry);
         let with_alerts = |mut draft: Draft| {
-            self.providers.connect(&entry["alerts"], &mut draft);
+            self.providers.apply_alerts(&entry["alerts"], &mut draft);
             draft
         };
-        if domain.is_none() || !loose::is_empty(&entry["conditions"]) {
-            self.imported.add_entry(title, &entry, is_neutral, |it| read(it).map(with_alerts));
+        if domain_monitor.is_none() || !loose::is_empty(&entry["conditions"]) {
+            self.imported.add_entry(title, &entry, is_ignorable, |parsed| convert(parsed).map(with_alerts));
         }
-        if let Some(domain) = domain {
-            self.imported.add(&format!("{title} domain"), Ok(with_alerts(domain)));
+        if let Some(domain) = domain_monitor {
+            self.imported.add_monitor(&format!("{title} domain"), Ok(with_alerts(domain)));
         }
     }
 }
 
 /// Returns `true` if an entry's key doesn't need to be reported as unsupported. For example, `ui`
 /// only affects the Gatus dashboard, and heartbeat pings need no `token`.
-fn is_neutral(key: &str, value: &Value) -> bool {
+fn is_ignorable(key: &str, value: &Value) -> bool {
     ["alerts", "name", "token", "ui"].contains(&key)
-        || (key == "store-cookies" && loose::plain(value) == Some(false))
+        || (key == "store-cookies" && loose::from_value(value) == Some(false))
 }

@@ -2,8 +2,8 @@
 
 use super::assertion;
 use super::endpoint::{self, group_label};
-use crate::draft::{Draft, Period, each_text};
-use crate::imported::title;
+use crate::draft::{Draft, DurationValue, for_each_string};
+use crate::imported::string_field_or;
 use crate::loose;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -11,17 +11,17 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-const CONTEXT: &str = "[CONTEXT].";
+const CONTEXT_PREFIX: &str = "[CONTEXT].";
 /// The default suite interval in Gatus.
-const INTERVAL: Span = Span::from_secs(600);
+const DEFAULT_INTERVAL: Span = Span::from_secs(600);
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Suite {
     group: Option<String>,
     enabled: Option<bool>,
-    interval: Option<Period>,
-    timeout: Option<Period>,
+    interval: Option<DurationValue>,
+    timeout: Option<DurationValue>,
     context: BTreeMap<String, String>,
     endpoints: Vec<Value>,
 }
@@ -32,31 +32,31 @@ pub(super) fn convert(mut suite: Suite) -> Result<Draft, String> {
     draft.spec.enabled = suite.enabled.unwrap_or(true);
     draft.spec.labels.extend(group_label(suite.group));
 
-    draft.spec.interval = INTERVAL;
-    draft.set_periods(suite.interval, suite.timeout);
+    draft.spec.interval = DEFAULT_INTERVAL;
+    draft.set_interval_and_timeout(suite.interval, suite.timeout);
 
     for mut entry in suite.endpoints {
-        each_text(&mut entry, &mut |text| *text = filled(text, &suite.context));
-        let name = title(&entry, "name", "step");
-        let stored: BTreeMap<String, String> = loose::plain(&entry["store"]).unwrap_or_default();
+        for_each_string(&mut entry, &mut |text| *text = substitute_context(text, &suite.context));
+        let name = string_field_or(&entry, "name", "step");
+        let stored: BTreeMap<String, String> = loose::from_value(&entry["store"]).unwrap_or_default();
         suite.context.extend(stored.keys().map(|key| (key.clone(), format!("{{{{{key}}}}}"))));
         add_step(&name, &entry, &stored, &mut draft)
-            .map_err(|why| format!("the whole suite, because of `{name}`: {why}"))?;
+            .map_err(|error| format!("the whole suite, because of `{name}`: {error}"))?;
     }
     Ok(draft)
 }
 
 /// Replaces `[CONTEXT].key` references with values from `context`. Values stored by earlier steps
 /// become flow placeholders.
-fn filled(text: &str, context: &BTreeMap<String, String>) -> String {
-    let mut pieces = text.split(CONTEXT);
-    let mut done = pieces.next().unwrap_or_default().to_owned();
+fn substitute_context(text: &str, context: &BTreeMap<String, String>) -> String {
+    let mut pieces = text.split(CONTEXT_PREFIX);
+    let mut output = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
         let end = piece.find(|c: char| !c.is_alphanumeric() && !"_-".contains(c));
         let (key, rest) = piece.split_at(end.unwrap_or(piece.len()));
-        done += &context.get(key).map_or(format!("{CONTEXT}{piece}"), |it| format!("{it}{rest}"));
+        output += &context.get(key).map_or(format!("{CONTEXT_PREFIX}{piece}"), |value| format!("{value}{rest}"));
     }
-    done
+    output
 }
 
 fn add_step(
@@ -65,11 +65,11 @@ fn add_step(
     stored: &BTreeMap<String, String>,
     flow: &mut Draft,
 ) -> Result<(), String> {
-    let is_neutral = |key: &str, value: &Value| {
-        ["store", "always-run"].contains(&key) || super::is_neutral(key, value)
+    let is_ignorable = |key: &str, value: &Value| {
+        ["store", "always-run"].contains(&key) || super::is_ignorable(key, value)
     };
-    let (read, left_over) = loose::read(entry, is_neutral)?;
-    let request = endpoint::convert(read)?;
+    let (parsed, unused_keys) = loose::deserialize(entry, is_ignorable)?;
+    let request = endpoint::convert(parsed)?;
     let MonitorSpec { kind, target, http, expect, mut assert, enabled, .. } = request.spec;
     if kind != Kind::Http {
         return Err("a flow has only HTTP requests".to_owned());
@@ -77,23 +77,23 @@ fn add_step(
 
     flow.spec.enabled &= enabled;
     flow.spec.http.verify &= http.verify;
-    let lost = request.left_out.into_iter().chain(left_over);
-    flow.left_out.extend(lost.map(|what| format!("`{name}`: {what}")));
-    let compares_stored = entry["conditions"].to_string().contains("{{");
-    if compares_stored || entry.to_string().contains(CONTEXT) {
+    let omissions = request.omissions.into_iter().chain(unused_keys);
+    flow.omissions.extend(omissions.map(|omission| format!("`{name}`: {omission}")));
+    let conditions_use_stored_value = entry["conditions"].to_string().contains("{{");
+    if conditions_use_stored_value || entry.to_string().contains(CONTEXT_PREFIX) {
         flow.pause(&format!("`{name}`: a use of `[CONTEXT]`. An assertion reads `values.name`"));
     }
     if expect.certificate_days.is_some() || !loose::is_empty(&entry["alerts"]) {
-        flow.leave_out(format!("`{name}`: its alerts and limits for the certificate"));
+        flow.add_omission(format!("`{name}`: its alerts and limits for the certificate"));
     }
 
     assert.extend(expect.body.map(|text| format!("response.body.contains({})", json!(text))));
-    let without = expect.body_without;
-    assert.extend(without.map(|text| format!("!response.body.contains({})", json!(text))));
-    assert.extend(expect.latency.map(|most| format!("phases.total < {}", most.as_millis())));
-    let mut take = BTreeMap::new();
+    let forbidden_text = expect.body_without;
+    assert.extend(forbidden_text.map(|text| format!("!response.body.contains({})", json!(text))));
+    assert.extend(expect.latency.map(|limit| format!("phases.total < {}", limit.as_millis())));
+    let mut captures = BTreeMap::new();
     for (key, source) in stored {
-        take.insert(key, assertion::value(source).ok_or(format!("it stores `{source}`"))?);
+        captures.insert(key, assertion::placeholder_to_cel(source).ok_or(format!("it stores `{source}`"))?);
     }
 
     if flow.spec.target.is_empty() {
@@ -103,8 +103,8 @@ fn add_step(
     let step = json!({
         "name": name, (if path.is_some() { "path" } else { "url" }): path.unwrap_or(&target),
         "method": http.method, "headers": http.headers, "body": http.body, "auth": http.auth,
-        "status": expect.status, "assert": assert, "take": take,
-        "cleanup": loose::plain(&entry["always-run"]) == Some(true),
+        "status": expect.status, "assert": assert, "take": captures,
+        "cleanup": loose::from_value(&entry["always-run"]) == Some(true),
     });
     flow.spec.flow.steps.push(serde_json::from_value(step).map_err(|_| "it is no valid step")?);
     Ok(())

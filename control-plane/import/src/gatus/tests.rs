@@ -1,30 +1,30 @@
 //! Tests for the Gatus importer, including that converted conditions evaluate as they do in Gatus.
 
-use crate::tests::{assert_gives, from_gatus as convert, yaml};
-use crate::{Imported, resource};
+use crate::tests::{assert_imported, from_gatus as convert, parse_yaml};
+use crate::{ImportOutput, resource};
 use hyperverge_protocol::expression::{Expression, Facts};
 use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::outcome::{Observation, Outcome};
 use serde_json::json;
 
-fn import(condition: &str) -> Imported {
+fn import_condition(condition: &str) -> ImportOutput {
     let endpoint = json!({ "url": "https://a.example", "conditions": [condition] });
     let imported = convert(&json!({ "endpoints": [endpoint] }));
-    assert!(imported.monitors[0].spec.enabled, "{condition}: {:?}", imported.left_out);
+    assert!(imported.monitors[0].spec.enabled, "{condition}: {:?}", imported.omissions);
     imported
 }
 
 /// Evaluates the converted condition against an HTTP 200 response with `body`, substituting 5 for
 /// `${FIVE}`.
-fn is_up(condition: &str, body: &str) -> bool {
-    let source = import(condition).monitors[0].spec.assert[0].replace("${FIVE}", "5");
-    let seen = Observation { status: Some(200), ..Observation::new(Outcome::Ok, None, "") };
-    let facts = Facts::new(&seen, &[], body.as_bytes(), false, 0);
+fn condition_passes(condition: &str, body: &str) -> bool {
+    let source = import_condition(condition).monitors[0].spec.assert[0].replace("${FIVE}", "5");
+    let observation = Observation { status: Some(200), ..Observation::new(Outcome::Ok, None, "") };
+    let facts = Facts::new(&observation, &[], body.as_bytes(), false, 0);
     Expression::parse(&source, Kind::Http).expect("valid").check(&facts).is_ok()
 }
 
 #[test]
-fn conditions_become_fields() {
+fn simple_conditions_convert_to_expect_fields() {
     for (condition, field, value) in [
         ("[STATUS] == 200", "status", json!(["200"])),
         ("[status] < 300", "status", json!(["100-299"])),
@@ -37,12 +37,12 @@ fn conditions_become_fields() {
         ("[CERTIFICATE_EXPIRATION] > 48h", "certificate_days", json!(2)),
         ("[BODY] == pat(*ok*)", "body", json!("ok")),
     ] {
-        assert_eq!(json!(import(condition).monitors[0].spec.expect)[field], value, "{condition}");
+        assert_eq!(json!(import_condition(condition).monitors[0].spec.expect)[field], value, "{condition}");
     }
 }
 
 #[test]
-fn assertions_give_the_verdicts_of_gatus() {
+fn converted_assertions_match_gatus_semantics() {
     let json = r#"{"s":"5","n":5,"ok":true,"load":3.5,"nil":null,"none":[],"Up":[{"id":"a.b"}]}"#;
     for (left, right, body, is_equal) in [
         ("[BODY]", "OK", "OK\n", true),
@@ -70,22 +70,22 @@ fn assertions_give_the_verdicts_of_gatus() {
         ("[STATUS]", "${FIVE}", "", false),
         ("[STATUS]", "any(${FIVE}, 200)", "", true),
     ] {
-        assert_eq!(is_up(&format!("{left} == {right}"), body), is_equal, "{left} == {right}");
-        assert_eq!(is_up(&format!("{left} != {right}"), body), !is_equal, "{left} != {right}");
+        assert_eq!(condition_passes(&format!("{left} == {right}"), body), is_equal, "{left} == {right}");
+        assert_eq!(condition_passes(&format!("{left} != {right}"), body), !is_equal, "{left} != {right}");
     }
 
-    for (condition, holds) in [
+    for (condition, expected) in [
         ("[BODY].s > 3", true),
         ("[BODY].s < 3", false),
         ("[BODY].load > 3", false),
         ("[BODY].n >= $FIVE", true),
     ] {
-        assert_eq!(is_up(condition, json), holds, "{condition}");
+        assert_eq!(condition_passes(condition, json), expected, "{condition}");
     }
 }
 
 #[test]
-fn reversed_or_emptied_monitor_is_inverted_or_paused() {
+fn negated_conditions_invert_and_unsupported_conditions_pause() {
     let file = r#"
 endpoints:
   - { name: closed, url: "tcp://a.example:23", conditions: ["[CONNECTED] == false"] }
@@ -103,11 +103,11 @@ endpoints:
         "gone: the condition `[CONNECTED] == false`. The monitor is paused",
         "address: the condition `[IP] == 192.0.2.1`. The monitor is paused",
     ];
-    assert_gives(&convert(&yaml(file)), monitors, &report);
+    assert_imported(&convert(&parse_yaml(file)), monitors, &report);
 }
 
 #[test]
-fn dns_accepts_no_other_record() {
+fn dns_body_condition_requires_exact_answer() {
     let file = r#"
 endpoints:
   - { name: one, url: 192.0.2.53, dns: { query-name: a.example }, conditions: ["[BODY] == 192.0.2.1"] }
@@ -122,11 +122,11 @@ endpoints:
         "one: that only the last record counts: list all records of the name in `expect.answers`",
         "any: that NOERROR without a record is up: it is down for a `dns` check. This holds for all such monitors",
     ];
-    assert_gives(&convert(&yaml(file)), monitors, &report);
+    assert_imported(&convert(&parse_yaml(file)), monitors, &report);
 }
 
 #[test]
-fn placeholders_are_filled_in_the_body_only() {
+fn placeholders_are_substituted_only_in_body() {
     let file = r#"
 endpoints:
   - { name: a, group: g, url: "https://a.example/", method: POST, conditions: ["[STATUS] == 200"],
@@ -139,11 +139,11 @@ endpoints:
       body: "g a https://a.example/ $5 $${b} [RANDOM_STRING_5]" } }
 "#;
     let report = ["g a: the value of `[RANDOM_STRING_…` in its body: a check sends the name"];
-    assert_gives(&convert(&yaml(file)), monitors, &report);
+    assert_imported(&convert(&parse_yaml(file)), monitors, &report);
 }
 
 #[test]
-fn oauth2_keeps_its_client_credentials() {
+fn oauth2_credentials_are_imported() {
     let file = r#"
 endpoints:
   - { name: a, url: "https://a.example/", conditions: ["[STATUS] == 200"], client: { oauth2: {
@@ -153,7 +153,7 @@ endpoints:
 - { name: a, target: "https://a.example/", expect: { status: ["200"] }, http: { auth: { oauth2: {
     token_url: "https://id.example/token", client_id: probe, client_secret: "${SECRET}", scopes: [read, list] } } } }
 "#;
-    assert_gives(&convert(&yaml(file)), monitors, &[]);
+    assert_imported(&convert(&parse_yaml(file)), monitors, &[]);
 }
 
 #[test]
@@ -171,16 +171,16 @@ items:
     let monitors = r#"
 - { name: a, target: "${URL}", expect: { status: ["200"] }, notify: [slack], policy: { fail_after: 5, recover_after: 4 } }
 "#;
-    let imported = convert(&yaml(file));
-    assert_gives(&imported, monitors, &[]);
+    let imported = convert(&parse_yaml(file));
+    assert_imported(&imported, monitors, &[]);
     let channel = r#"
 { kind: Channel, name: slack, type: slack_webhook, config: { url: "${HOOK}" }, default: false, enabled: true }
 "#;
-    assert_eq!(resource::of_channel(&imported.channels[0]), yaml(channel));
+    assert_eq!(resource::from_channel(&imported.channels[0]), parse_yaml(channel));
 }
 
 #[test]
-fn domains_jobs_and_suites_get_their_kinds() {
+fn imports_domain_heartbeat_and_flow_monitors() {
     let file = r#"
 endpoints: [{ name: a, url: "https://a.example:8443/b", conditions: ["[DOMAIN_EXPIRATION] > 240h"] }]
 external-endpoints: [{ name: job, token: made-up, heartbeat: { interval: 2h } }]
@@ -191,14 +191,14 @@ suites:
       - { name: buy, url: "https://a.example/[CONTEXT].item", conditions: ["[STATUS] == 201"], store: { id: "[BODY].order-id" } }
       - { name: undo, url: "https://a.example/[CONTEXT].id", conditions: ["[STATUS] == 204"], always-run: true }
 "#;
-    let imported = convert(&yaml(file));
-    let [domain, job, order] = imported.monitors.as_slice() else {
-        panic!("{:?}", imported.left_out)
+    let imported = convert(&parse_yaml(file));
+    let [domain, heartbeat, flow] = imported.monitors.as_slice() else {
+        panic!("{:?}", imported.omissions)
     };
     assert_eq!((domain.spec.target.as_str(), domain.spec.domain.expect_days), ("a.example", 10));
-    assert_eq!((job.spec.kind, json!(job.spec.interval)), (Kind::Heartbeat, json!("2h")));
-    let steps = json!(order.spec.flow.steps);
+    assert_eq!((heartbeat.spec.kind, json!(heartbeat.spec.interval)), (Kind::Heartbeat, json!("2h")));
+    let steps = json!(flow.spec.flow.steps);
     assert_eq!([&steps[0]["path"], &steps[1]["path"]], ["/tea", "/{{id}}"]);
     assert_eq!(steps[0]["take"]["id"], r#"response.json()["order-id"]"#);
-    assert!(order.spec.enabled && steps[1]["cleanup"] == true);
+    assert!(flow.spec.enabled && steps[1]["cleanup"] == true);
 }

@@ -6,51 +6,51 @@
 //! | `$$` | `$`, or `$$` if followed by `{` |
 //! | `$1`, `$?` and other special shell parameters | Removed, because they are never set |
 
-use crate::draft::each_text;
+use crate::draft::for_each_string;
 use serde_json::Value;
 
-const SPECIAL: &str = "*#@!?-0123456789";
+const SHELL_SPECIAL_PARAMS: &str = "*#@!?-0123456789";
 
 pub(super) fn rewrite(entry: &mut Value) -> Result<(), String> {
-    let mut is_possible = true;
-    each_text(entry, &mut |text| match rewritten(text) {
-        Some(new) => *text = new,
-        None => is_possible = false,
+    let mut is_representable = true;
+    for_each_string(entry, &mut |text| match rewrite_string(text) {
+        Some(translated) => *text = translated,
+        None => is_representable = false,
     });
 
-    let why = "the whole monitor: a file cannot have `$` before a variable. Put it into the value";
-    if is_possible { Ok(()) } else { Err(why.to_owned()) }
+    let message = "the whole monitor: a file cannot have `$` before a variable. Put it into the value";
+    if is_representable { Ok(()) } else { Err(message.to_owned()) }
 }
 
 /// Translates the variable references in a string.
 ///
 /// Returns `None` if a literal `$` precedes a variable, because `apply` would read the result as an
 /// escaped `${`.
-fn rewritten(text: &str) -> Option<String> {
-    let (mut done, mut rest) = (String::new(), text);
+fn rewrite_string(text: &str) -> Option<String> {
+    let (mut output, mut rest) = (String::new(), text);
     while let Some((before, after)) = rest.split_once('$') {
-        done.push_str(before);
-        let word = after.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
+        output.push_str(before);
+        let name_end = after.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         let (name, tail) = match after.chars().next() {
             Some('$') => {
                 rest = &after[1..];
-                done.push_str(if rest.starts_with('{') { "$$" } else { "$" });
+                output.push_str(if rest.starts_with('{') { "$$" } else { "$" });
                 continue;
             }
             Some('{') => after[1..].split_once('}').unwrap_or(("", &after[1..])),
-            Some(c) if SPECIAL.contains(c) => ("", &after[1..]),
-            _ => after.split_at(word.unwrap_or(after.len())),
+            Some(c) if SHELL_SPECIAL_PARAMS.contains(c) => ("", &after[1..]),
+            _ => after.split_at(name_end.unwrap_or(after.len())),
         };
 
         match name {
-            "" if tail.len() == after.len() => done.push('$'),
+            "" if tail.len() == after.len() => output.push('$'),
             "" => {}
-            _ if done.ends_with('$') => return None,
-            _ => done.push_str(&format!("${{{name}}}")),
+            _ if output.ends_with('$') => return None,
+            _ => output.push_str(&format!("${{{name}}}")),
         }
         rest = tail;
     }
-    Some(done + rest)
+    Some(output + rest)
 }
 
 #[cfg(test)]
@@ -58,8 +58,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dollar_signs_keep_their_meaning() {
-        for (gatus, ours) in [
+    fn translates_variable_references_and_escapes() {
+        for (input, expected) in [
             ("Bearer $MY_TOK1.x", Some("Bearer ${MY_TOK1}.x")),
             ("${A}$B", Some("${A}${B}")),
             ("a=$$b", Some("a=$b")),
@@ -68,7 +68,7 @@ mod tests {
             ("a$5b", Some("ab")),
             ("$$$PRICE", None),
         ] {
-            assert_eq!(rewritten(gatus).as_deref(), ours, "{gatus}");
+            assert_eq!(rewrite_string(input).as_deref(), expected, "{input}");
         }
     }
 }

@@ -2,10 +2,10 @@
 
 use super::*;
 use crate::resource;
-use crate::tests::yaml;
+use crate::tests::parse_yaml;
 use serde_json::json;
 
-const SHOP: &str = r#"
+const SHOP_SPEC: &str = r#"
 openapi: 3.0.3
 info: { title: a }
 security: [{ cookie: [] }, { login: [] }, { token: [] }]
@@ -21,14 +21,14 @@ paths:
   /orders/{id}: { get: { tags: [Shop], parameters: [{ name: id, in: path, example: 1 }] } }
 "#;
 
-fn import(root: &Value, options: &str) -> Imported {
-    let options = serde_json::from_value(yaml(options)).expect("options");
+fn import(root: &Value, options: &str) -> ImportOutput {
+    let options = serde_json::from_value(parse_yaml(options)).expect("options");
     convert(root, Some(&"https://a.example/openapi.json".parse().expect("a URL")), &options)
         .expect("imported")
 }
 
 #[test]
-fn tags_paths_and_ids_choose_operations() {
+fn operations_are_selected_by_tag_path_and_id() {
     for (options, expected) in [
         ("{}", "events orders orders-id"),
         ("tags: [shop]", "orders orders-id"),
@@ -36,14 +36,14 @@ fn tags_paths_and_ids_choose_operations() {
         ("exclude: [live, '/orders/{id}']", "orders"),
     ] {
         let names: Vec<_> =
-            import(&yaml(SHOP), options).monitors().map(|it| it.name[2..].to_owned()).collect();
+            import(&parse_yaml(SHOP_SPEC), options).monitors().map(|monitor| monitor.name[2..].to_owned()).collect();
         assert_eq!(names.join(" "), expected, "{options}");
     }
 }
 
 #[test]
-fn token_is_preferred_unless_a_scheme_is_chosen() {
-    let http = |options| resource::of(&import(&yaml(SHOP), options).monitors[1])["http"].clone();
+fn bearer_token_is_preferred_unless_scheme_is_specified() {
+    let http = |options| resource::from_monitor(&import(&parse_yaml(SHOP_SPEC), options).monitors[1])["http"].clone();
     assert_eq!(http("{}"), json!({ "auth": { "bearer": "${API_A_TOKEN}" } }));
     assert_eq!(
         http("credentials: Cookie"),
@@ -53,17 +53,17 @@ fn token_is_preferred_unless_a_scheme_is_chosen() {
 }
 
 #[test]
-fn warnings_name_examples_unused_choices_and_the_credentials() {
-    let imported = import(&yaml(SHOP), "exclude: [typo]");
-    let about: Vec<_> = imported.warnings.iter().map(|(whose, _)| whose.as_str()).collect();
-    assert_eq!(about, ["GET /orders/{id}", "--exclude typo", "the credentials"]);
+fn warns_about_examples_unused_filters_and_credentials() {
+    let imported = import(&parse_yaml(SHOP_SPEC), "exclude: [typo]");
+    let topics: Vec<_> = imported.warnings.iter().map(|(topic, _)| topic.as_str()).collect();
+    assert_eq!(topics, ["GET /orders/{id}", "--exclude typo", "the credentials"]);
     assert!(imported.monitors[0].spec.http.stream);
 }
 
 #[test]
-fn document_in_a_config_map_is_found() {
-    let map = json!({ "kind": "ConfigMap", "data": { "api.json": yaml(SHOP).to_string() } });
-    assert_eq!(embedded(map), yaml(SHOP));
+fn finds_document_embedded_in_config_map() {
+    let config_map = json!({ "kind": "ConfigMap", "data": { "api.json": parse_yaml(SHOP_SPEC).to_string() } });
+    assert_eq!(extract_document(config_map), parse_yaml(SHOP_SPEC));
     let gatus =
         json!({ "endpoints": [{ "url": "https://a.example", "conditions": ["[STATUS] == 200"] }] });
     assert!(
@@ -72,7 +72,7 @@ fn document_in_a_config_map_is_found() {
 }
 
 #[test]
-fn references_lead_through_files() {
+fn references_resolve_across_files() {
     let root = "{ openapi: 3.0.3, paths: { /a: { get: { $ref: 'parts/a b.yaml' } }, /b: { $ref: gone.yaml } }, components: { $ref: parts/all.yaml } }";
     let mut bundle =
         Bundle::new(root.as_bytes(), "https://a.example/api.yaml".parse().expect("a URL"))
@@ -96,7 +96,7 @@ fn references_lead_through_files() {
         json!({ "type": "string" })
     );
     assert_eq!(
-        imported.left_out,
+        imported.omissions,
         [("/b".to_owned(), "`gone.yaml` is not read: it does not exist".to_owned())]
     );
 }

@@ -4,21 +4,21 @@
 //! from being imported.
 
 use crate::Json;
-use crate::documents::{self, Search};
-use crate::imported::Imported;
-pub(super) use crate::values::plain;
+use crate::documents::{self, ConfigSearch};
+use crate::imported::ImportOutput;
+pub(super) use crate::values::to_unquoted_string;
 use anyhow::{Result, bail};
 use hyperverge_protocol::egress::percent_decode;
 use serde_json::Value;
 use serde_saphyr::options::{DuplicateKeyPolicy, NonFiniteFloatPolicy};
 
 /// Maximum number of nodes in a YAML document. Large APIs exceed the parser's default limit.
-pub(super) const YAML_NODES: usize = 10_000_000;
+pub(super) const MAX_DOCUMENT_NODES: usize = 10_000_000;
 /// The key under which bundled files are stored by name. A file that couldn't be loaded is stored
 /// as an error string.
 pub(super) const FILES_KEY: &str = "x-files";
 /// Maximum length of a chain of references.
-const HOPS: usize = 32;
+const MAX_REFERENCE_HOPS: usize = 32;
 const METHODS: [&str; 9] =
     ["get", "head", "post", "put", "patch", "delete", "options", "trace", "query"];
 
@@ -41,7 +41,7 @@ pub(super) struct Operation<'a> {
     pub(super) method: &'static str,
     pub(super) path: &'a str,
     /// The Path Item object, which holds the fields shared by all operations on this path.
-    pub(super) item: &'a Value,
+    pub(super) path_item: &'a Value,
     pub(super) fields: &'a Value,
 }
 
@@ -57,17 +57,17 @@ impl Operation<'_> {
 
 /// Extracts an OpenAPI document from a wrapper such as a ConfigMap. Returns `root` unchanged if it
 /// is not a wrapper.
-pub(crate) fn embedded(root: Value) -> Value {
-    let is_wanted = |value: &Value| value.get("paths").is_some() && Document::new(value).is_ok();
+pub(crate) fn extract_document(root: Value) -> Value {
+    let is_match = |value: &Value| value.get("paths").is_some() && Document::new(value).is_ok();
     if Document::new(&root).is_ok() {
         return root;
     }
     let outer = documents::Document { value: root, ..Default::default() };
-    let found = Search { keys: &["paths"], is_wanted }.run(&outer, &mut Imported::default());
-    found.into_iter().next().unwrap_or(outer.value)
+    let matches = ConfigSearch { marker_keys: &["paths"], is_match }.find_all(&outer, &mut ImportOutput::default());
+    matches.into_iter().next().unwrap_or(outer.value)
 }
 
-pub(crate) fn parse(text: &str, nodes: usize) -> Result<Value, String> {
+pub(crate) fn parse(text: &str, max_nodes: usize) -> Result<Value, String> {
     // Try JSON first, because it parses much faster than YAML.
     if let Ok(root) = serde_json::from_str(text) {
         return Ok(root);
@@ -79,29 +79,29 @@ pub(crate) fn parse(text: &str, nodes: usize) -> Result<Value, String> {
         duplicate_keys: DuplicateKeyPolicy::LastWins,
         non_finite_float_policy: NonFiniteFloatPolicy::AsString,
         budget: serde_saphyr::budget! {
-            max_nodes: nodes,
-            max_events: 2 * nodes,
+            max_nodes: max_nodes,
+            max_events: 2 * max_nodes,
             enforce_alias_anchor_ratio: false,
         },
     };
     let root = serde_saphyr::from_str_with_options(text, options);
-    root.map(|Json(root)| root).map_err(|error| crate::yaml_message(&error))
+    root.map(|Json(root)| root).map_err(|error| crate::format_yaml_error(&error))
 }
 
 /// Iterates over an array's elements. Yields nothing for any other value.
-pub(super) fn items(value: &Value) -> impl Iterator<Item = &Value> {
+pub(super) fn array_items(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }
 
 /// Iterates over an object's keys and values. Yields nothing for any other value.
-pub(super) fn entries(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
+pub(super) fn object_entries(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
     value.as_object().into_iter().flatten().map(|(key, value)| (key.as_str(), value))
 }
 
 impl<'a> Document<'a> {
     pub(super) fn new(root: &'a Value) -> Result<Self> {
         // Convert the version to a string first, because YAML parses an unquoted `2.0` as a number.
-        let version = match (plain(&root["openapi"]), plain(&root["swagger"])) {
+        let version = match (to_unquoted_string(&root["openapi"]), to_unquoted_string(&root["swagger"])) {
             (openapi, _) if openapi == "3" || openapi.starts_with("3.0") => Version::OpenApi30,
             (openapi, _) if openapi.starts_with("3.") => Version::OpenApi31,
             (_, swagger) if swagger == "2" || swagger.starts_with("2.0") => Version::Swagger2,
@@ -112,36 +112,36 @@ impl<'a> Document<'a> {
 
     /// Returns the value that a single `$ref` points to, or a message explaining why it wasn't
     /// found.
-    pub(super) fn target(self, reference: &str) -> Result<&'a Value, String> {
+    pub(super) fn lookup_reference(self, reference: &str) -> Result<&'a Value, String> {
         let Some(pointer) = reference.strip_prefix('#') else {
             return Err(format!("`{reference}` is in another file, which is not read"));
         };
-        let decoded = percent_decode(pointer).and_then(|pointer| self.at(&pointer, &mut 0));
-        let target = decoded.or_else(|| self.at(pointer, &mut 0));
-        let Some(in_file) = pointer.strip_prefix(&format!("/{FILES_KEY}/")) else {
+        let decoded = percent_decode(pointer).and_then(|pointer| self.lookup_pointer(&pointer, &mut 0));
+        let target = decoded.or_else(|| self.lookup_pointer(pointer, &mut 0));
+        let Some(file_pointer) = pointer.strip_prefix(&format!("/{FILES_KEY}/")) else {
             return target.ok_or_else(|| format!("`{reference}` is not in the document"));
         };
 
-        let (file, part) = in_file.split_once('/').unwrap_or((in_file, ""));
-        let file = unescaped(&file.replace("%25", "%"));
+        let (file, inner_pointer) = file_pointer.split_once('/').unwrap_or((file_pointer, ""));
+        let file = unescape_segment(&file.replace("%25", "%"));
         match self.root[FILES_KEY][&file].as_str() {
-            Some(why) => Err(format!("`{file}` is not read: {why}")),
-            None => target.ok_or_else(|| format!("`#/{part}` is not in `{file}`")),
+            Some(reason) => Err(format!("`{file}` is not read: {reason}")),
+            None => target.ok_or_else(|| format!("`#/{inner_pointer}` is not in `{file}`")),
         }
     }
 
     /// Looks up a JSON pointer. References along the path are followed, since a bundled document
     /// can contain them at any level.
-    fn at(self, pointer: &str, hops: &mut usize) -> Option<&'a Value> {
+    fn lookup_pointer(self, pointer: &str, hops: &mut usize) -> Option<&'a Value> {
         let mut value = self.root;
-        for step in pointer.strip_prefix('/').map(|steps| steps.split('/')).into_iter().flatten() {
-            let step = unescaped(step);
+        for segment in pointer.strip_prefix('/').map(|path| path.split('/')).into_iter().flatten() {
+            let segment = unescape_segment(segment);
             let child =
-                |of: &'a Value| of.get(&step).or_else(|| of.get(step.parse::<usize>().ok()?));
-            while child(value).is_none() && *hops < HOPS {
+                |parent: &'a Value| parent.get(&segment).or_else(|| parent.get(segment.parse::<usize>().ok()?));
+            while child(value).is_none() && *hops < MAX_REFERENCE_HOPS {
                 *hops += 1;
                 value =
-                    self.at(&percent_decode(value["$ref"].as_str()?.strip_prefix('#')?)?, hops)?;
+                    self.lookup_pointer(&percent_decode(value["$ref"].as_str()?.strip_prefix('#')?)?, hops)?;
             }
             value = child(value)?;
         }
@@ -150,19 +150,19 @@ impl<'a> Document<'a> {
 
     /// Follows a chain of references and returns the final value.
     pub(super) fn resolve(self, mut value: &'a Value) -> Result<&'a Value, String> {
-        for _ in 0..=HOPS {
+        for _ in 0..=MAX_REFERENCE_HOPS {
             let Some(reference) = value["$ref"].as_str() else { return Ok(value) };
-            value = self.target(reference)?;
+            value = self.lookup_reference(reference)?;
         }
-        Err(format!("more than {HOPS} references lead from one to the next"))
+        Err(format!("more than {MAX_REFERENCE_HOPS} references lead from one to the next"))
     }
 
     /// Lists all operations by path, recording an omission for any path that can't be resolved.
-    pub(super) fn operations(self, imported: &mut Imported) -> Vec<Operation<'a>> {
+    pub(super) fn operations(self, imported: &mut ImportOutput) -> Vec<Operation<'a>> {
         let mut operations = Vec::new();
         let paths =
-            self.resolve(&self.root["paths"]).map_err(|why| imported.leave_out("paths", why));
-        for (path, item) in entries(paths.unwrap_or(&Value::Null)) {
+            self.resolve(&self.root["paths"]).map_err(|error| imported.add_omission("paths", error));
+        for (path, item) in object_entries(paths.unwrap_or(&Value::Null)) {
             let item = match self.resolve(item) {
                 _ if path.starts_with("x-") => continue,
                 // Without a leading slash, appending the path to the base URL could change its
@@ -170,13 +170,13 @@ impl<'a> Document<'a> {
                 _ if !path.starts_with('/') => Err("a path must begin with /".to_owned()),
                 item => item,
             };
-            let Ok(item) = item.map_err(|why| imported.leave_out(path, why)) else { continue };
+            let Ok(path_item) = item.map_err(|error| imported.add_omission(path, error)) else { continue };
 
-            for (method, fields) in METHODS.into_iter().filter_map(|it| Some((it, item.get(it)?))) {
-                let operation = Operation { method, path, item, fields };
+            for (method, fields) in METHODS.into_iter().filter_map(|name| Some((name, path_item.get(name)?))) {
+                let operation = Operation { method, path, path_item, fields };
                 match self.resolve(fields) {
                     Ok(fields) => operations.push(Operation { fields, ..operation }),
-                    Err(why) => imported.leave_out(&operation.title(), why),
+                    Err(error) => imported.add_omission(&operation.title(), error),
                 }
             }
         }
@@ -185,6 +185,6 @@ impl<'a> Document<'a> {
 }
 
 /// Decodes the `~0` and `~1` escapes in a JSON pointer segment.
-fn unescaped(step: &str) -> String {
-    step.replace("~1", "/").replace("~0", "~")
+fn unescape_segment(segment: &str) -> String {
+    segment.replace("~1", "/").replace("~0", "~")
 }

@@ -3,28 +3,28 @@
 //! Only known keywords with well-formed values are kept. This removes annotations and extensions,
 //! and prevents a mistake such as `required: true` from invalidating the whole schema.
 
-use super::document::items;
+use super::document::array_items;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
-const TYPES: [&str; 7] = ["array", "boolean", "integer", "null", "number", "object", "string"];
+const JSON_TYPES: [&str; 7] = ["array", "boolean", "integer", "null", "number", "object", "string"];
 /// Keywords that can reject null even if `type` allows it.
-const COMBINATIONS: [&str; 7] = ["$ref", "allOf", "anyOf", "const", "if", "not", "oneOf"];
+const NULL_REJECTING_KEYWORDS: [&str; 7] = ["$ref", "allOf", "anyOf", "const", "if", "not", "oneOf"];
 
 /// Returns the schema's own validation keywords, excluding subschemas. `write_only` properties are
 /// made optional, because responses omit them.
-pub(super) fn rules(
+pub(super) fn translate_constraints(
     schema: &Map<String, Value>,
     write_only: &BTreeSet<&str>,
 ) -> Map<String, Value> {
-    let rule = |keyword: &str, value: &Value| match keyword {
-        "type" => types(value),
+    let translate = |keyword: &str, value: &Value| match keyword {
+        "type" => translate_type(value),
         "const" => Some(value.clone()),
         "enum" => value.as_array().filter(|values| !values.is_empty()).map(|_| value.clone()),
-        "required" => names(value, write_only),
+        "required" => translate_required(value, write_only),
         "dependentRequired" => {
             let lists = value.as_object()?.iter();
-            let lists = lists.filter_map(|(name, list)| Some((name, names(list, write_only)?)));
+            let lists = lists.filter_map(|(name, list)| Some((name, translate_required(list, write_only)?)));
             Some(lists.collect())
         }
         "minimum" | "maximum" | "exclusiveMinimum" | "exclusiveMaximum" => {
@@ -37,36 +37,36 @@ pub(super) fn rules(
         _ => None,
     };
 
-    let kept = schema.iter().filter_map(|(key, value)| Some((key.clone(), rule(key, value)?)));
-    let mut rules: Map<String, Value> = kept.collect();
+    let translated = schema.iter().filter_map(|(key, value)| Some((key.clone(), translate(key, value)?)));
+    let mut constraints: Map<String, Value> = translated.collect();
     for (flag, bound) in [("exclusiveMinimum", "minimum"), ("exclusiveMaximum", "maximum")] {
         if schema.get(flag) == Some(&Value::Bool(true))
-            && let Some(number) = rules.remove(bound)
+            && let Some(number) = constraints.remove(bound)
         {
-            rules.insert(flag.to_owned(), number);
+            constraints.insert(flag.to_owned(), number);
         }
     }
-    rules
+    constraints
 }
 
 /// Translates the `type` keyword. Returns `None` for non-JSON types such as `file`.
-fn types(value: &Value) -> Option<Value> {
-    let known = |one: &Value| {
+fn translate_type(value: &Value) -> Option<Value> {
+    let to_json_type = |entry: &Value| {
         // YAML parses an unquoted `null` as a null value rather than a string.
-        let word = if one.is_null() { "null" } else { one.as_str()? };
-        TYPES.into_iter().find(|known| *known == word)
+        let name = if entry.is_null() { "null" } else { entry.as_str()? };
+        JSON_TYPES.into_iter().find(|json_type| *json_type == name)
     };
     match value {
-        Value::String(_) => known(value).map(Value::from),
+        Value::String(_) => to_json_type(value).map(Value::from),
         _ => {
-            let types: BTreeSet<&str> = items(value).map(known).collect::<Option<_>>()?;
+            let types: BTreeSet<&str> = array_items(value).map(to_json_type).collect::<Option<_>>()?;
             (!types.is_empty()).then(|| json!(types))
         }
     }
 }
 
-fn names(list: &Value, write_only: &BTreeSet<&str>) -> Option<Value> {
-    let names = items(list).filter_map(Value::as_str).filter(|name| !write_only.contains(name));
+fn translate_required(list: &Value, write_only: &BTreeSet<&str>) -> Option<Value> {
+    let names = array_items(list).filter_map(Value::as_str).filter(|name| !write_only.contains(name));
     let names: BTreeSet<&str> = names.collect();
     (!names.is_empty()).then(|| json!(names))
 }
@@ -76,13 +76,13 @@ pub(super) fn is_nullable(schema: &Value) -> bool {
 }
 
 /// Extends a translated schema to also accept null.
-pub(super) fn or_null(mut rules: Map<String, Value>) -> Value {
-    if COMBINATIONS.into_iter().any(|keyword| rules.contains_key(keyword)) {
-        return json!({ "anyOf": [{ "type": "null" }, rules] });
+pub(super) fn make_nullable(mut constraints: Map<String, Value>) -> Value {
+    if NULL_REJECTING_KEYWORDS.into_iter().any(|keyword| constraints.contains_key(keyword)) {
+        return json!({ "anyOf": [{ "type": "null" }, constraints] });
     }
 
     for (keyword, null) in [("type", json!("null")), ("enum", Value::Null)] {
-        let Some(allowed) = rules.get_mut(keyword) else { continue };
+        let Some(allowed) = constraints.get_mut(keyword) else { continue };
         if allowed.is_string() {
             *allowed = json!([allowed]);
         }
@@ -92,19 +92,19 @@ pub(super) fn or_null(mut rules: Map<String, Value>) -> Value {
             allowed.push(null);
         }
     }
-    Value::Object(rules)
+    Value::Object(constraints)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn translated(schema: &Value) -> Map<String, Value> {
-        rules(schema.as_object().expect("an object"), &BTreeSet::new())
+    fn translate(schema: &Value) -> Map<String, Value> {
+        translate_constraints(schema.as_object().expect("an object"), &BTreeSet::new())
     }
 
     #[test]
-    fn old_and_malformed_keywords_become_valid() {
+    fn legacy_keywords_are_converted_and_malformed_ones_dropped() {
         for (schema, expected) in [
             (json!({ "minimum": 1, "exclusiveMinimum": true }), json!({ "exclusiveMinimum": 1 })),
             (json!({ "maximum": 1, "exclusiveMaximum": false }), json!({ "maximum": 1 })),
@@ -112,15 +112,15 @@ mod tests {
             (json!({ "type": ["string", null] }), json!({ "type": ["null", "string"] })),
             (json!({ "required": ["a", "a"], "enum": [] }), json!({ "required": ["a"] })),
         ] {
-            assert_eq!(Value::Object(translated(&schema)), expected);
+            assert_eq!(Value::Object(translate(&schema)), expected);
         }
     }
 
     #[test]
     fn nullable_schemas_accept_null() {
-        let listed = translated(&json!({ "type": "string", "enum": ["a"] }));
-        assert_eq!(or_null(listed), json!({ "type": ["string", "null"], "enum": ["a", null] }));
-        let constant = translated(&json!({ "const": 1 }));
-        assert_eq!(or_null(constant), json!({ "anyOf": [{ "type": "null" }, { "const": 1 }] }));
+        let enum_schema = translate(&json!({ "type": "string", "enum": ["a"] }));
+        assert_eq!(make_nullable(enum_schema), json!({ "type": ["string", "null"], "enum": ["a", null] }));
+        let const_schema = translate(&json!({ "const": 1 }));
+        assert_eq!(make_nullable(const_schema), json!({ "anyOf": [{ "type": "null" }, { "const": 1 }] }));
     }
 }

@@ -35,34 +35,34 @@ mod tests;
 mod translation;
 
 use super::draft::Draft;
-use super::imported::Imported;
+use super::imported::ImportOutput;
 use anyhow::{Result, ensure};
-use dialect::Dialect;
+use dialect::SchemaSupport;
 use document::{Document, Operation};
 use hyperverge_protocol::monitor::Kind;
-use parameter::Values;
-use request::Request;
-use security::Credentials;
+use parameter::ParameterValues;
+use request::RequestBuilder;
+use security::CredentialSelector;
 use serde_json::Value;
-use server::Servers;
+use server::ServerSelector;
 use url::Url;
 
-pub use bundle::{BYTES, Bundle};
-pub(crate) use document::{embedded, parse};
+pub use bundle::{MAX_BUNDLE_BYTES, Bundle};
+pub(crate) use document::{extract_document, parse};
 pub use options::{Options, base_url};
 pub use server::BaseUrlError;
 
 /// Maximum number of operations in a document.
-const OPERATIONS: usize = 50_000;
+const MAX_OPERATIONS: usize = 50_000;
 
 /// State shared while converting a document's operations.
 struct Importer<'a> {
     document: Document<'a>,
     options: &'a Options,
-    servers: Servers,
-    values: Values<'a>,
-    dialect: Dialect,
-    credentials: Credentials<'a>,
+    servers: ServerSelector,
+    values: ParameterValues<'a>,
+    dialect: SchemaSupport,
+    credentials: CredentialSelector<'a>,
     prefix: String,
 }
 
@@ -72,75 +72,75 @@ pub fn title(root: &Value) -> &str {
 
 /// Converts an OpenAPI document to monitors. `location` is the document's URL, if any, and is used
 /// to resolve relative server URLs.
-pub fn convert(root: &Value, location: Option<&Url>, options: &Options) -> Result<Imported> {
-    add(root, location, options, Imported::default())
+pub fn convert(root: &Value, location: Option<&Url>, options: &Options) -> Result<ImportOutput> {
+    convert_into(root, location, options, ImportOutput::default())
 }
 
-pub(crate) fn add(
+pub(crate) fn convert_into(
     root: &Value,
     location: Option<&Url>,
     options: &Options,
-    mut imported: Imported,
-) -> Result<Imported> {
+    mut imported: ImportOutput,
+) -> Result<ImportOutput> {
     let document = Document::new(root)?;
     let operations = document.operations(&mut imported);
-    ensure!(operations.len() <= OPERATIONS, "the document has more than {OPERATIONS} operations");
+    ensure!(operations.len() <= MAX_OPERATIONS, "the document has more than {MAX_OPERATIONS} operations");
 
-    let (reads, others): (Vec<_>, Vec<_>) = operations.iter().partition(|one| one.method == "get");
+    let (get_operations, other_operations): (Vec<_>, Vec<_>) = operations.iter().partition(|operation| operation.method == "get");
     let mut importer = Importer {
         document,
         options,
-        servers: Servers::new(document, (options.base_url.as_deref(), location), &reads)?,
-        values: Values::new(&options.values),
-        dialect: Dialect::new(!options.no_formats),
-        credentials: Credentials::new(document, options.credentials.as_deref())?,
-        prefix: imported.prefix(options.prefix.as_deref(), title(root)),
+        servers: ServerSelector::new(document, (options.base_url.as_deref(), location), &get_operations)?,
+        values: ParameterValues::new(&options.values),
+        dialect: SchemaSupport::new(!options.no_formats),
+        credentials: CredentialSelector::new(document, options.credentials.as_deref())?,
+        prefix: imported.choose_prefix(options.prefix.as_deref(), title(root)),
     };
 
-    for operation in others.into_iter().filter(|one| selection::is_chosen(options, one)) {
-        imported.leave_out(&operation.title(), "only GET operations are imported");
+    for operation in other_operations.into_iter().filter(|operation| selection::is_selected(options, operation)) {
+        imported.add_omission(&operation.title(), "only GET operations are imported");
     }
     // Generate names for all GET operations before filtering, so that names don't depend on the
     // selection.
-    for (operation, name) in reads.iter().zip(name::all(&importer.prefix, &reads)) {
-        if selection::is_chosen(options, operation) {
-            imported.add_as(&name, &operation.title(), importer.monitor(operation));
+    for (operation, name) in get_operations.iter().zip(name::monitor_names(&importer.prefix, &get_operations)) {
+        if selection::is_selected(options, operation) {
+            imported.add_named_monitor(&name, &operation.title(), importer.convert_operation(operation));
         }
     }
 
     for name in importer.values.unused() {
-        imported.leave_out(&format!("--value {name}"), "no GET operation has this parameter");
+        imported.add_omission(&format!("--value {name}"), "no GET operation has this parameter");
     }
-    for choice in selection::unused(options, &operations) {
-        imported.warn(&choice, "it matches no operation");
+    for selector in selection::unmatched_filters(options, &operations) {
+        imported.warn(&selector, "it matches no operation");
     }
-    let warnings = importer.servers.warning().into_iter().map(|what| ("the server", what));
+    let warnings = importer.servers.warning().into_iter().map(|message| ("the server", message));
     let warnings =
-        warnings.chain(importer.credentials.warnings.into_iter().map(|it| ("the credentials", it)));
-    for (whose, what) in warnings.chain(importer.dialect.warning().map(|it| ("the schemas", it))) {
-        imported.warn(whose, what);
+        warnings.chain(importer.credentials.warnings.into_iter().map(|message| ("the credentials", message)));
+    for (topic, message) in warnings.chain(importer.dialect.warning().map(|warning| ("the schemas", warning))) {
+        imported.warn(topic, message);
     }
     Ok(imported)
 }
 
 impl<'a> Importer<'a> {
-    fn monitor(&mut self, operation: &Operation<'a>) -> Result<Draft, String> {
-        selection::judge(self.options, operation)?;
+    fn convert_operation(&mut self, operation: &Operation<'a>) -> Result<Draft, String> {
+        selection::ensure_importable(self.options, operation)?;
         let document = self.document;
-        let mut request = Request::new(self.servers.of(operation)?, operation.path);
+        let mut request = RequestBuilder::new(self.servers.base_url_for(operation)?, operation.path);
         let mut draft = Draft::new(Kind::Http, "");
 
-        self.credentials.add(operation, &self.prefix, &mut request, &mut draft)?;
-        parameter::add(document, operation, &mut self.values, &mut request, &mut draft)?;
-        let source = response::add(document, operation, &mut request, &mut draft)?;
+        self.credentials.apply(operation, &self.prefix, &mut request, &mut draft)?;
+        parameter::add_to_request(document, operation, &mut self.values, &mut request, &mut draft)?;
+        let response_schema = response::apply_expectations(document, operation, &mut request, &mut draft)?;
         if self.options.no_content_type {
             draft.spec.warn.headers.clear();
         }
 
-        request.add_to(&mut draft);
-        security::note_visible_keys(&mut draft);
-        if let Some(source) = source {
-            schema::add(document, &source, &mut self.dialect, &mut draft);
+        request.apply_to(&mut draft);
+        security::note_unredacted_secrets(&mut draft);
+        if let Some(response_schema) = response_schema {
+            schema::attach(document, &response_schema, &mut self.dialect, &mut draft);
         }
         draft.spec.labels.insert("api".to_owned(), self.prefix.clone());
         Ok(draft)

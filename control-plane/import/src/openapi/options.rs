@@ -14,7 +14,7 @@ pub struct Options {
     pub base_url: Option<String>,
     /// Set a parameter value, such as `id=42`, or `getOrder.id=42` for a single operation. Can be
     /// repeated.
-    #[arg(long = "value", value_name = "NAME=VALUE", value_parser = values::pair)]
+    #[arg(long = "value", value_name = "NAME=VALUE", value_parser = values::parse_pair)]
     #[serde(with = "values")]
     pub values: Vec<(String, String)>,
     /// Prefix for monitor names. Defaults to the document title.
@@ -48,5 +48,5 @@ pub struct Options {
 
 /// Validates and trims the `--base-url` argument.
 pub fn base_url(text: &str) -> Result<String, server::BaseUrlError> {
-    server::base_url(text).map(|_| text.trim().to_owned())
+    server::parse_base_url(text).map(|_| text.trim().to_owned())
 }

@@ -1,7 +1,7 @@
 //! Assigns values to an operation's parameters.
 
-use super::document::{Document, Operation, items};
-use super::request::{Place, Request};
+use super::document::{Document, Operation, array_items};
+use super::request::{ParameterLocation, RequestBuilder};
 use super::{example, style};
 use crate::draft::Draft;
 use crate::values;
@@ -10,63 +10,63 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Parameter values supplied with `--value`, and a record of which have been used.
 #[derive(Debug)]
-pub(super) struct Values<'a> {
-    given: &'a [(String, String)],
+pub(super) struct ParameterValues<'a> {
+    overrides: &'a [(String, String)],
     used: BTreeSet<&'a str>,
 }
 
-impl<'a> Values<'a> {
-    pub(super) fn new(given: &'a [(String, String)]) -> Self {
-        Self { given, used: BTreeSet::new() }
+impl<'a> ParameterValues<'a> {
+    pub(super) fn new(overrides: &'a [(String, String)]) -> Self {
+        Self { overrides, used: BTreeSet::new() }
     }
 
     pub(super) fn unused(&self) -> impl Iterator<Item = &str> {
-        self.given.iter().map(|(name, _)| name.as_str()).filter(|name| !self.used.contains(name))
+        self.overrides.iter().map(|(name, _)| name.as_str()).filter(|name| !self.used.contains(name))
     }
 
     /// Looks up a parameter's value and marks it as used. An operation-specific value takes
     /// precedence over a global one, and `${NAME}` is preserved as a variable reference.
-    fn take(&mut self, operation: &Operation<'_>, name: &str, draft: &mut Draft) -> Option<Value> {
-        let given = self.given;
-        let find = |name: &str| given.iter().rfind(|(known, _)| known == name);
-        let found = [operation.id().and_then(|id| find(&format!("{id}.{name}"))), find(name)];
-        self.used.extend(found.iter().flatten().map(|(name, _)| name.as_str()));
-        let (_, value) = found.into_iter().flatten().next()?;
-        Some(json!(values::text(value, draft)))
+    fn lookup(&mut self, operation: &Operation<'_>, name: &str, draft: &mut Draft) -> Option<Value> {
+        let overrides = self.overrides;
+        let find = |name: &str| overrides.iter().rfind(|(key, _)| key == name);
+        let candidates = [operation.id().and_then(|id| find(&format!("{id}.{name}"))), find(name)];
+        self.used.extend(candidates.iter().flatten().map(|(name, _)| name.as_str()));
+        let (_, value) = candidates.into_iter().flatten().next()?;
+        Some(json!(values::resolve(value, draft)))
     }
 }
 
 /// Adds all required parameters to the request, along with any optional parameters supplied with
 /// `--value`.
-pub(super) fn add(
+pub(super) fn add_to_request(
     document: Document<'_>,
     operation: &Operation<'_>,
-    values: &mut Values<'_>,
-    request: &mut Request,
+    values: &mut ParameterValues<'_>,
+    request: &mut RequestBuilder,
     draft: &mut Draft,
 ) -> Result<(), String> {
-    let parameters = declared(document, operation)?;
-    let (mut missing, mut made_up) = (Vec::new(), Vec::new());
+    let parameters = declared_parameters(document, operation)?;
+    let (mut missing, mut from_examples) = (Vec::new(), Vec::new());
     for name in request.placeholders() {
         let parameter = parameters.get(&("path", name.as_str())).copied().unwrap_or(&Value::Null);
-        let value = values.take(operation, &name, draft);
-        made_up.extend(
-            (value.is_none() && !example::is_fixed(document, parameter)).then(|| name.clone()),
+        let value = values.lookup(operation, &name, draft);
+        from_examples.extend(
+            (value.is_none() && !example::is_known_valid(document, parameter)).then(|| name.clone()),
         );
-        let value = value.or_else(|| example::of(document, parameter));
+        let value = value.or_else(|| example::find_value(document, parameter));
         // Reject empty and dot segments, which would change the request path.
-        let text = value.map(|value| style::path(parameter, &name, &value));
+        let text = value.map(|value| style::serialize_path(parameter, &name, &value));
         match text.filter(|text| !matches!(text.as_str(), "" | "." | "..")) {
             Some(text) => request.path = request.path.replace(&format!("{{{name}}}"), &text),
             None => missing.push(name),
         }
     }
 
-    for (&(place, name), parameter) in &parameters {
-        let Some(place) = Place::of(place) else { continue };
-        let is_header = |known: &str| place == Place::Header && name.eq_ignore_ascii_case(known);
+    for (&(location, name), parameter) in &parameters {
+        let Some(location) = ParameterLocation::parse(location) else { continue };
+        let is_header = |header: &str| location == ParameterLocation::Header && name.eq_ignore_ascii_case(header);
         let is_authorization = is_header("authorization");
-        let has_credentials = request.get(place, name).is_some()
+        let has_credentials = request.get(location, name).is_some()
             || (is_authorization && draft.spec.http.auth.is_some());
         if has_credentials {
             continue;
@@ -74,21 +74,21 @@ pub(super) fn add(
 
         let is_required = parameter["required"] == true;
         // Never use an example for `Authorization`, because example credentials are not real.
-        let example = || example::of(document, parameter).filter(|_| !is_authorization);
-        let value = values.take(operation, name, draft);
+        let example = || example::find_value(document, parameter).filter(|_| !is_authorization);
+        let value = values.lookup(operation, name, draft);
         let is_id =
-            matches!(crate::name::words(name).rsplit('-').next(), Some("id" | "ids" | "uuid"));
-        if value.is_none() && is_required && is_id && !example::is_fixed(document, parameter) {
-            made_up.push(name.to_owned());
+            matches!(crate::name::to_kebab_case(name).rsplit('-').next(), Some("id" | "ids" | "uuid"));
+        if value.is_none() && is_required && is_id && !example::is_known_valid(document, parameter) {
+            from_examples.push(name.to_owned());
         }
 
         match value.or_else(|| is_required.then(example).flatten()) {
-            Some(value) if place == Place::Query => {
-                for (name, value) in style::query(document.version, parameter, name, &value) {
-                    request.add(place, name, value);
+            Some(value) if location == ParameterLocation::Query => {
+                for (name, value) in style::serialize_query(document.version, parameter, name, &value) {
+                    request.add(location, name, value);
                 }
             }
-            Some(value) => request.add(place, name.to_owned(), style::header(parameter, &value)),
+            Some(value) => request.add(location, name.to_owned(), style::serialize_header(parameter, &value)),
             None if !is_required || is_header("accept") || is_header("content-type") => {}
             None => missing.push(name.to_owned()),
         }
@@ -97,15 +97,15 @@ pub(super) fn add(
     if needs_body(document, operation, &parameters) {
         return Err("it needs a body, which a GET check does not send".to_owned());
     }
-    let options = |names: &[String]| {
+    let suggest_flags = |names: &[String]| {
         names.iter().map(|name| format!("--value {name}=VALUE")).collect::<Vec<_>>().join(" ")
     };
     if !missing.is_empty() {
-        return Err(format!("a required parameter has no known value. Add {}", options(&missing)));
+        return Err(format!("a required parameter has no known value. Add {}", suggest_flags(&missing)));
     }
-    if !made_up.is_empty() {
-        let what = "it asks for the document's example, which may not exist";
-        draft.warnings.push(format!("{what}. Add {}", options(&made_up)));
+    if !from_examples.is_empty() {
+        let message = "it asks for the document's example, which may not exist";
+        draft.warnings.push(format!("{message}. Add {}", suggest_flags(&from_examples)));
     }
     Ok(())
 }
@@ -114,20 +114,20 @@ pub(super) fn add(
 type Parameters<'a> = BTreeMap<(&'a str, &'a str), &'a Value>;
 
 /// Collects an operation's parameters. Operation-level definitions override path-level ones.
-fn declared<'a>(
+fn declared_parameters<'a>(
     document: Document<'a>,
     operation: &Operation<'a>,
 ) -> Result<Parameters<'a>, String> {
     let mut parameters = Parameters::new();
-    for one in items(&operation.item["parameters"]).chain(items(&operation.fields["parameters"])) {
-        let one = document.resolve(one).map_err(|why| format!("a parameter is unknown: {why}"))?;
-        parameters.extend(one["in"].as_str().zip(one["name"].as_str()).map(|key| (key, one)));
+    for parameter in array_items(&operation.path_item["parameters"]).chain(array_items(&operation.fields["parameters"])) {
+        let parameter = document.resolve(parameter).map_err(|error| format!("a parameter is unknown: {error}"))?;
+        parameters.extend(parameter["in"].as_str().zip(parameter["name"].as_str()).map(|key| (key, parameter)));
     }
     Ok(parameters)
 }
 
-fn needs_body(document: Document<'_>, operation: &Operation<'_>, all: &Parameters<'_>) -> bool {
-    let in_body = all.iter().filter(|((place, _), _)| matches!(*place, "body" | "formData"));
+fn needs_body(document: Document<'_>, operation: &Operation<'_>, parameters: &Parameters<'_>) -> bool {
+    let body_parameters = parameters.iter().filter(|((location, _), _)| matches!(*location, "body" | "formData"));
     let body = document.resolve(&operation.fields["requestBody"]).ok();
-    in_body.map(|(_, parameter)| *parameter).chain(body).any(|body| body["required"] == true)
+    body_parameters.map(|(_, parameter)| *parameter).chain(body).any(|body| body["required"] == true)
 }

@@ -6,7 +6,7 @@ use url::Url;
 
 /// A request under construction. All values must already be encoded.
 #[derive(Debug)]
-pub(super) struct Request {
+pub(super) struct RequestBuilder {
     pub(super) base: Url,
     /// The path template, with a `{name}` placeholder for each parameter that has no value yet.
     pub(super) path: String,
@@ -17,15 +17,15 @@ pub(super) struct Request {
 
 /// The location of a non-path parameter or API key in a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum ParameterLocation {
     Query,
     Header,
     Cookie,
 }
 
-impl Place {
-    pub(super) fn of(word: &str) -> Option<Self> {
-        match word {
+impl ParameterLocation {
+    pub(super) fn parse(name: &str) -> Option<Self> {
+        match name {
             "query" => Some(Self::Query),
             "header" => Some(Self::Header),
             "cookie" => Some(Self::Cookie),
@@ -34,7 +34,7 @@ impl Place {
     }
 }
 
-impl Request {
+impl RequestBuilder {
     pub(super) fn new(base: Url, path: &str) -> Self {
         // Strip any fragment. Some documents use fragments to define several operations on the same
         // path.
@@ -44,45 +44,45 @@ impl Request {
 
     /// Returns the names of the path parameters that have no value yet.
     pub(super) fn placeholders(&self) -> Vec<String> {
-        let closed = self.path.split('{').skip(1).filter_map(|rest| rest.split_once('}'));
-        closed.map(|(name, _)| name.to_owned()).collect()
+        let segments = self.path.split('{').skip(1).filter_map(|rest| rest.split_once('}'));
+        segments.map(|(name, _)| name.to_owned()).collect()
     }
 
-    pub(super) fn add(&mut self, place: Place, name: String, value: String) {
-        match place {
-            Place::Query => self.query.push((name, value)),
-            Place::Header => drop(self.headers.insert(name, value)),
-            Place::Cookie => self.cookies.push((name, value)),
+    pub(super) fn add(&mut self, location: ParameterLocation, name: String, value: String) {
+        match location {
+            ParameterLocation::Query => self.query.push((name, value)),
+            ParameterLocation::Header => drop(self.headers.insert(name, value)),
+            ParameterLocation::Cookie => self.cookies.push((name, value)),
         }
     }
 
-    pub(super) fn get(&self, place: Place, name: &str) -> Option<&str> {
-        let is_named = |(known, _): &&(String, String)| known == name;
-        let value = match place {
-            Place::Query => &self.query.iter().find(is_named)?.1,
-            Place::Header => self.headers.iter().find(|one| one.0.eq_ignore_ascii_case(name))?.1,
-            Place::Cookie => &self.cookies.iter().find(is_named)?.1,
+    pub(super) fn get(&self, location: ParameterLocation, name: &str) -> Option<&str> {
+        let matches_name = |(key, _): &&(String, String)| key == name;
+        let value = match location {
+            ParameterLocation::Query => &self.query.iter().find(matches_name)?.1,
+            ParameterLocation::Header => self.headers.iter().find(|header| header.0.eq_ignore_ascii_case(name))?.1,
+            ParameterLocation::Cookie => &self.cookies.iter().find(matches_name)?.1,
         };
         Some(value)
     }
 
-    pub(super) fn add_to(self, draft: &mut Draft) {
-        let joined = |pairs: &[(String, String)], gap| {
+    pub(super) fn apply_to(self, draft: &mut Draft) {
+        let join_pairs = |pairs: &[(String, String)], separator| {
             let pairs = pairs.iter().map(|(name, value)| format!("{name}={value}"));
-            pairs.collect::<Vec<_>>().join(gap)
+            pairs.collect::<Vec<_>>().join(separator)
         };
 
         let base = self.base.as_str().trim_end_matches('/');
         let mut target = format!("{base}{}", self.path.replace(' ', "%20"));
         if !self.query.is_empty() {
             target.push(if target.contains('?') { '&' } else { '?' });
-            target.push_str(&joined(&self.query, "&"));
+            target.push_str(&join_pairs(&self.query, "&"));
         }
 
         draft.spec.target = target;
         draft.spec.http.headers = self.headers;
         if !self.cookies.is_empty() {
-            draft.spec.http.headers.insert("Cookie".to_owned(), joined(&self.cookies, "; "));
+            draft.spec.http.headers.insert("Cookie".to_owned(), join_pairs(&self.cookies, "; "));
         }
     }
 }

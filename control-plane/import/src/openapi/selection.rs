@@ -1,41 +1,41 @@
 //! Selects which operations to import as monitors.
 
 use super::Options;
-use super::document::{Operation, items};
+use super::document::{Operation, array_items};
 use crate::effects;
 
 /// Returns the selection flags that match no operation, formatted as on the command line.
-pub(super) fn unused(options: &Options, all: &[Operation<'_>]) -> Vec<String> {
-    let of = |flag: &str, texts: &[String], test: fn(&Operation<'_>, &str) -> bool| {
-        let unused = texts.iter().filter(|text| !all.iter().any(|one| test(one, text)));
-        unused.map(|text| format!("--{flag} {text}")).collect::<Vec<_>>()
+pub(super) fn unmatched_filters(options: &Options, operations: &[Operation<'_>]) -> Vec<String> {
+    let find_unmatched = |flag: &str, filters: &[String], is_match: fn(&Operation<'_>, &str) -> bool| {
+        let unmatched = filters.iter().filter(|filter| !operations.iter().any(|operation| is_match(operation, filter)));
+        unmatched.map(|filter| format!("--{flag} {filter}")).collect::<Vec<_>>()
     };
     [
-        of("tag", &options.tags, has_tag),
-        of("path", &options.paths, is_below),
-        of("operation", &options.operations, is_named),
-        of("exclude", &options.exclude, matches),
+        find_unmatched("tag", &options.tags, has_tag),
+        find_unmatched("path", &options.paths, is_under_path),
+        find_unmatched("operation", &options.operations, matches_name),
+        find_unmatched("exclude", &options.exclude, matches_exclusion),
     ]
     .concat()
 }
 
-pub(super) fn is_chosen(options: &Options, operation: &Operation<'_>) -> bool {
+pub(super) fn is_selected(options: &Options, operation: &Operation<'_>) -> bool {
     let Options { tags, paths, operations, exclude, .. } = options;
-    let is_included = chooses_all(options)
+    let is_included = selects_all(options)
         || tags.iter().any(|tag| has_tag(operation, tag))
-        || paths.iter().any(|path| is_below(operation, path))
-        || operations.iter().any(|id| is_named(operation, id));
-    is_included && !exclude.iter().any(|text| matches(operation, text))
+        || paths.iter().any(|path| is_under_path(operation, path))
+        || operations.iter().any(|id| matches_name(operation, id));
+    is_included && !exclude.iter().any(|filter| matches_exclusion(operation, filter))
 }
 
 /// Returns an error if a GET operation is deprecated or appears unsafe to repeat, unless it was
 /// selected explicitly with `--operation`.
-pub(super) fn judge(options: &Options, operation: &Operation<'_>) -> Result<(), String> {
+pub(super) fn ensure_importable(options: &Options, operation: &Operation<'_>) -> Result<(), String> {
     let titles = [operation.id(), operation.fields["summary"].as_str()];
-    let verb = effects::in_path(operation.path)
-        .or_else(|| titles.into_iter().flatten().find_map(effects::in_title));
-    let why = match verb {
-        _ if options.operations.iter().any(|id| is_named(operation, id)) => return Ok(()),
+    let verb = effects::mutating_verb_in_path(operation.path)
+        .or_else(|| titles.into_iter().flatten().find_map(effects::mutating_verb_in_title));
+    let reason = match verb {
+        _ if options.operations.iter().any(|id| matches_name(operation, id)) => return Ok(()),
         Some(verb) => format!("it seems to {verb} something, and each check would repeat that"),
         None if effects::issues_credentials(operation.path) => {
             "it seems to issue credentials, and each check would get new ones".to_owned()
@@ -45,37 +45,37 @@ pub(super) fn judge(options: &Options, operation: &Operation<'_>) -> Result<(), 
     };
 
     let name = operation.id().unwrap_or(operation.path);
-    let others = if chooses_all(options) { "--path / " } else { "" };
-    Err(format!("{why}. To import it too, add `{others}--operation {name}`"))
+    let select_all_flag = if selects_all(options) { "--path / " } else { "" };
+    Err(format!("{reason}. To import it too, add `{select_all_flag}--operation {name}`"))
 }
 
-fn chooses_all(options: &Options) -> bool {
+fn selects_all(options: &Options) -> bool {
     options.tags.is_empty() && options.paths.is_empty() && options.operations.is_empty()
 }
 
-fn matches(operation: &Operation<'_>, text: &str) -> bool {
-    has_tag(operation, text)
-        || is_named(operation, text)
-        || (text.starts_with('/') && is_below(operation, text))
+fn matches_exclusion(operation: &Operation<'_>, filter: &str) -> bool {
+    has_tag(operation, filter)
+        || matches_name(operation, filter)
+        || (filter.starts_with('/') && is_under_path(operation, filter))
 }
 
 fn has_tag(operation: &Operation<'_>, tag: &str) -> bool {
-    let mut tags = items(&operation.fields["tags"]).filter_map(|one| one.as_str());
-    tags.any(|one| one.trim().to_lowercase() == tag.trim().to_lowercase())
+    let mut tags = array_items(&operation.fields["tags"]).filter_map(|value| value.as_str());
+    tags.any(|candidate| candidate.trim().to_lowercase() == tag.trim().to_lowercase())
 }
 
-fn is_named(operation: &Operation<'_>, text: &str) -> bool {
+fn matches_name(operation: &Operation<'_>, text: &str) -> bool {
     let names = [operation.id().unwrap_or(operation.path), operation.path, &operation.title()];
     names.iter().any(|name| name.eq_ignore_ascii_case(text.trim()))
 }
 
-fn is_below(operation: &Operation<'_>, path: &str) -> bool {
-    let mut own = operation.path.split('/').filter(|part| !part.is_empty());
-    let mut wanted = path.trim().split('/').filter(|part| !part.is_empty());
-    wanted.all(|part| {
-        own.next().is_some_and(|own| match part.strip_suffix('*') {
-            Some(start) => own.starts_with(start.trim_end_matches('*')),
-            None => own == part,
+fn is_under_path(operation: &Operation<'_>, path: &str) -> bool {
+    let mut segments = operation.path.split('/').filter(|part| !part.is_empty());
+    let mut patterns = path.trim().split('/').filter(|part| !part.is_empty());
+    patterns.all(|pattern| {
+        segments.next().is_some_and(|segment| match pattern.strip_suffix('*') {
+            Some(prefix) => segment.starts_with(prefix.trim_end_matches('*')),
+            None => segment == pattern,
         })
     })
 }

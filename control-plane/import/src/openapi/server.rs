@@ -1,6 +1,6 @@
 //! Selects the base URL for each operation.
 
-use super::document::{Document, Operation, Version, entries, items, plain};
+use super::document::{Document, Operation, Version, object_entries, array_items, to_unquoted_string};
 use anyhow::{Result, anyhow, ensure};
 use hyperverge_protocol::egress::UrlError;
 use hyperverge_protocol::egress::parse_url;
@@ -19,19 +19,19 @@ struct Server {
 }
 
 #[derive(Debug)]
-pub(super) struct Servers {
+pub(super) struct ServerSelector {
     /// The value of `--base-url`.
-    given: Option<Url>,
+    override_url: Option<Url>,
     /// The URL that the document was fetched from.
-    location: Option<Url>,
-    shared: Server,
+    document_url: Option<Url>,
+    default_server: Server,
     /// Whether the document lists several servers that differ in ways that `--base-url` doesn't
     /// override.
-    has_choice: bool,
+    is_ambiguous: bool,
 }
 
 /// Parses a base URL, which must not have a query or fragment.
-pub(super) fn base_url(text: &str) -> Result<Url, BaseUrlError> {
+pub(super) fn parse_base_url(text: &str) -> Result<Url, BaseUrlError> {
     let url = parse_url(text).map_err(BaseUrlError::Invalid)?;
     match url.query().or(url.fragment()) {
         Some(_) => Err(BaseUrlError::HasQueryOrFragment),
@@ -39,81 +39,81 @@ pub(super) fn base_url(text: &str) -> Result<Url, BaseUrlError> {
     }
 }
 
-impl Servers {
+impl ServerSelector {
     pub(super) fn new(
         document: Document<'_>,
-        (given, location): (Option<&str>, Option<&Url>),
+        (override_url, location): (Option<&str>, Option<&Url>),
         operations: &[&Operation<'_>],
     ) -> Result<Self> {
-        let given =
-            given.map(base_url).transpose().map_err(|why| anyhow!("--base-url: it {why}"))?;
-        let mut servers = Self {
-            given,
-            location: location.cloned(),
-            shared: Server::default(),
-            has_choice: false,
+        let override_url =
+            override_url.map(parse_base_url).transpose().map_err(|error| anyhow!("--base-url: it {error}"))?;
+        let mut selector = Self {
+            override_url,
+            document_url: location.cloned(),
+            default_server: Server::default(),
+            is_ambiguous: false,
         };
 
-        let all = match document.version {
+        let declared = match document.version {
             Version::Swagger2 => vec![swagger_server(document.root, location)],
-            Version::OpenApi30 | Version::OpenApi31 => listed(document.root),
+            Version::OpenApi30 | Version::OpenApi31 => declared_servers(document.root),
         };
         let relative = || Server { is_relative: true, ..Server::default() };
-        servers.shared = servers.best(&all).unwrap_or_else(relative);
-        servers.has_choice = match &servers.given {
-            Some(given) => {
-                given.path() == "/" && all.iter().any(|one| one.path != servers.shared.path)
+        selector.default_server = selector.pick_best(&declared).unwrap_or_else(relative);
+        selector.is_ambiguous = match &selector.override_url {
+            Some(override_url) => {
+                override_url.path() == "/" && declared.iter().any(|candidate| candidate.path != selector.default_server.path)
             }
-            None => all.len() > 1,
+            None => declared.len() > 1,
         };
 
         ensure!(
-            operations.is_empty() || operations.iter().any(|one| servers.url(one).is_some()),
+            operations.is_empty() || operations.iter().any(|operation| selector.resolve_operation_url(operation).is_some()),
             "the document names no absolute server. Add --base-url, such as https://api.example.com"
         );
-        Ok(servers)
+        Ok(selector)
     }
 
     /// Returns the base URL for an operation, or a message explaining why it has none.
-    pub(super) fn of(&self, operation: &Operation<'_>) -> Result<Url, String> {
-        let own = self.own_server(operation).and_then(|server| server.url);
-        if let (Some(_), Some(own), Some(shared)) = (&self.given, own, &self.shared.url)
-            && own.origin() != shared.origin()
+    pub(super) fn base_url_for(&self, operation: &Operation<'_>) -> Result<Url, String> {
+        let operation_url = self.operation_server(operation).and_then(|server| server.url);
+        if let (Some(_), Some(operation_url), Some(default_url)) = (&self.override_url, operation_url, &self.default_server.url)
+            && operation_url.origin() != default_url.origin()
         {
             return Err("it has another server than the one that --base-url replaces".to_owned());
         }
-        self.url(operation).ok_or_else(|| "it has no absolute server. Add --base-url".to_owned())
+        self.resolve_operation_url(operation).ok_or_else(|| "it has no absolute server. Add --base-url".to_owned())
     }
 
     /// Returns a warning that identifies the selected server, if the choice was ambiguous.
     pub(super) fn warning(&self) -> Option<String> {
-        if !self.has_choice {
+        if !self.is_ambiguous {
             return None;
         }
-        let url = self.url_of(self.shared.clone())?;
+        let url = self.resolve_server_url(self.default_server.clone())?;
         Some(format!(
             "the document has several, and the monitors use {url}. --base-url with a path chooses another"
         ))
     }
 
-    fn url(&self, operation: &Operation<'_>) -> Option<Url> {
-        self.url_of(self.own_server(operation).unwrap_or_else(|| self.shared.clone()))
+    fn resolve_operation_url(&self, operation: &Operation<'_>) -> Option<Url> {
+        self.resolve_server_url(self.operation_server(operation).unwrap_or_else(|| self.default_server.clone()))
     }
 
-    fn url_of(&self, server: Server) -> Option<Url> {
-        let beside = || self.location.as_ref()?.origin().ascii_serialization().parse().ok();
-        let mut url = match &self.given {
-            Some(given) if given.path() != "/" => return Some(given.clone()),
-            Some(given) => given.clone(),
-            None => (server.url.or_else(|| self.shared.url.clone()))
-                .or_else(|| beside().filter(|_| server.is_relative))?,
+    fn resolve_server_url(&self, server: Server) -> Option<Url> {
+        let document_origin = || self.document_url.as_ref()?.origin().ascii_serialization().parse().ok();
+        let mut url = match &self.override_url {
+            Some(override_url) if override_url.path() != "/" => return Some(override_url.clone()),
+            Some(override_url) => override_url.clone(),
+            None => (server.url.or_else(|| self.default_server.url.clone()))
+                .or_else(|| document_origin().filter(|_| server.is_relative))?,
         };
         url.set_path(&server.path);
         Some(url)
     }
 
-    fn own_server(&self, operation: &Operation<'_>) -> Option<Server> {
-        self.best(&listed(operation.fields)).or_else(|| self.best(&listed(operation.item)))
+    fn operation_server(&self, operation: &Operation<'_>) -> Option<Server> {
+        self.pick_best(&declared_servers(operation.fields)).or_else(|| self.pick_best(&declared_servers(operation.path_item)))
     }
 
     /// Picks the most suitable server.
@@ -121,18 +121,18 @@ impl Servers {
     /// A server on the same origin as `--base-url` or the document is preferred. Otherwise, this
     /// picks the first server that supplies the missing host or path, preferring local servers only
     /// if that origin is local.
-    fn best(&self, servers: &[Server]) -> Option<Server> {
-        let known = self.given.as_ref().or(self.location.as_ref());
+    fn pick_best(&self, servers: &[Server]) -> Option<Server> {
+        let reference_url = self.override_url.as_ref().or(self.document_url.as_ref());
         let rank = |server: &&Server| {
-            let is_there = known
+            let is_same_origin = reference_url
                 .zip(server.url.as_ref())
-                .is_some_and(|(known, url)| known.origin() == url.origin());
+                .is_some_and(|(reference, url)| reference.origin() == url.origin());
             let lacks_host = server.url.is_none()
-                && self.given.is_none()
-                && !(server.is_relative && known.is_some());
-            let is_elsewhere =
-                !server.is_relative && server.is_local != known.is_some_and(is_local);
-            (!is_there, lacks_host, is_elsewhere, self.given.is_some() && server.path.is_empty())
+                && self.override_url.is_none()
+                && !(server.is_relative && reference_url.is_some());
+            let locality_differs =
+                !server.is_relative && server.is_local != reference_url.is_some_and(is_local);
+            (!is_same_origin, lacks_host, locality_differs, self.override_url.is_some() && server.path.is_empty())
         };
         servers.iter().min_by_key(rank).cloned()
     }
@@ -147,14 +147,14 @@ fn is_local(url: &Url) -> bool {
     }
 }
 
-fn listed(parent: &Value) -> Vec<Server> {
-    items(&parent["servers"]).filter_map(server).collect()
+fn declared_servers(parent: &Value) -> Vec<Server> {
+    array_items(&parent["servers"]).filter_map(parse_server).collect()
 }
 
-fn server(fields: &Value) -> Option<Server> {
+fn parse_server(fields: &Value) -> Option<Server> {
     let mut text = fields["url"].as_str()?.trim().to_owned();
-    for (name, variable) in entries(&fields["variables"]) {
-        if let Some(default) = variable.get("default").map(plain) {
+    for (name, variable) in object_entries(&fields["variables"]) {
+        if let Some(default) = variable.get("default").map(to_unquoted_string) {
             // Escape braces in the default, because they could otherwise be expanded again by each
             // later variable.
             text = text.replace(&format!("{{{name}}}"), &default.replace('{', "%7B"));
@@ -163,24 +163,24 @@ fn server(fields: &Value) -> Option<Server> {
 
     // Detect URLs that have a host but no scheme, such as `localhost:8080/v1` and
     // `api.example.com/v1`.
-    let first = text.split('/').next().unwrap_or_default();
-    let is_host = first == "localhost"
-        || first.contains([':', '{'])
-        || first.contains(|c: char| c.is_ascii_alphabetic())
-            && first
+    let first_segment = text.split('/').next().unwrap_or_default();
+    let is_host = first_segment == "localhost"
+        || first_segment.contains([':', '{'])
+        || first_segment.contains(|c: char| c.is_ascii_alphabetic())
+            && first_segment
                 .rsplit_once('.')
-                .is_some_and(|(_, end)| end.starts_with(|c: char| c.is_ascii_alphabetic()));
+                .is_some_and(|(_, tld)| tld.starts_with(|c: char| c.is_ascii_alphabetic()));
     let after_scheme =
         text.split_once("//").map(|(_, rest)| rest).or(is_host.then_some(text.as_str()));
     let path = match after_scheme {
-        Some(rest) => rest.find('/').map_or("", |at| &rest[at..]),
+        Some(rest) => rest.find('/').map_or("", |index| &rest[index..]),
         None => text.trim_start_matches('.'),
     };
 
     let is_local = after_scheme
         .and_then(|rest| Url::parse(&format!("http://{rest}")).ok())
         .is_some_and(|url| is_local(&url));
-    let url = if text.contains('{') { None } else { base_url(&text).ok() };
+    let url = if text.contains('{') { None } else { parse_base_url(&text).ok() };
     Some(Server {
         url,
         path: path.trim_end_matches('/').to_owned(),
@@ -190,12 +190,12 @@ fn server(fields: &Value) -> Option<Server> {
 }
 
 fn swagger_server(root: &Value, location: Option<&Url>) -> Server {
-    let has = |scheme: &str| items(&root["schemes"]).any(|listed| listed == scheme);
-    let is_plain =
-        !has("https") && (has("http") || location.is_some_and(|it| it.scheme() == "http"));
-    let scheme = if is_plain { "http" } else { "https" };
+    let has_scheme = |scheme: &str| array_items(&root["schemes"]).any(|declared| declared == scheme);
+    let use_http =
+        !has_scheme("https") && (has_scheme("http") || location.is_some_and(|url| url.scheme() == "http"));
+    let scheme = if use_http { "http" } else { "https" };
     let host = root["host"].as_str().filter(|host| !host.is_empty());
-    let url = host.and_then(|host| base_url(&format!("{scheme}://{host}")).ok());
+    let url = host.and_then(|host| parse_base_url(&format!("{scheme}://{host}")).ok());
     let path = root["basePath"].as_str().unwrap_or_default().to_owned();
     Server { url, path, is_local: false, is_relative: host.is_none() }
 }

@@ -1,19 +1,19 @@
 //! Serialises parameter values according to their OpenAPI `style` or Swagger 2.0
 //! `collectionFormat`.
 
-use super::document::{Version, entries, plain};
+use super::document::{Version, object_entries, to_unquoted_string};
 use serde_json::Value;
 use url::form_urlencoded::byte_serialize;
 
 /// Percent-encodes a string so that it is safe in any part of a URL.
-pub(super) fn encoded(text: &str) -> String {
+pub(super) fn percent_encode(text: &str) -> String {
     byte_serialize(text.as_bytes()).collect::<String>().replace('+', "%20")
 }
 
 /// Serialises the value that replaces `{name}` in a path template.
-pub(super) fn path(parameter: &Value, name: &str, value: &Value) -> String {
+pub(super) fn serialize_path(parameter: &Value, name: &str, value: &Value) -> String {
     let is_exploded = parameter["explode"] == true;
-    let parts = parts(value, is_exploded, encoded);
+    let parts = encode_elements(value, is_exploded, percent_encode);
     match parameter["style"].as_str() {
         Some("label") => format!(".{}", parts.join(if is_exploded { "." } else { "," })),
         Some("matrix") if is_exploded && value.is_object() => format!(";{}", parts.join(";")),
@@ -24,12 +24,12 @@ pub(super) fn path(parameter: &Value, name: &str, value: &Value) -> String {
 }
 
 /// Serialises the value of a header or cookie parameter.
-pub(super) fn header(parameter: &Value, value: &Value) -> String {
-    parts(value, parameter["explode"] == true, str::to_owned).join(",")
+pub(super) fn serialize_header(parameter: &Value, value: &Value) -> String {
+    encode_elements(value, parameter["explode"] == true, str::to_owned).join(",")
 }
 
 /// Serialises a query parameter as percent-encoded name-value pairs.
-pub(super) fn query(
+pub(super) fn serialize_query(
     version: Version,
     parameter: &Value,
     name: &str,
@@ -41,16 +41,16 @@ pub(super) fn query(
         _ => parameter["explode"].as_bool().unwrap_or(style == "form"),
     };
 
-    let pair = |name: &str, value: &Value| (encoded(name), encoded(&plain(value)));
+    let encode_pair = |name: &str, value: &Value| (percent_encode(name), percent_encode(&to_unquoted_string(value)));
     match value {
         Value::Object(_) if style == "deepObject" => {
-            entries(value).map(|(key, value)| pair(&format!("{name}[{key}]"), value)).collect()
+            object_entries(value).map(|(key, value)| encode_pair(&format!("{name}[{key}]"), value)).collect()
         }
         Value::Object(_) if is_exploded => {
-            entries(value).map(|(key, one)| pair(key, one)).collect()
+            object_entries(value).map(|(key, field)| encode_pair(key, field)).collect()
         }
-        Value::Array(items) if is_exploded => items.iter().map(|item| pair(name, item)).collect(),
-        _ => vec![(encoded(name), parts(value, false, encoded).join(delimiter(parameter)))],
+        Value::Array(items) if is_exploded => items.iter().map(|item| encode_pair(name, item)).collect(),
+        _ => vec![(percent_encode(name), encode_elements(value, false, percent_encode).join(delimiter(parameter)))],
     }
 }
 
@@ -63,13 +63,13 @@ fn delimiter(parameter: &Value) -> &'static str {
     }
 }
 
-fn parts(value: &Value, is_exploded: bool, encode: fn(&str) -> String) -> Vec<String> {
-    let gap = if is_exploded { '=' } else { ',' };
-    let field = |(key, value)| format!("{}{gap}{}", encode(key), encode(&plain(value)));
+fn encode_elements(value: &Value, is_exploded: bool, encode: fn(&str) -> String) -> Vec<String> {
+    let separator = if is_exploded { '=' } else { ',' };
+    let encode_field = |(key, value)| format!("{}{separator}{}", encode(key), encode(&to_unquoted_string(value)));
     match value {
-        Value::Array(items) => items.iter().map(|item| encode(&plain(item))).collect(),
-        Value::Object(_) => entries(value).map(field).collect(),
-        _ => vec![encode(&plain(value))],
+        Value::Array(items) => items.iter().map(|item| encode(&to_unquoted_string(item))).collect(),
+        Value::Object(_) => object_entries(value).map(encode_field).collect(),
+        _ => vec![encode(&to_unquoted_string(value))],
     }
 }
 
@@ -79,7 +79,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn query_values_follow_their_style() {
+    fn query_parameters_are_serialized_by_style() {
         let (list, object) = (json!(["a b", 2]), json!({ "x": "&" }));
         for (version, parameter, value, expected) in [
             (Version::OpenApi30, json!({}), &list, "q=a%20b&q=2"),
@@ -90,17 +90,17 @@ mod tests {
             (Version::Swagger2, json!({}), &list, "q=a%20b,2"),
             (Version::Swagger2, json!({ "collectionFormat": "multi" }), &list, "q=a%20b&q=2"),
         ] {
-            let pairs = query(version, &parameter, "q", value).into_iter();
+            let pairs = serialize_query(version, &parameter, "q", value).into_iter();
             let pairs: Vec<String> = pairs.map(|(name, value)| format!("{name}={value}")).collect();
             assert_eq!(pairs.join("&"), expected, "{parameter}");
         }
     }
 
     #[test]
-    fn path_values_follow_their_style_and_stay_in_their_segment() {
-        assert_eq!(path(&json!({}), "id", &json!("a/b?c")), "a%2Fb%3Fc");
-        assert_eq!(path(&json!({ "style": "label" }), "id", &json!([1, 2])), ".1,2");
+    fn path_parameters_are_escaped_and_serialized_by_style() {
+        assert_eq!(serialize_path(&json!({}), "id", &json!("a/b?c")), "a%2Fb%3Fc");
+        assert_eq!(serialize_path(&json!({ "style": "label" }), "id", &json!([1, 2])), ".1,2");
         let matrix = json!({ "style": "matrix", "explode": true });
-        assert_eq!(path(&matrix, "id", &json!([1, 2])), ";id=1;id=2");
+        assert_eq!(serialize_path(&matrix, "id", &json!([1, 2])), ";id=1;id=2");
     }
 }

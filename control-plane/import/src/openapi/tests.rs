@@ -2,30 +2,30 @@
 
 use super::*;
 use crate::resource;
-use crate::tests::{assert_gives, yaml};
+use crate::tests::{assert_imported, parse_yaml};
 use serde_json::json;
 
 fn options(base_url: Option<&str>, values: &[&str]) -> Options {
     Options {
         base_url: base_url.map(str::to_owned),
-        values: values.iter().map(|one| crate::values::pair(one).expect("a pair")).collect(),
+        values: values.iter().map(|argument| crate::values::parse_pair(argument).expect("a pair")).collect(),
         ..Options::default()
     }
 }
 
 /// Imports a minimal OpenAPI 3.0 document, titled `a` and with one server, with `fields` appended.
-fn import(fields: &str, values: &[&str]) -> Imported {
-    let head = "openapi: 3.0.3\ninfo: { title: a }\nservers: [{ url: 'https://a.example' }]";
-    convert(&yaml(&format!("{head}{fields}")), None, &options(None, values)).expect("imported")
+fn import(fields: &str, values: &[&str]) -> ImportOutput {
+    let preamble = "openapi: 3.0.3\ninfo: { title: a }\nservers: [{ url: 'https://a.example' }]";
+    convert(&parse_yaml(&format!("{preamble}{fields}")), None, &options(None, values)).expect("imported")
 }
 
-fn field(imported: &Imported, pointer: &str) -> Value {
-    let resources = imported.monitors.iter().map(resource::of);
-    resources.map(|one| one.pointer(pointer).cloned().unwrap_or_default()).collect()
+fn field_values(imported: &ImportOutput, pointer: &str) -> Value {
+    let resources = imported.monitors.iter().map(resource::from_monitor);
+    resources.map(|monitor| monitor.pointer(pointer).cloned().unwrap_or_default()).collect()
 }
 
 #[test]
-fn swagger_2_gives_monitors_with_status_credentials_and_schema() {
+fn swagger_2_imports_status_credentials_and_schema() {
     let document = r##"
 swagger: 2.0
 info: { title: Pet Shop }
@@ -63,16 +63,16 @@ definitions:
 - { name: pet-shop-photo, target: "https://pets.example/v2/photo", labels: { api: pet-shop },
     expect: { status: ["200"] } }
 "##;
-    let imported = convert(&yaml(document), None, &Options::default()).expect("imported");
-    assert_gives(&imported, monitors, &["DELETE /pets/{id}: only GET operations are imported"]);
+    let imported = convert(&parse_yaml(document), None, &Options::default()).expect("imported");
+    assert_imported(&imported, monitors, &["DELETE /pets/{id}: only GET operations are imported"]);
 }
 
 #[test]
-fn the_base_url_replaces_the_server() {
-    let target = |servers: &str, base_url| {
+fn base_url_overrides_document_server() {
+    let resolve_target = |servers: &str, base_url| {
         let document =
             format!("openapi: 3.1.0\nservers: {servers}\npaths: {{ /a: {{ get: {{}} }} }}");
-        let imported = convert(&yaml(&document), None, &options(base_url, &[])).ok()?;
+        let imported = convert(&parse_yaml(&document), None, &options(base_url, &[])).ok()?;
         Some(imported.monitors[0].spec.target.clone())
     };
     let with_variable = "[{ url: 'https://{r}.example/v1/', variables: { r: { default: eu } } }]";
@@ -94,12 +94,12 @@ fn the_base_url_replaces_the_server() {
         ("[{ url: /v1 }]", None, None),
         ("[{ url: 'https://{tenant}.example' }]", None, None),
     ] {
-        assert_eq!(target(servers, base_url).as_deref(), expected, "{servers} {base_url:?}");
+        assert_eq!(resolve_target(servers, base_url).as_deref(), expected, "{servers} {base_url:?}");
     }
 }
 
 #[test]
-fn parameters_take_given_values_before_examples() {
+fn supplied_values_take_precedence_over_examples() {
     let paths = r#"
 paths:
   /orders/{id}:
@@ -114,14 +114,14 @@ paths:
   /users/{id}: { get: {} }
 "#;
     let imported = import(paths, &["getOrder.id=a/b", "id=5", "limit=1", "token=${MY_TOKEN}"]);
-    let order = "https://a.example/orders/a%2Fb?limit=1&token=${MY_TOKEN}";
-    assert_eq!(field(&imported, "/target"), json!([order, "https://a.example/users/5"]));
-    assert_eq!(field(&imported, "/http/headers/X-Tenant"), json!(["$${HOME}", null]));
-    assert_eq!(imported.left_out, []);
+    let order_url = "https://a.example/orders/a%2Fb?limit=1&token=${MY_TOKEN}";
+    assert_eq!(field_values(&imported, "/target"), json!([order_url, "https://a.example/users/5"]));
+    assert_eq!(field_values(&imported, "/http/headers/X-Tenant"), json!(["$${HOME}", null]));
+    assert_eq!(imported.omissions, []);
 }
 
 #[test]
-fn skipped_operations_are_reported_with_their_reason() {
+fn skipped_operations_are_reported_with_reason() {
     let paths = r#"
 paths:
   .b.example/: { get: {} }
@@ -144,11 +144,11 @@ paths:
             To import it too, add `--path / --operation f`",
         "--value typo: no GET operation has this parameter",
     ];
-    assert_gives(&import(paths, &["typo=1"]), "[]", &report);
+    assert_imported(&import(paths, &["typo=1"]), "[]", &report);
 }
 
 #[test]
-fn security_schemes_become_credentials_from_variables() {
+fn security_schemes_use_environment_variables() {
     let fields = r#"
 components:
   securitySchemes:
@@ -174,14 +174,14 @@ paths:
 - null
 - auth: { bearer: "${API_A_PERSON_TOKEN}" }
 "#;
-    assert_eq!(field(&imported, "/http"), yaml(expected));
-    assert_eq!(field(&imported, "/target")[0], "https://a.example/a?appid=${API_A_QUERY_KEY}");
-    let reported: Vec<&str> = imported.left_out.iter().map(|(whose, _)| whose.as_str()).collect();
+    assert_eq!(field_values(&imported, "/http"), parse_yaml(expected));
+    assert_eq!(field_values(&imported, "/target")[0], "https://a.example/a?appid=${API_A_QUERY_KEY}");
+    let reported: Vec<&str> = imported.omissions.iter().map(|(entry_name, _)| entry_name.as_str()).collect();
     assert_eq!(reported, ["GET /a", "GET /d"], "the visible key, and the fixed token");
 }
 
 #[test]
-fn responses_give_status_and_schema() {
+fn responses_determine_expected_status_and_schema() {
     let paths = r#"
 x-list: &list { content: { application/json: { schema: { type: array } } } }
 x-text: &text { content: { application/json: { schema: { type: string } } } }
@@ -193,40 +193,40 @@ paths:
 "#;
     let imported = import(paths, &[]);
     let statuses = json!([["200", "206"], ["200", "204"], ["302"], null]);
-    assert_eq!(field(&imported, "/expect/status"), statuses);
-    assert_eq!(field(&imported, "/http/redirects"), json!([null, null, 0, null]));
+    assert_eq!(field_values(&imported, "/expect/status"), statuses);
+    assert_eq!(field_values(&imported, "/http/redirects"), json!([null, null, 0, null]));
     let schemas = "[{ anyOf: [{ type: array }, { type: string }] }, null, null, { type: array }]";
-    assert_eq!(field(&imported, "/warn/schema"), yaml(schemas));
+    assert_eq!(field_values(&imported, "/warn/schema"), parse_yaml(schemas));
 }
 
 #[test]
-fn a_refused_schema_is_reported_and_its_monitor_stays() {
+fn invalid_schema_is_reported_without_dropping_monitor() {
     let paths = r##"
 x-loop: { $ref: "#/x-loop" }
 paths:
   /a: { get: { responses: { 200: { content: { application/json: { schema: { $ref: "#/x-loop" } } } } } } }
 "##;
     let imported = import(paths, &[]);
-    assert_eq!(field(&imported, "/warn/schema"), json!([null]));
-    assert!(imported.left_out[0].1.starts_with("the schema: it must"), "{:?}", imported.left_out);
+    assert_eq!(field_values(&imported, "/warn/schema"), json!([null]));
+    assert!(imported.omissions[0].1.starts_with("the schema: it must"), "{:?}", imported.omissions);
 }
 
 #[test]
-fn another_kind_of_file_is_refused() {
+fn unsupported_documents_are_rejected() {
     for file in ["a text", "{ openapi: 4.0.0 }", "{ swagger: '1.2' }"] {
-        assert!(convert(&yaml(file), None, &Options::default()).is_err(), "{file}");
+        assert!(convert(&parse_yaml(file), None, &Options::default()).is_err(), "{file}");
     }
 }
 
 #[test]
-fn our_own_document_imports_with_all_its_schemas() {
+fn hyperverge_openapi_document_imports_with_all_schemas() {
     let root = serde_json::from_str(include_str!("../../../../docs/openapi.json")).expect("JSON");
     let options = options(Some("https://hyperverge.example"), &[]);
     let imported = convert(&root, None, &options).expect("imported");
-    let list = imported.monitors.iter().find(|one| one.spec.name == "hyperverge-list-monitors");
-    let list = resource::of(list.expect("a monitor"));
-    assert_eq!(list["http"]["auth"]["bearer"], "${API_HYPERVERGE_BEARER_TOKEN}");
-    assert!(list["warn"]["schema"]["$defs"]["Monitor"].is_object(), "{list}");
-    let about_schemas = imported.left_out.iter().filter(|(_, what)| what.contains("schema"));
-    assert_eq!(about_schemas.count(), 0, "{:?}", imported.left_out);
+    let draft = imported.monitors.iter().find(|monitor| monitor.spec.name == "hyperverge-list-monitors");
+    let list_monitors = resource::from_monitor(draft.expect("a monitor"));
+    assert_eq!(list_monitors["http"]["auth"]["bearer"], "${API_HYPERVERGE_BEARER_TOKEN}");
+    assert!(list_monitors["warn"]["schema"]["$defs"]["Monitor"].is_object(), "{list_monitors}");
+    let schema_omissions = imported.omissions.iter().filter(|(_, description)| description.contains("schema"));
+    assert_eq!(schema_omissions.count(), 0, "{:?}", imported.omissions);
 }

@@ -1,8 +1,8 @@
 //! Builds the URL of a Postman request.
 
-use super::collection::{enabled, text};
+use super::collection::{enabled_items, string_or_empty};
 use super::variables::Variables;
-use crate::documents::items;
+use crate::documents::array_items;
 use crate::draft::Draft;
 use crate::values;
 use hyperverge_protocol::placeholders::url_encode;
@@ -10,73 +10,73 @@ use serde_json::Value;
 
 /// Returns `true` for type placeholders such as `<integer>`, which appear in collections generated
 /// from OpenAPI.
-fn is_stand_in(value: &str) -> bool {
+fn is_type_placeholder(value: &str) -> bool {
     value
         .strip_prefix('<')
-        .and_then(|it| it.strip_suffix('>'))
-        .is_some_and(|it| !it.contains(['<', '>']))
+        .and_then(|rest| rest.strip_suffix('>'))
+        .is_some_and(|inner| !inner.contains(['<', '>']))
 }
 
-pub(super) fn of(
+pub(super) fn build_url(
     url: &Value,
     variables: &mut Variables<'_>,
     draft: &mut Draft,
 ) -> Result<String, String> {
-    let joined = |parts: &Value, gap| match parts {
+    let join_parts = |parts: &Value, separator| match parts {
         Value::Array(parts) => {
-            parts.iter().map(|it| text(it.get("value").unwrap_or(it))).collect::<Vec<_>>().join(gap)
+            parts.iter().map(|part| string_or_empty(part.get("value").unwrap_or(part))).collect::<Vec<_>>().join(separator)
         }
-        whole => text(whole),
+        single => string_or_empty(single),
     };
 
     // Prefer the structured fields, because Postman builds the request from them and only uses
     // `raw` for display.
     let has_parts = !url["host"].is_null();
-    let written = if has_parts {
-        let marked = |before: &str, part: String, after: &str| {
-            if part.is_empty() { part } else { format!("{before}{part}{after}") }
+    let template = if has_parts {
+        let wrap_if_present = |prefix: &str, part: String, suffix: &str| {
+            if part.is_empty() { part } else { format!("{prefix}{part}{suffix}") }
         };
-        let path = joined(&url["path"], "/");
+        let path = join_parts(&url["path"], "/");
         let path = if url["path"] == serde_json::json!([""]) {
             "/".to_owned()
         } else {
-            marked("/", path.trim_start_matches('/').to_owned(), "")
+            wrap_if_present("/", path.trim_start_matches('/').to_owned(), "")
         };
-        marked("", text(&url["protocol"]), "://")
-            + &joined(&url["host"], ".")
-            + &marked(":", text(&url["port"]), "")
+        wrap_if_present("", string_or_empty(&url["protocol"]), "://")
+            + &join_parts(&url["host"], ".")
+            + &wrap_if_present(":", string_or_empty(&url["port"]), "")
             + &path
     } else {
-        text(url.get("raw").unwrap_or(if url.is_object() { &Value::Null } else { url }))
+        string_or_empty(url.get("raw").unwrap_or(if url.is_object() { &Value::Null } else { url }))
     };
 
-    let filled = variables.fill(written.trim(), draft)?;
-    if filled.is_empty() {
+    let expanded = variables.expand(template.trim(), draft)?;
+    if expanded.is_empty() {
         return Err("it has no URL".to_owned());
     }
-    let filled = filled.split('#').next().unwrap_or_default();
-    let (path, query) = filled.split_once('?').unwrap_or((filled, ""));
+    let expanded = expanded.split('#').next().unwrap_or_default();
+    let (path, query) = expanded.split_once('?').unwrap_or((expanded, ""));
 
-    let is_link = path.starts_with("{{");
+    let starts_with_placeholder = path.starts_with("{{");
     let mut address =
-        if path.contains("://") || is_link { String::new() } else { "http://".to_owned() };
-    for (index, part) in path.split('/').enumerate() {
+        if path.contains("://") || starts_with_placeholder { String::new() } else { "http://".to_owned() };
+    for (index, segment) in path.split('/').enumerate() {
         address.push_str(if index > 0 { "/" } else { "" });
-        match part.strip_prefix(':').filter(|name| index > 0 && !name.is_empty()) {
-            Some(name) => address.push_str(&path_variable(url, name, variables, draft)?),
-            None => address.push_str(&part.replace(' ', "%20")),
+        match segment.strip_prefix(':').filter(|name| index > 0 && !name.is_empty()) {
+            Some(name) => address.push_str(&resolve_path_variable(url, name, variables, draft)?),
+            None => address.push_str(&segment.replace(' ', "%20")),
         }
     }
 
-    let mut pairs = Vec::from_iter((!query.is_empty()).then(|| escaped(query, "")));
-    for pair in enabled(&url["query"]).filter(|pair| has_parts && !text(&pair["key"]).is_empty()) {
-        let name = variables.fill(&text(&pair["key"]), draft)?;
-        let value = match text(&pair["value"]) {
-            value if !is_stand_in(&value) => variables.fill(&value, draft)?,
-            _ => match variables.given(&name) {
-                Some(given) => values::text(&given, draft),
+    let mut pairs = Vec::from_iter((!query.is_empty()).then(|| percent_encode(query, "")));
+    for pair in enabled_items(&url["query"]).filter(|pair| has_parts && !string_or_empty(&pair["key"]).is_empty()) {
+        let name = variables.expand(&string_or_empty(&pair["key"]), draft)?;
+        let value = match string_or_empty(&pair["value"]) {
+            value if !is_type_placeholder(&value) => variables.expand(&value, draft)?,
+            _ => match variables.use_override(&name) {
+                Some(supplied) => values::resolve(&supplied, draft),
                 None => {
-                    draft.leave_out(format!(
+                    draft.add_omission(format!(
                         "the parameter `{name}`, which has no value. Add --value {name}=VALUE"
                     ));
                     continue;
@@ -84,37 +84,37 @@ pub(super) fn of(
             },
         };
         let equals = if pair["value"].is_null() { "" } else { "=" };
-        pairs.push(format!("{}{equals}{}", escaped(&name, "&="), escaped(&value, "&")));
+        pairs.push(format!("{}{equals}{}", percent_encode(&name, "&="), percent_encode(&value, "&")));
     }
 
     Ok(if pairs.is_empty() { address } else { format!("{address}?{}", pairs.join("&")) })
 }
 
 /// Resolves a path variable segment such as `:id`.
-fn path_variable(
+fn resolve_path_variable(
     url: &Value,
-    part: &str,
+    segment: &str,
     variables: &mut Variables<'_>,
     draft: &mut Draft,
 ) -> Result<String, String> {
-    let (name, ending) = part.split_at(part.find('.').unwrap_or(part.len()));
-    let own = items(&url["variable"])
+    let (name, extension) = segment.split_at(segment.find('.').unwrap_or(segment.len()));
+    let declared = array_items(&url["variable"])
         .iter()
-        .find(|one| one["key"] == name)
-        .map(|one| text(&one["value"]));
-    let value = match (variables.given(name), own.filter(|it| !it.is_empty() && !is_stand_in(it))) {
-        (Some(given), _) => values::text(&given, draft),
-        (None, Some(own)) => variables.fill(&own, draft)?,
+        .find(|variable| variable["key"] == name)
+        .map(|variable| string_or_empty(&variable["value"]));
+    let value = match (variables.use_override(name), declared.filter(|value| !value.is_empty() && !is_type_placeholder(value))) {
+        (Some(supplied), _) => values::resolve(&supplied, draft),
+        (None, Some(declared)) => variables.expand(&declared, draft)?,
         (None, None) => {
             return Err(format!("`:{name}` of its path has no value. Add --value {name}=VALUE"));
         }
     };
-    Ok(escaped(&value, "?") + ending)
+    Ok(percent_encode(&value, "?") + extension)
 }
 
 /// Percent-encodes characters that are invalid in a URL or listed in `reserved`. Existing escapes
 /// are left unchanged.
-fn escaped(text: &str, marks: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_graphic() && !"\"#<>".contains(c) && !marks.contains(c);
-    text.chars().map(|c| if is_plain(c) { c.into() } else { url_encode(&c.to_string()) }).collect()
+fn percent_encode(text: &str, reserved: &str) -> String {
+    let is_safe = |c: char| c.is_ascii_graphic() && !"\"#<>".contains(c) && !reserved.contains(c);
+    text.chars().map(|c| if is_safe(c) { c.into() } else { url_encode(&c.to_string()) }).collect()
 }

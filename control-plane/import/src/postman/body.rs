@@ -1,6 +1,6 @@
 //! Converts a Postman request's body.
 
-use super::collection::{enabled, text};
+use super::collection::{enabled_items, string_or_empty};
 use super::variables::Variables;
 use crate::draft::Draft;
 use hyperverge_protocol::monitor::Graphql;
@@ -8,8 +8,8 @@ use hyperverge_protocol::placeholders::split_template;
 use serde_json::{Map, Value};
 use url::form_urlencoded::byte_serialize;
 
-const BOUNDARY: &str = "hyperverge-boundary";
-const FROM_FILE: &str = "its body comes from a file, which a check cannot send";
+const MULTIPART_BOUNDARY: &str = "hyperverge-boundary";
+const FILE_BODY_ERROR: &str = "its body comes from a file, which a check cannot send";
 
 pub(super) struct Body {
     pub(super) text: String,
@@ -17,59 +17,59 @@ pub(super) struct Body {
     pub(super) graphql: Option<Box<Graphql>>,
 }
 
-pub(super) fn of(
+pub(super) fn convert(
     body: &Value,
     variables: &mut Variables<'_>,
     draft: &mut Draft,
 ) -> Result<Option<Body>, String> {
-    let mut fill = |value: &Value| variables.fill(&text(value), draft);
+    let mut expand = |value: &Value| variables.expand(&string_or_empty(value), draft);
     let mut graphql = None;
     let mode = if body["disabled"] == true { None } else { body["mode"].as_str() };
     let (content, mime_type) = match mode {
-        Some("raw") => (fill(&body["raw"])?, raw_type(body).to_owned()),
+        Some("raw") => (expand(&body["raw"])?, raw_content_type(body).to_owned()),
         Some("urlencoded") => {
             let mut pairs = Vec::new();
-            for pair in enabled(&body["urlencoded"]) {
+            for pair in enabled_items(&body["urlencoded"]) {
                 pairs.push(format!(
                     "{}={}",
-                    in_form(&fill(&pair["key"])?),
-                    in_form(&fill(&pair["value"])?)
+                    form_encode(&expand(&pair["key"])?),
+                    form_encode(&expand(&pair["value"])?)
                 ));
             }
             (pairs.join("&"), "application/x-www-form-urlencoded".to_owned())
         }
         Some("formdata") => {
             let mut parts = String::new();
-            for part in enabled(&body["formdata"]) {
+            for part in enabled_items(&body["formdata"]) {
                 if part["type"] == "file" {
-                    return Err(FROM_FILE.to_owned());
+                    return Err(FILE_BODY_ERROR.to_owned());
                 }
-                let name = fill(&part["key"])?.replace('"', "%22").replace(['\r', '\n'], " ");
-                let head = format!("Content-Disposition: form-data; name=\"{name}\"");
-                parts += &format!("--{BOUNDARY}\r\n{head}\r\n\r\n{}\r\n", fill(&part["value"])?);
+                let name = expand(&part["key"])?.replace('"', "%22").replace(['\r', '\n'], " ");
+                let part_header = format!("Content-Disposition: form-data; name=\"{name}\"");
+                parts += &format!("--{MULTIPART_BOUNDARY}\r\n{part_header}\r\n\r\n{}\r\n", expand(&part["value"])?);
             }
-            let end = if parts.is_empty() { String::new() } else { format!("--{BOUNDARY}--\r\n") };
-            (parts + &end, format!("multipart/form-data; boundary={BOUNDARY}"))
+            let closing_boundary = if parts.is_empty() { String::new() } else { format!("--{MULTIPART_BOUNDARY}--\r\n") };
+            (parts + &closing_boundary, format!("multipart/form-data; boundary={MULTIPART_BOUNDARY}"))
         }
         Some("graphql") => {
-            let (query, given) =
-                (fill(&body["graphql"]["query"])?, fill(&body["graphql"]["variables"])?);
-            let given = if given.trim().is_empty() { "{}" } else { &given };
-            let variables = serde_json::from_str::<Map<String, Value>>(given).ok();
-            let whole =
-                format!(r#"{{"query":{},"variables":{given}}}"#, Value::from(query.as_str()));
+            let (query, variables_json) =
+                (expand(&body["graphql"]["query"])?, expand(&body["graphql"]["variables"])?);
+            let variables_json = if variables_json.trim().is_empty() { "{}" } else { &variables_json };
+            let variables = serde_json::from_str::<Map<String, Value>>(variables_json).ok();
+            let payload =
+                format!(r#"{{"query":{},"variables":{variables_json}}}"#, Value::from(query.as_str()));
             graphql = variables
                 .filter(|_| !query.contains("{{"))
                 .map(|variables| Box::new(Graphql { query, variables }));
-            (whole, "application/json".to_owned())
+            (payload, "application/json".to_owned())
         }
-        Some("file") => return Err(FROM_FILE.to_owned()),
+        Some("file") => return Err(FILE_BODY_ERROR.to_owned()),
         _ => return Ok(None),
     };
     Ok((!content.is_empty()).then_some(Body { text: content, content_type: mime_type, graphql }))
 }
 
-fn raw_type(body: &Value) -> &'static str {
+fn raw_content_type(body: &Value) -> &'static str {
     match body["options"]["raw"]["language"].as_str() {
         Some("json") => "application/json",
         Some("xml") => "application/xml",
@@ -81,10 +81,10 @@ fn raw_type(body: &Value) -> &'static str {
 
 /// Form-encodes a string. Placeholders are left intact, because the agent encodes their values at
 /// run time.
-fn in_form(text: &str) -> String {
-    let piece = |(text, name): (&str, Option<&str>)| {
+fn form_encode(text: &str) -> String {
+    let encode_piece = |(text, name): (&str, Option<&str>)| {
         byte_serialize(text.as_bytes()).collect::<String>()
-            + &name.map(|it| format!("{{{{{it}}}}}")).unwrap_or_default()
+            + &name.map(|placeholder| format!("{{{{{placeholder}}}}}")).unwrap_or_default()
     };
-    split_template(text).map(piece).collect()
+    split_template(text).map(encode_piece).collect()
 }

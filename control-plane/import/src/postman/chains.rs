@@ -1,10 +1,10 @@
 //! Groups Postman requests into monitors. Requests that pass values to each other become one flow,
 //! and the rest become individual monitors.
 
-use super::request::Request;
+use super::request::ConvertedRequest;
 use crate::draft::Draft;
 use crate::effects;
-use crate::imported::free_title;
+use crate::imported::display_title;
 use crate::name::UniqueNames;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::limits::MAX_NAME_BYTES;
@@ -16,99 +16,99 @@ use std::collections::{BTreeMap, BTreeSet};
 const FLOW_TIMEOUT: Span = Span::from_secs(30);
 
 /// Builds the monitors, each paired with the request that it is named after.
-pub(super) fn monitors(
-    requests: &[Request],
+pub(super) fn build_monitors(
+    requests: &[ConvertedRequest],
     all_methods: bool,
-) -> impl Iterator<Item = (&Request, Result<Draft, String>)> {
-    chains(requests).into_iter().map(move |(main, chain)| {
-        let members: Vec<&Request> = chain.iter().map(|at| &requests[*at]).collect();
+) -> impl Iterator<Item = (&ConvertedRequest, Result<Draft, String>)> {
+    group_dependent_requests(requests).into_iter().map(move |(primary, chain)| {
+        let members: Vec<&ConvertedRequest> = chain.iter().map(|index| &requests[*index]).collect();
         let mut draft = match members[..] {
-            [only] => Ok(single(only)),
+            [request] => Ok(build_http_monitor(request)),
             _ if members.len() > MAX_FLOW_STEPS => Err(format!("it needs values of more than {} other requests", MAX_FLOW_STEPS - 1)),
-            _ => Ok(flow(requests, &chain)),
+            _ => Ok(build_flow_monitor(requests, &chain)),
         };
 
         if let Ok(draft) = &mut draft {
-            for Request { draft: own, .. } in &members {
-                draft.secrets.extend(own.secrets.clone());
-                draft.notes.extend(&own.notes);
-                draft.left_out.extend(own.left_out.clone());
+            for ConvertedRequest { draft: request_draft, .. } in &members {
+                draft.secrets.extend(request_draft.secrets.clone());
+                draft.notes.extend(&request_draft.notes);
+                draft.omissions.extend(request_draft.omissions.clone());
             }
-            draft.spec.title = free_title(&requests[main].title);
-            if let Some(why) = members.iter().find_map(|one| change(one)).filter(|_| !all_methods) {
+            draft.spec.title = display_title(&requests[primary].title);
+            if let Some(side_effect) = members.iter().find_map(|request| describe_side_effect(request)).filter(|_| !all_methods) {
                 draft.spec.enabled = false;
-                draft.warnings.push(format!("it is paused, because each check would {why}. Add --all-methods, or enable it in its file"));
+                draft.warnings.push(format!("it is paused, because each check would {side_effect}. Add --all-methods, or enable it in its file"));
             }
         }
-        (&requests[main], draft)
+        (&requests[primary], draft)
     })
 }
 
 /// Groups the indices of requests that depend on each other, keyed by the index of the request that
 /// the group is named after.
-fn chains(requests: &[Request]) -> BTreeMap<usize, BTreeSet<usize>> {
-    let mut leaders: Vec<usize> = (0..requests.len()).collect();
-    let leader = |leaders: &mut [usize], mut at: usize| {
-        while leaders[at] != at {
-            leaders[at] = leaders[leaders[at]];
-            at = leaders[at];
+fn group_dependent_requests(requests: &[ConvertedRequest]) -> BTreeMap<usize, BTreeSet<usize>> {
+    let mut parents: Vec<usize> = (0..requests.len()).collect();
+    let find_root = |parents: &mut [usize], mut node: usize| {
+        while parents[node] != node {
+            parents[node] = parents[parents[node]];
+            node = parents[node];
         }
-        at
+        node
     };
-    for (at, request) in requests.iter().enumerate() {
-        for (source, _) in &request.uses {
-            let (one, other) = (leader(&mut leaders, at), leader(&mut leaders, *source));
-            leaders[one.max(other)] = one.min(other);
+    for (index, request) in requests.iter().enumerate() {
+        for (source, _) in &request.dependencies {
+            let (request_root, source_root) = (find_root(&mut parents, index), find_root(&mut parents, *source));
+            parents[request_root.max(source_root)] = request_root.min(source_root);
         }
     }
 
     let mut chains = BTreeMap::<usize, BTreeSet<usize>>::new();
-    for at in 0..requests.len() {
-        chains.entry(leader(&mut leaders, at)).or_default().insert(at);
+    for index in 0..requests.len() {
+        chains.entry(find_root(&mut parents, index)).or_default().insert(index);
     }
 
     // Split any chain that is too long for one flow into a flow for each request that nothing else
     // depends on.
-    let long: Vec<usize> = chains
+    let oversized: Vec<usize> = chains
         .extract_if(.., |_, chain| chain.len() > MAX_FLOW_STEPS)
         .flat_map(|(_, chain)| chain)
         .collect();
     let sources: BTreeSet<usize> =
-        requests.iter().flat_map(|one| &one.uses).map(|(at, _)| *at).collect();
+        requests.iter().flat_map(|request| &request.dependencies).map(|(index, _)| *index).collect();
     chains.extend(
-        long.into_iter()
-            .filter(|at| !sources.contains(at))
-            .map(|at| (at, with_sources(requests, at))),
+        oversized.into_iter()
+            .filter(|index| !sources.contains(index))
+            .map(|index| (index, with_dependencies(requests, index))),
     );
     chains
 }
 
 /// Returns a request and its transitive dependencies, stopping once they exceed a flow's step
 /// limit.
-fn with_sources(requests: &[Request], last: usize) -> BTreeSet<usize> {
+fn with_dependencies(requests: &[ConvertedRequest], request_index: usize) -> BTreeSet<usize> {
     let mut chain = BTreeSet::new();
-    let mut stack = vec![last];
+    let mut stack = vec![request_index];
     while chain.len() <= MAX_FLOW_STEPS
         && let Some(index) = stack.pop()
     {
         if chain.insert(index) {
-            stack.extend(requests[index].uses.iter().map(|(source, _)| source));
+            stack.extend(requests[index].dependencies.iter().map(|(source, _)| source));
         }
     }
     chain
 }
 
 /// Describes a request's likely side effect, or returns `None` if it appears to be read-only.
-fn change(Request { step, .. }: &Request) -> Option<String> {
+fn describe_side_effect(ConvertedRequest { step, .. }: &ConvertedRequest) -> Option<String> {
     if !matches!(step.method, Method::Get | Method::Head) {
         return Some(format!("send a {}", step.method.as_str()));
     }
     let path = step.url.as_deref()?.splitn(4, '/').nth(3)?;
-    effects::in_path(path).map(|verb| format!("seem to {verb} something"))
+    effects::mutating_verb_in_path(path).map(|verb| format!("seem to {verb} something"))
 }
 
-fn single(Request { step, draft: own, .. }: &Request) -> Draft {
-    let mut draft = Draft::of(own.spec.clone());
+fn build_http_monitor(ConvertedRequest { step, draft: request_draft, .. }: &ConvertedRequest) -> Draft {
+    let mut draft = Draft::from_spec(request_draft.spec.clone());
     let (spec, step) = (&mut draft.spec, step.clone());
     spec.http.placeholders = step.placeholders().next().is_some();
     spec.http.body = if spec.http.graphql.is_none() { step.body } else { None };
@@ -118,43 +118,43 @@ fn single(Request { step, draft: own, .. }: &Request) -> Draft {
     draft
 }
 
-fn flow(requests: &[Request], chain: &BTreeSet<usize>) -> Draft {
-    let used: BTreeSet<&(usize, String)> =
-        chain.iter().flat_map(|at| &requests[*at].uses).collect();
-    let first = chain.first().and_then(|at| requests[*at].step.url.as_deref()).unwrap_or_default();
-    let origin = first.split_inclusive('/').take(3).collect::<String>();
+fn build_flow_monitor(requests: &[ConvertedRequest], chain: &BTreeSet<usize>) -> Draft {
+    let used_values: BTreeSet<&(usize, String)> =
+        chain.iter().flat_map(|index| &requests[*index].dependencies).collect();
+    let first_url = chain.first().and_then(|index| requests[*index].step.url.as_deref()).unwrap_or_default();
+    let origin = first_url.split_inclusive('/').take(3).collect::<String>();
     let origin = origin.split('?').next().unwrap_or_default().trim_end_matches('/');
-    let (mut draft, mut names) = (Draft::new(Kind::Flow, origin), UniqueNames::default());
+    let (mut draft, mut step_names) = (Draft::new(Kind::Flow, origin), UniqueNames::default());
     draft.spec.timeout = Some(FLOW_TIMEOUT);
 
-    for &at in chain {
-        let Request { step, draft: own, uses, .. } = &requests[at];
+    for &index in chain {
+        let ConvertedRequest { step, draft: request_draft, dependencies, .. } = &requests[index];
         let mut step = step.clone();
         let name = step.name.replace(char::is_control, " ");
-        step.name = names.add(&name[..name.floor_char_boundary(MAX_NAME_BYTES - 3)], ' ');
-        step.take.retain(|name, _| used.contains(&(at, name.clone())));
+        step.name = step_names.allocate(&name[..name.floor_char_boundary(MAX_NAME_BYTES - 3)], ' ');
+        step.take.retain(|name, _| used_values.contains(&(index, name.clone())));
 
         let path = step
             .url
             .as_deref()
             .and_then(|url| url.strip_prefix(origin))
-            .filter(|it| it.starts_with('/'));
+            .filter(|rest| rest.starts_with('/'));
         if let Some(path) = path.map(str::to_owned) {
             (step.path, step.url) = (path, None);
         }
 
         step.cleanup =
-            step.method == Method::Delete && !uses.is_empty() && chain.last() == Some(&at);
-        step.warn.schema.clone_from(&own.spec.expect.schema);
-        if own.spec.http.redirects == 0
-            && step.status.iter().any(|it| !(300..400).contains(&it.first))
+            step.method == Method::Delete && !dependencies.is_empty() && chain.last() == Some(&index);
+        step.warn.schema.clone_from(&request_draft.spec.expect.schema);
+        if request_draft.spec.http.redirects == 0
+            && step.status.iter().any(|range| !(300..400).contains(&range.first))
         {
-            draft.leave_out(format!(
+            draft.add_omission(format!(
                 "that {} follows no redirect: a step does, unless it expects one",
                 step.name
             ));
         }
-        draft.spec.http.verify &= own.spec.http.verify;
+        draft.spec.http.verify &= request_draft.spec.http.verify;
         draft.spec.flow.steps.push(step);
     }
     draft

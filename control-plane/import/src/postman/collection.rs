@@ -1,17 +1,17 @@
 //! Flattens a Postman collection into a list of requests, in execution order.
 
-use crate::documents::items;
-use crate::values::plain;
+use crate::documents::array_items;
+use crate::values::to_unquoted_string;
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::rc::Rc;
 
 /// Maximum number of requests in a collection.
-const REQUESTS: usize = 50_000;
+const MAX_REQUESTS: usize = 50_000;
 
 /// A request, together with the settings that it inherits from its folders.
 #[derive(Clone)]
-pub(super) struct Entry<'a> {
+pub(super) struct CollectionEntry<'a> {
     pub(super) name: String,
     /// The request's folder path and name, such as `Orders / List`.
     pub(super) title: String,
@@ -21,7 +21,7 @@ pub(super) struct Entry<'a> {
     /// The scripts that apply to the request, starting with collection-level scripts.
     pub(super) scripts: Vec<Rc<Script>>,
     pub(super) follows_redirects: bool,
-    pub(super) verifies: bool,
+    pub(super) verify_tls: bool,
 }
 
 pub(super) struct Script {
@@ -32,22 +32,22 @@ pub(super) struct Script {
     pub(super) source: String,
 }
 
-pub(super) fn entries<'a>(root: &'a Value, exclude: &[String]) -> Result<Vec<Entry<'a>>> {
+pub(super) fn flatten<'a>(root: &'a Value, exclude: &[String]) -> Result<Vec<CollectionEntry<'a>>> {
     let (name, title, scripts) = Default::default();
-    let top = Entry {
+    let defaults = CollectionEntry {
         name,
         title,
         request: &Value::Null,
         auth: &Value::Null,
         scripts,
         follows_redirects: true,
-        verifies: true,
+        verify_tls: true,
     };
 
-    let (mut open, mut entries) =
-        (vec![(root, Rc::new(top.with(root, "the collection")), true)], Vec::new());
-    while let Some((item, parent, is_root)) = open.pop() {
-        let mut entry = Entry::clone(&parent);
+    let (mut stack, mut entries) =
+        (vec![(root, Rc::new(defaults.with_overrides(root, "the collection")), true)], Vec::new());
+    while let Some((item, parent, is_root)) = stack.pop() {
+        let mut entry = CollectionEntry::clone(&parent);
         if !is_root {
             let name = item["name"].as_str().map(str::trim).filter(|name| !name.is_empty());
             entry.name = name.unwrap_or("request").to_owned();
@@ -56,44 +56,44 @@ pub(super) fn entries<'a>(root: &'a Value, exclude: &[String]) -> Result<Vec<Ent
             } else {
                 format!("{} / {}", parent.title, entry.name)
             };
-            let is_named = |text: &String| {
-                [&entry.name, &entry.title].iter().any(|it| it.eq_ignore_ascii_case(text.trim()))
+            let matches_entry = |excluded: &String| {
+                [&entry.name, &entry.title].iter().any(|label| label.eq_ignore_ascii_case(excluded.trim()))
             };
-            if exclude.iter().any(is_named) {
+            if exclude.iter().any(matches_entry) {
                 continue;
             }
             let owner = entry.title.clone();
-            entry = entry.with(item, &owner);
+            entry = entry.with_overrides(item, &owner);
         }
 
         match item.get("request") {
-            Some(request) => entries.push(Entry { request, ..entry }),
+            Some(request) => entries.push(CollectionEntry { request, ..entry }),
             None => {
                 let folder = Rc::new(entry);
-                open.extend(
-                    items(&item["item"]).iter().rev().map(|one| (one, Rc::clone(&folder), false)),
+                stack.extend(
+                    array_items(&item["item"]).iter().rev().map(|child| (child, Rc::clone(&folder), false)),
                 );
             }
         }
-        ensure!(entries.len() <= REQUESTS, "the collection has more than {REQUESTS} requests");
+        ensure!(entries.len() <= MAX_REQUESTS, "the collection has more than {MAX_REQUESTS} requests");
     }
     Ok(entries)
 }
 
-impl<'a> Entry<'a> {
+impl<'a> CollectionEntry<'a> {
     /// Applies a folder's or request's own authentication, scripts and settings on top of the
     /// inherited values.
-    fn with(mut self, item: &'a Value, owner: &str) -> Self {
-        let own = [&item["request"]["auth"], &item["auth"]].into_iter();
-        self.auth = own
+    fn with_overrides(mut self, item: &'a Value, owner: &str) -> Self {
+        let auth_candidates = [&item["request"]["auth"], &item["auth"]].into_iter();
+        self.auth = auth_candidates
             .into_iter()
-            .find(|it| it.is_object() && it["type"] != "inherit")
+            .find(|auth| auth.is_object() && auth["type"] != "inherit")
             .unwrap_or(self.auth);
 
-        for event in enabled(&item["event"]) {
+        for event in enabled_items(&item["event"]) {
             let source = match &event["script"]["exec"] {
-                Value::Array(lines) => lines.iter().map(text).collect::<Vec<_>>().join("\n"),
-                whole => text(whole),
+                Value::Array(lines) => lines.iter().map(string_or_empty).collect::<Vec<_>>().join("\n"),
+                single => string_or_empty(single),
             };
             let is_test = event["listen"] == "test";
             self.scripts.push(Rc::new(Script { owner: owner.to_owned(), is_test, source }));
@@ -102,17 +102,17 @@ impl<'a> Entry<'a> {
         let settings = &item["protocolProfileBehavior"];
         self.follows_redirects =
             settings["followRedirects"].as_bool().unwrap_or(self.follows_redirects);
-        self.verifies = settings["strictSSL"].as_bool().unwrap_or(self.verifies);
+        self.verify_tls = settings["strictSSL"].as_bool().unwrap_or(self.verify_tls);
         self
     }
 }
 
 /// Iterates over the items of a list, skipping disabled items.
-pub(super) fn enabled(list: &Value) -> impl Iterator<Item = &Value> {
-    items(list).iter().filter(|item| item["disabled"] != true && item["enabled"] != false)
+pub(super) fn enabled_items(list: &Value) -> impl Iterator<Item = &Value> {
+    array_items(list).iter().filter(|item| item["disabled"] != true && item["enabled"] != false)
 }
 
 /// Converts a JSON value to a string, mapping null to the empty string.
-pub(super) fn text(value: &Value) -> String {
-    if value.is_null() { String::new() } else { plain(value) }
+pub(super) fn string_or_empty(value: &Value) -> String {
+    if value.is_null() { String::new() } else { to_unquoted_string(value) }
 }

@@ -18,8 +18,8 @@ mod script;
 mod tests;
 mod variables;
 
-use crate::imported::Imported;
-use crate::name::{distinct, slug};
+use crate::imported::ImportOutput;
+use crate::name::{make_unique, slugify};
 use crate::values;
 use anyhow::{Result, ensure};
 use serde::{Deserialize, Serialize};
@@ -38,7 +38,7 @@ pub struct Options {
     #[arg(short, long = "environment", value_name = "FILE")]
     pub environments: Vec<PathBuf>,
     /// Set a variable, such as `baseUrl=https://api.example.com`. Can be repeated.
-    #[arg(long = "value", value_name = "NAME=VALUE", value_parser = values::pair)]
+    #[arg(long = "value", value_name = "NAME=VALUE", value_parser = values::parse_pair)]
     #[serde(with = "values")]
     pub values: Vec<(String, String)>,
     /// Prefix for monitor names. Defaults to the collection name.
@@ -55,75 +55,75 @@ pub struct Options {
 
 /// Removes the wrapper object that the Postman API puts around collections and environments, if
 /// present.
-fn unwrapped<'a>(root: &'a Value, field: &str) -> &'a Value {
+fn unwrap_envelope<'a>(root: &'a Value, field: &str) -> &'a Value {
     root.get(field).filter(|inner| inner.is_object()).unwrap_or(root)
 }
 
 pub fn title(root: &Value) -> &str {
-    unwrapped(root, "collection")["info"]["name"].as_str().unwrap_or("api")
+    unwrap_envelope(root, "collection")["info"]["name"].as_str().unwrap_or("api")
 }
 
 pub fn is_environment(root: &Value) -> bool {
-    unwrapped(root, "environment")["values"].is_array()
+    unwrap_envelope(root, "environment")["values"].is_array()
 }
 
 /// Converts a Postman collection to monitors. `environments` holds the parsed contents of the files
 /// in `options.environments`.
-pub fn convert(root: &Value, environments: &[Value], options: &Options) -> Result<Imported> {
-    add(root, environments, options, Imported::default())
+pub fn convert(root: &Value, environments: &[Value], options: &Options) -> Result<ImportOutput> {
+    convert_into(root, environments, options, ImportOutput::default())
 }
 
-pub(crate) fn add(
+pub(crate) fn convert_into(
     root: &Value,
     environments: &[Value],
     options: &Options,
-    mut imported: Imported,
-) -> Result<Imported> {
+    mut imported: ImportOutput,
+) -> Result<ImportOutput> {
     ensure!(
         environments.iter().all(is_environment),
         "the environment must be one that Postman has exported, with `values`"
     );
-    let prefix = imported.prefix(options.prefix.as_deref(), title(root));
-    let root = unwrapped(root, "collection");
+    let prefix = imported.choose_prefix(options.prefix.as_deref(), title(root));
+    let root = unwrap_envelope(root, "collection");
     ensure!(
         root["item"].is_array(),
         "it is no Postman collection of version 2.1; export it as that"
     );
 
-    let environments = environments.iter().map(|one| &unwrapped(one, "environment")["values"]);
+    let environments = environments.iter().map(|environment| &unwrap_envelope(environment, "environment")["values"]);
     let mut variables = Variables::new(
         &prefix,
         [&root["variable"]].into_iter().chain(environments),
         &options.values,
     );
-    let entries = collection::entries(root, &options.exclude)?;
+    let entries = collection::flatten(root, &options.exclude)?;
     let names: Vec<_> = entries
         .iter()
-        .map(|it| (format!("{prefix}-{}", slug(&it.name)), it.title.as_str()))
+        .map(|entry| (format!("{prefix}-{}", slugify(&entry.name)), entry.title.as_str()))
         .collect();
 
     let (mut requests, mut reported) = (Vec::new(), BTreeSet::new());
-    for (entry, name) in entries.iter().zip(distinct(&names)) {
-        let mut lost = Vec::new();
-        match request::convert(entry, (requests.len(), name), &mut variables, &mut lost) {
+    for (entry, name) in entries.iter().zip(make_unique(&names)) {
+        let mut script_omissions = Vec::new();
+        match request::convert(entry, (requests.len(), name), &mut variables, &mut script_omissions) {
             Ok(request) => requests.push(request),
-            Err(why) => imported.leave_out(&entry.title, why),
+            Err(error) => imported.add_omission(&entry.title, error),
         }
         // A folder's script runs for each of its requests, so only report each omission once.
-        for (whose, what) in lost.into_iter().filter(|line| reported.insert(line.clone())) {
-            imported.leave_out(&whose, what);
+        for (owner, description) in script_omissions.into_iter().filter(|omission| reported.insert(omission.clone())) {
+            imported.add_omission(&owner, description);
         }
     }
 
-    for (main, draft) in chains::monitors(&requests, options.all_methods) {
+    for (primary, draft) in chains::build_monitors(&requests, options.all_methods) {
         let draft = draft.map(|mut draft| {
             draft.spec.labels.insert("api".to_owned(), prefix.clone());
             draft
         });
-        imported.add_as(&main.name, &main.title, draft);
+        imported.add_named_monitor(&primary.name, &primary.title, draft);
     }
-    for name in variables.unused() {
-        imported.leave_out(&format!("--value {name}"), "no request uses this variable");
+    for name in variables.unused_overrides() {
+        imported.add_omission(&format!("--value {name}"), "no request uses this variable");
     }
     Ok(imported)
 }

@@ -1,34 +1,34 @@
 //! Tests that convert entire Postman collections and check the resulting monitors and reports.
 
 use super::*;
-use crate::tests::{assert_gives, yaml};
+use crate::tests::{assert_imported, parse_yaml};
 use serde_json::json;
 
-fn import(items: &str, options: &Options) -> Imported {
+fn import_collection(items: &str, options: &Options) -> ImportOutput {
     let head = "info: { name: a }\nvariable: [{ key: base, value: 'https://old.example' }]";
-    let environment = yaml(
+    let environment = parse_yaml(
         "values: [{ key: base, value: 'https://a.example' }, { key: pin, value: '1234', type: secret }]",
     );
-    convert(&yaml(&format!("{head}{items}")), &[environment], options).expect("imported")
+    convert(&parse_yaml(&format!("{head}{items}")), &[environment], options).expect("imported")
 }
 
 /// Converts a test script, and returns the expected status codes, the assertions and the skipped
 /// lines.
-fn tested(script: &str) -> (Value, Vec<String>, Vec<String>) {
+fn convert_test_script(script: &str) -> (Value, Vec<String>, Vec<String>) {
     let event = json!([{ "listen": "test", "script": { "exec": script } }]);
     let root = json!({ "item": [{ "name": "a", "request": "https://a.example", "event": event }] });
-    let Imported { monitors, left_out, .. } =
+    let ImportOutput { monitors, omissions, .. } =
         convert(&root, &[], &Options::default()).expect("imported");
     let spec = &monitors[0].spec;
     (
         json!(spec.expect.status),
         spec.assert.clone(),
-        left_out.into_iter().map(|(_, what)| what).collect(),
+        omissions.into_iter().map(|(_, message)| message).collect(),
     )
 }
 
 #[test]
-fn requests_get_variables_and_the_authentication_of_their_folder() {
+fn requests_expand_variables_and_inherit_folder_auth() {
     let items = r#"
 item:
   - name: Shop
@@ -54,11 +54,11 @@ item:
         "Shop / User: the variable `user` has no value. Add --environment, or --value user=VALUE",
         "Shop / Old: a check cannot use the authentication `ntlm`",
     ];
-    assert_gives(&import(items, &Options::default()), monitors, &report);
+    assert_imported(&import_collection(items, &Options::default()), monitors, &report);
 }
 
 #[test]
-fn requests_that_pass_values_on_become_a_flow() {
+fn dependent_requests_convert_to_flow() {
     let items = r#"
 item:
   - name: Create
@@ -81,20 +81,20 @@ item:
       - { name: Cancel, method: DELETE, path: "/orders/{{order_id}}", cleanup: true }
 - { name: a-health, title: Health, target: "https://a.example/health", labels: { api: a } }
 "#;
-    assert_gives(
-        &import(items, &Options { all_methods: true, ..Options::default() }),
+    assert_imported(
+        &import_collection(items, &Options { all_methods: true, ..Options::default() }),
         monitors,
         &[],
     );
-    let paused = import(items, &Options::default());
+    let paused = import_collection(items, &Options::default());
     assert_eq!(
-        paused.monitors.iter().map(|one| one.spec.enabled).collect::<Vec<_>>(),
+        paused.monitors.iter().map(|monitor| monitor.spec.enabled).collect::<Vec<_>>(),
         [false, true]
     );
 }
 
 #[test]
-fn usual_tests_become_statuses_and_assertions() {
+fn common_tests_convert_to_statuses_and_assertions() {
     let script = r#"
 pm.test("status; of it", function () { pm.expect(pm.response.code).to.be.oneOf([200, 201, 404]); });
 pm.test('body', () => {
@@ -114,13 +114,13 @@ tests["old"] = responseBody.has("ok");"#;
         r#"response.body.contains("ok")"#,
     ];
     assert_eq!(
-        tested(script),
+        convert_test_script(script),
         (json!(["200-201"]), assertions.map(String::from).into(), Vec::new())
     );
 }
 
 #[test]
-fn comparisons_keep_the_meaning_of_javascript() {
+fn comparisons_preserve_javascript_semantics() {
     let script = r#"var data = pm.response.json();
 pm.expect([400, 404]).to.include(pm.response.code);
 pm.expect(data.name).to.not.eql("Rum");
@@ -132,27 +132,27 @@ tests["id"] = data.id == 42;"#;
         r#"string(response.json().id) == "42""#,
     ];
     assert_eq!(
-        tested(script),
+        convert_test_script(script),
         (json!(["400", "404"]), assertions.map(String::from).into(), Vec::new())
     );
 }
 
 #[test]
-fn other_statements_are_reported_without_their_texts() {
+fn unsupported_statements_are_reported_without_string_literals() {
     let script = "pm.sendRequest('https://b.example/?key=secret', function (error, answer) {
     pm.expect(answer.code).to.eql(500);
 });
 if (pm.response.code === 404) { pm.response.to.have.status(404) }
 pm.response.to.have.status(204)";
-    let lost = [
+    let skipped = [
         "line 1 of its test script: `pm.sendRequest(`",
         "line 4 of its test script: `pm.response.to.have.status(404) }`",
     ];
-    assert_eq!(tested(script), (json!(["204"]), Vec::new(), lost.map(String::from).into()));
+    assert_eq!(convert_test_script(script), (json!(["204"]), Vec::new(), skipped.map(String::from).into()));
 }
 
 #[test]
-fn variables_that_multiply_or_loop_are_refused() {
+fn recursive_or_oversized_variables_are_rejected() {
     let variable = json!([{ "key": "a", "value": "{{a}}" }, { "key": "b", "value": "{{c}}".repeat(999) }, { "key": "c", "value": "c".repeat(999) }]);
     let item = ["a", "b"].map(
         |name| json!({ "name": name, "request": format!("https://a.example/{{{{{name}}}}}") }),
@@ -160,7 +160,7 @@ fn variables_that_multiply_or_loop_are_refused() {
     let imported =
         convert(&json!({ "variable": variable, "item": item }), &[], &Options::default())
             .expect("read");
-    assert_gives(
+    assert_imported(
         &imported,
         "[]",
         &["a: the variable `a` refers to itself", "b: a part of it has more than 65536 bytes"],

@@ -3,12 +3,12 @@
 
 mod budget;
 
-pub(crate) use budget::Budget;
-pub use budget::TOO_LARGE;
+pub(crate) use budget::MemoryBudget;
+pub use budget::TOO_LARGE_MESSAGE;
 
 use crate::documents::{Document, Origin};
 use crate::{
-    Imported, blackbox, file, gatus, openapi, openstatus, postman, uptime_kuma, urls, variables,
+    ImportOutput, blackbox, file, gatus, openapi, openstatus, postman, uptime_kuma, urls, variables,
 };
 use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::Value;
@@ -17,9 +17,9 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 /// Maximum total size of the converted monitors, in bytes of JSON.
-const RESULT_BYTES: usize = 16 * 1024 * 1024;
+const MAX_OUTPUT_BYTES: usize = 16 * 1024 * 1024;
 
-type Parse = fn(&str, usize) -> Result<Vec<Value>, String>;
+type ParseFn = fn(&str, usize) -> Result<Vec<Value>, String>;
 
 #[derive(Debug)]
 pub struct File {
@@ -44,12 +44,12 @@ pub struct Conversion {
     /// The resources to send to `POST /apply`, with variables expanded.
     pub resources: Vec<Value>,
     /// Items that weren't converted, as pairs of monitor or section name and description.
-    pub left_out: Vec<(String, String)>,
+    pub skipped: Vec<(String, String)>,
     /// Items that were converted but need review, as pairs of monitor or section name and
     /// description.
     pub warnings: Vec<(String, String)>,
     /// Names of the variables that have no value.
-    pub unset: BTreeSet<String>,
+    pub unset_variables: BTreeSet<String>,
 }
 
 /// Converts the uploaded files, looking up variables in `values` instead of the environment.
@@ -58,81 +58,81 @@ pub async fn convert(
     files: Vec<File>,
     values: &BTreeMap<String, String>,
 ) -> Result<Conversion> {
-    let budget = Budget::default();
+    let budget = MemoryBudget::default();
     let imported = import(format, files, &budget).await;
-    ensure!(!budget.is_spent(), TOO_LARGE);
+    ensure!(!budget.is_exhausted(), TOO_LARGE_MESSAGE);
     let imported = imported?;
 
-    let value =
-        |name: &str| values.get(name).filter(|value| budget.take_bytes(value.len())).cloned();
-    let (mut resources, mut unset) = (Vec::new(), BTreeSet::new());
-    ensure!(!imported.is_full(), TOO_LARGE);
+    let lookup =
+        |name: &str| values.get(name).filter(|value| budget.consume_bytes(value.len())).cloned();
+    let (mut resources, mut unset_variables) = (Vec::new(), BTreeSet::new());
+    ensure!(!imported.is_full(), TOO_LARGE_MESSAGE);
     for (name, mut resource) in imported.resources() {
-        let missing = variables::expand(&mut resource, &value).context(name)?;
-        unset.extend(missing.into_iter().map(|one| one.variable));
+        let missing = variables::expand(&mut resource, &lookup).context(name)?;
+        unset_variables.extend(missing.into_iter().map(|reference| reference.variable));
         resources.push(resource);
     }
 
-    ensure!(!budget.is_spent(), TOO_LARGE);
-    Ok(Conversion { resources, left_out: imported.left_out, warnings: imported.warnings, unset })
+    ensure!(!budget.is_exhausted(), TOO_LARGE_MESSAGE);
+    Ok(Conversion { resources, skipped: imported.omissions, warnings: imported.warnings, unset_variables })
 }
 
-async fn import(format: Format, files: Vec<File>, budget: &Budget) -> Result<Imported> {
-    let mut imported = Imported::with_room(RESULT_BYTES);
-    let document = |file: File, parse: Parse| only(values(&file, parse, budget)?, "document");
+async fn import(format: Format, files: Vec<File>, budget: &MemoryBudget) -> Result<ImportOutput> {
+    let mut imported = ImportOutput::with_size_limit(MAX_OUTPUT_BYTES);
+    let parse_document = |file: File, parse: ParseFn| exactly_one(parse_file(&file, parse, budget)?, "document");
     match format {
-        Format::Gatus => gatus::add(&documents(&files, budget)?, &mut imported),
-        Format::Blackbox => blackbox::add(&documents(&files, budget)?, &mut imported),
+        Format::Gatus => gatus::import(&parse_documents(&files, budget)?, &mut imported),
+        Format::Blackbox => blackbox::import(&parse_documents(&files, budget)?, &mut imported),
         Format::Openstatus => {
-            imported = openstatus::add(&document(only(files, "file")?, file::parse)?, imported);
+            imported = openstatus::convert_into(&parse_document(exactly_one(files, "file")?, file::parse)?, imported);
         }
         Format::Openapi(options) => {
-            let parse: Parse = |text, nodes| Ok(vec![openapi::parse(text, nodes)?]);
-            let root = openapi::embedded(document(only(files, "file")?, parse)?);
-            imported = openapi::add(&root, None, &options, imported)?;
+            let parse: ParseFn = |text, max_nodes| Ok(vec![openapi::parse(text, max_nodes)?]);
+            let root = openapi::extract_document(parse_document(exactly_one(files, "file")?, parse)?);
+            imported = openapi::convert_into(&root, None, &options, imported)?;
         }
         Format::Postman(options) => {
-            let all = files.into_iter().map(|it| document(it, file::parse));
-            let (environments, collections) = all
+            let parsed = files.into_iter().map(|upload| parse_document(upload, file::parse));
+            let (environments, collections) = parsed
                 .collect::<Result<Vec<_>>>()?
                 .into_iter()
                 .partition::<Vec<_>, _>(postman::is_environment);
             imported =
-                postman::add(&only(collections, "collection")?, &environments, &options, imported)?;
+                postman::convert_into(&exactly_one(collections, "collection")?, &environments, &options, imported)?;
         }
         Format::Urls => {
-            let file = only(files, "file")?;
-            imported = urls::add(&file::decoded(&file.content), &file.name, imported)?;
+            let file = exactly_one(files, "file")?;
+            imported = urls::import_into(&file::decode_text(&file.content), &file.name, imported)?;
         }
         Format::UptimeKuma => {
-            let file = only(files, "file")?;
-            let backup = match file.content.starts_with(uptime_kuma::DATABASE) {
+            let file = exactly_one(files, "file")?;
+            let backup = match file.content.starts_with(uptime_kuma::SQLITE_MAGIC) {
                 true => uptime_kuma::database::read_upload(file, budget).await?,
-                false => document(file, file::parse)?,
+                false => parse_document(file, file::parse)?,
             };
-            imported = uptime_kuma::add(&backup, imported);
+            imported = uptime_kuma::import_into(&backup, imported);
         }
     }
     Ok(imported)
 }
 
-fn only<T>(items: Vec<T>, noun: &str) -> Result<T> {
+fn exactly_one<T>(items: Vec<T>, item_name: &str) -> Result<T> {
     let [item] = <[T; 1]>::try_from(items)
-        .map_err(|items| anyhow!("this format has one {noun}, not {}", items.len()))?;
+        .map_err(|items| anyhow!("this format has one {item_name}, not {}", items.len()))?;
     Ok(item)
 }
 
-fn values(file: &File, parse: Parse, budget: &Budget) -> Result<Vec<Value>> {
-    let values = budget.parse(&file::decoded(&file.content), parse);
-    values.map_err(|why| anyhow!("{} is neither YAML nor JSON: {why}", file.name))
+fn parse_file(file: &File, parse: ParseFn, budget: &MemoryBudget) -> Result<Vec<Value>> {
+    let values = budget.parse(&file::decode_text(&file.content), parse);
+    values.map_err(|error| anyhow!("{} is neither YAML nor JSON: {error}", file.name))
 }
 
-fn documents(files: &[File], budget: &Budget) -> Result<Vec<Document>> {
-    let mut all = Vec::new();
+fn parse_documents(files: &[File], budget: &MemoryBudget) -> Result<Vec<Document>> {
+    let mut parsed = Vec::new();
     for file in files {
-        let values = values(file, file::parse, budget)?;
-        all.extend(values.into_iter().map(|value| (PathBuf::from(&file.name), value)));
+        let values = parse_file(file, file::parse, budget)?;
+        parsed.extend(values.into_iter().map(|value| (PathBuf::from(&file.name), value)));
     }
-    let origin = Origin::Upload { documents: Rc::from(all.as_slice()), budget: budget.clone() };
-    Ok(all.into_iter().map(|(path, value)| origin.document(&path, value)).collect())
+    let origin = Origin::Upload { documents: Rc::from(parsed.as_slice()), budget: budget.clone() };
+    Ok(parsed.into_iter().map(|(path, value)| origin.document(&path, value)).collect())
 }

@@ -1,6 +1,6 @@
 //! Converts Uptime Kuma's JSON queries and conditions to CEL expressions.
 
-use super::entry::Entry;
+use super::entry::KumaMonitor;
 use crate::loose;
 use hyperverge_protocol::monitor::RecordType;
 use serde::Deserialize;
@@ -18,17 +18,17 @@ struct Condition {
 
 /// Converts a JSON query to CEL. Returns `None` unless the query is a simple path, such as
 /// `$.items[0].state`.
-pub(super) fn json_query(entry: &Entry) -> Option<String> {
+pub(super) fn convert_json_query(entry: &KumaMonitor) -> Option<String> {
     let path = entry.json_path.trim();
     let path = path.strip_prefix('$').filter(|rest| !rest.starts_with(char::is_alphabetic));
     let path = path.unwrap_or(entry.json_path.trim()).trim_start_matches('.');
 
     let mut value = "response.json()".to_owned();
-    for step in path.split('.').filter(|_| !path.is_empty()) {
-        let (key, indexes) = step.split_at(step.find('[').unwrap_or(step.len()));
+    for segment in path.split('.').filter(|_| !path.is_empty()) {
+        let (key, indexes) = segment.split_at(segment.find('[').unwrap_or(segment.len()));
         let is_key = key.chars().all(|c| c.is_alphanumeric() || c == '_');
         let is_index = indexes.chars().all(|c| c.is_ascii_digit() || "[]".contains(c));
-        if !is_key || !is_index || step.is_empty() {
+        if !is_key || !is_index || segment.is_empty() {
             return None;
         }
         if !key.is_empty() {
@@ -42,50 +42,50 @@ pub(super) fn json_query(entry: &Entry) -> Option<String> {
         "==" => Some(format!("string({value}) == {}", json!(expected))),
         "!=" => Some(format!("{value} != null && string({value}) != {}", json!(expected))),
         "contains" => Some(format!("string({value}).contains({})", json!(expected))),
-        sign @ ("<" | "<=" | ">" | ">=") => {
+        operator @ ("<" | "<=" | ">" | ">=") => {
             let limit = expected.trim().parse().ok().filter(|limit: &f64| limit.is_finite())?;
-            Some(format!("double({value}) {sign} {limit}"))
+            Some(format!("double({value}) {operator} {limit}"))
         }
         _ => None,
     }
 }
 
 /// Returns an expression that requires at least one DNS record to satisfy the monitor's conditions.
-pub(super) fn dns_conditions(entry: &Entry) -> Option<String> {
-    let test = group(&loose::plain::<Vec<Condition>>(&entry.conditions)?)?;
+pub(super) fn convert_dns_conditions(entry: &KumaMonitor) -> Option<String> {
+    let predicate = join_conditions(&loose::from_value::<Vec<Condition>>(&entry.conditions)?)?;
     match entry.dns_resolve_type {
-        RecordType::A | RecordType::Aaaa => Some(format!("dns.answers.exists(record, {test})")),
+        RecordType::A | RecordType::Aaaa => Some(format!("dns.answers.exists(record, {predicate})")),
         RecordType::Txt => {
-            Some(format!("dns.text_parts.exists(parts, parts.exists(record, {test}))"))
+            Some(format!("dns.text_parts.exists(parts, parts.exists(record, {predicate}))"))
         }
         _ => None,
     }
 }
 
 /// Joins conditions from left to right, because Uptime Kuma gives `and` and `or` equal precedence.
-fn group(conditions: &[Condition]) -> Option<String> {
-    let (first, others) = conditions.split_first()?;
-    others.iter().try_fold(first.test()?, |left, next| {
-        let sign = if next.and_or == "or" { "||" } else { "&&" };
-        Some(format!("({left} {sign} {})", next.test()?))
+fn join_conditions(conditions: &[Condition]) -> Option<String> {
+    let (first, rest) = conditions.split_first()?;
+    rest.iter().try_fold(first.to_cel()?, |left, next| {
+        let operator = if next.and_or == "or" { "||" } else { "&&" };
+        Some(format!("({left} {operator} {})", next.to_cel()?))
     })
 }
 
 impl Condition {
-    fn test(&self) -> Option<String> {
+    fn to_cel(&self) -> Option<String> {
         if !self.children.is_empty() {
-            return group(&self.children);
+            return join_conditions(&self.children);
         }
 
         let value = json!(self.value);
-        let positive = self.operator.strip_prefix("not_");
-        let test = match positive.unwrap_or(&self.operator) {
+        let negated_operator = self.operator.strip_prefix("not_");
+        let predicate = match negated_operator.unwrap_or(&self.operator) {
             "equals" => format!("record == {value}"),
             "contains" => format!("record.contains({value})"),
             "starts_with" => format!("record.startsWith({value})"),
             "ends_with" => format!("record.endsWith({value})"),
             _ => return None,
         };
-        Some(if positive.is_some() { format!("!({test})") } else { test })
+        Some(if negated_operator.is_some() { format!("!({predicate})") } else { predicate })
     }
 }

@@ -1,26 +1,26 @@
 //! Converts Uptime Kuma monitors that use a connection string: PostgreSQL, MySQL and Redis.
 
-use super::entry::Entry;
-use crate::draft::{Draft, host_and_port};
+use super::entry::KumaMonitor;
+use crate::draft::{Draft, join_host_port};
 use hyperverge_protocol::egress::percent_decode;
 use hyperverge_protocol::monitor::{Kind, Security};
 use url::Url;
 
-pub(super) fn convert(kind: Kind, entry: &Entry) -> Result<Draft, String> {
+pub(super) fn convert(kind: Kind, entry: &KumaMonitor) -> Result<Draft, String> {
     // Never quote the connection string in an error, because it contains a password.
-    let unreadable = "its connection string must be a URL with a host";
-    let url = Url::parse(entry.database_connection_string.trim()).map_err(|_| unreadable)?;
+    let invalid_url = "its connection string must be a URL with a host";
+    let url = Url::parse(entry.database_connection_string.trim()).map_err(|_| invalid_url)?;
     let port = url.port().map(u32::from);
-    let mut draft = Draft::new(kind, &host_and_port(url.host_str().ok_or(unreadable)?, port));
+    let mut draft = Draft::new(kind, &join_host_port(url.host_str().ok_or(invalid_url)?, port));
 
     let login = &mut draft.spec.login;
-    login.username = decoded(url.username());
-    login.password = url.password().and_then(decoded);
+    login.username = decode_component(url.username());
+    login.password = url.password().and_then(decode_component);
     if kind == Kind::Mysql && entry.radius_password.is_some() {
         login.password.clone_from(&entry.radius_password);
     }
     if kind != Kind::Redis {
-        login.database = decoded(url.path().trim_start_matches('/'));
+        login.database = decode_component(url.path().trim_start_matches('/'));
     } else if url.scheme() == "rediss" {
         login.security = Security::Tls;
         draft.spec.tls.verify = !entry.ignore_tls;
@@ -33,7 +33,7 @@ pub(super) fn convert(kind: Kind, entry: &Entry) -> Result<Draft, String> {
                 draft.spec.login.security = Security::Starttls;
                 draft.spec.tls.verify = !skips_verification(&value);
             }
-            _ => draft.leave_out(format!("the parameter `{name}` of its connection string")),
+            _ => draft.add_omission(format!("the parameter `{name}` of its connection string")),
         }
     }
 
@@ -46,7 +46,7 @@ pub(super) fn convert(kind: Kind, entry: &Entry) -> Result<Draft, String> {
 
 /// Percent-decodes a URL component, or returns `None` if it is empty. A `%` that doesn't start an
 /// escape is preserved.
-fn decoded(part: &str) -> Option<String> {
+fn decode_component(part: &str) -> Option<String> {
     (!part.is_empty()).then(|| percent_decode(part).unwrap_or_else(|| part.to_owned()))
 }
 

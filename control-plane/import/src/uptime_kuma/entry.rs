@@ -9,7 +9,7 @@ use serde_json::Value;
 /// backup.
 #[derive(Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Entry {
+pub(super) struct KumaMonitor {
     pub(super) name: String,
     pub(super) r#type: String,
     pub(super) active: Option<bool>,
@@ -102,7 +102,7 @@ pub(super) struct Entry {
 }
 
 /// Fields that contain JSON encoded as a string.
-const JSON: [&str; 8] = [
+const JSON_FIELDS: [&str; 8] = [
     "accepted_statuscodes",
     "accepted_statuscodes_json",
     "conditions",
@@ -115,14 +115,14 @@ const JSON: [&str; 8] = [
 
 /// Keys that Uptime Kuma uses for internal bookkeeping. Keys in this and the following lists are
 /// lowercase, without underscores.
-const RECORDS: &str = "childrenids createddate dnslastresult forceinactive id includesensitivedata \
+const INTERNAL_KEYS: &str = "childrenids createddate dnslastresult forceinactive id includesensitivedata \
     maintenance parent path pathname pushtoken screenshot userid weight";
 /// Prefixes of keys that belong to unsupported monitor types or authentication methods. The report
 /// lists the type or method instead of each key.
-const OF_OTHER_TYPES: &str = "authdomain authworkstation docker game grpcprotobuf \
+const UNSUPPORTED_KEY_PREFIXES: &str = "authdomain authworkstation docker game grpcprotobuf \
     kafka location manual mqtt oauth rabbitmq radius remotebrowser snmp systemservice";
 /// Default values of unsupported options, where the default isn't `false` or 0.
-const DEFAULTS: [(&str, &str); 11] = [
+const OPTION_DEFAULTS: [(&str, &str); 11] = [
     ("expectedtlsalert", "none"),
     ("ntprootdispersionthreshold", "500"),
     ("ntpstratumthreshold", "5"),
@@ -137,7 +137,7 @@ const DEFAULTS: [(&str, &str); 11] = [
 ];
 
 /// Parses JSON-encoded fields, and fills in fields that are missing in older versions.
-pub(super) fn normalised(mut entry: Value) -> Value {
+pub(super) fn normalise(mut entry: Value) -> Value {
     // Versions that predate `authMethod` store only the credentials, so assume basic
     // authentication. In later versions, null means no authentication.
     if let Some(fields) = entry.as_object_mut()
@@ -154,7 +154,7 @@ pub(super) fn normalised(mut entry: Value) -> Value {
         entry["hostname"] = entry["url"].clone();
     }
 
-    for key in JSON {
+    for key in JSON_FIELDS {
         if let Some(value) = entry.get_mut(key)
             && let Some(parsed) = value.as_str().and_then(|text| serde_json::from_str(text).ok())
         {
@@ -164,14 +164,14 @@ pub(super) fn normalised(mut entry: Value) -> Value {
     entry
 }
 
-pub(super) fn is_neutral(key: &str, value: &Value) -> bool {
+pub(super) fn is_ignorable(key: &str, value: &Value) -> bool {
     let key = key.to_lowercase().replace('_', "");
-    let text = match loose::plain::<bool>(value) {
-        Some(is_on) => u8::from(is_on).to_string(),
-        None => loose::plain(value).unwrap_or_default(),
+    let text = match loose::from_value::<bool>(value) {
+        Some(enabled) => u8::from(enabled).to_string(),
+        None => loose::from_value(value).unwrap_or_default(),
     };
     text == "0"
-        || RECORDS.split(' ').any(|record| key == record)
-        || OF_OTHER_TYPES.split(' ').any(|begin| key.starts_with(begin))
-        || DEFAULTS.contains(&(&key, &text))
+        || INTERNAL_KEYS.split(' ').any(|internal_key| key == internal_key)
+        || UNSUPPORTED_KEY_PREFIXES.split(' ').any(|prefix| key.starts_with(prefix))
+        || OPTION_DEFAULTS.contains(&(&key, &text))
 }

@@ -1,6 +1,6 @@
 //! Converts Uptime Kuma monitors that send an HTTP request.
 
-use super::entry::Entry;
+use super::entry::KumaMonitor;
 use crate::draft::Draft;
 use crate::loose;
 use base64::Engine;
@@ -9,21 +9,21 @@ use hyperverge_protocol::monitor::{Auth, Basic, Kind, Oauth2};
 use std::collections::BTreeMap;
 
 /// Uptime Kuma's default redirect limit. Monitors with this value get HyperVerge's default instead.
-const USUAL_REDIRECTS: u32 = 10;
+const KUMA_DEFAULT_REDIRECTS: u32 = 10;
 /// Certificate expiry threshold, matching the first of Uptime Kuma's warnings at 21, 14 and 7 days.
-pub(super) const CERTIFICATE_DAYS: u32 = 21;
+pub(super) const CERTIFICATE_WARNING_DAYS: u32 = 21;
 
 /// Converts an `http`, `keyword` or `json-query` monitor.
-pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
+pub(super) fn convert(entry: &KumaMonitor, monitor_type: &str) -> Result<Draft, String> {
     let mut draft = Draft::new(Kind::Http, &entry.url);
-    draft.spec.http.headers = headers(entry, &mut draft);
-    draft.spec.http.auth = auth(entry, &mut draft);
+    draft.spec.http.headers = convert_headers(entry, &mut draft);
+    draft.spec.http.auth = convert_auth(entry, &mut draft);
 
     let spec = &mut draft.spec;
     spec.http.method = entry.method;
     spec.http.body.clone_from(&entry.body);
     spec.http.verify = !entry.ignore_tls;
-    if let Some(redirects) = entry.maxredirects.filter(|most| *most != USUAL_REDIRECTS) {
+    if let Some(redirects) = entry.maxredirects.filter(|limit| *limit != KUMA_DEFAULT_REDIRECTS) {
         spec.http.redirects = u8::try_from(redirects).unwrap_or(u8::MAX);
     }
 
@@ -33,11 +33,11 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
         spec.expect.status = codes.map_err(|rule| format!("each accepted status {rule}"))?;
     }
     if entry.expiry_notification && spec.target.starts_with("https:") {
-        spec.warn.certificate_days = Some(CERTIFICATE_DAYS);
+        spec.warn.certificate_days = Some(CERTIFICATE_WARNING_DAYS);
     }
 
-    let has_type = spec.http.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
-    if entry.body.as_ref().is_some_and(|body| !body.trim().is_empty()) && !has_type {
+    let has_content_type = spec.http.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
+    if entry.body.as_ref().is_some_and(|body| !body.trim().is_empty()) && !has_content_type {
         let media_type = match entry.http_body_encoding.as_deref() {
             Some("form") => "application/x-www-form-urlencoded",
             Some("xml") => "text/xml; charset=utf-8",
@@ -46,11 +46,11 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
         spec.http.headers.insert("Content-Type".to_owned(), media_type.to_owned());
     }
 
-    match word {
+    match monitor_type {
         // Only `keyword` monitors use the keyword. On other monitors it is left over from a type
         // change.
-        "keyword" => draft.expect_text(&entry.keyword, !entry.invert_keyword),
-        "json-query" => match super::assertion::json_query(entry) {
+        "keyword" => draft.expect_body_text(&entry.keyword, !entry.invert_keyword),
+        "json-query" => match super::assertion::convert_json_query(entry) {
             Some(assertion) => draft.spec.assert.push(assertion),
             None => draft.pause("its JSON query: write it in `assert`"),
         },
@@ -62,13 +62,13 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
     Ok(draft)
 }
 
-pub(super) fn websocket(entry: &Entry) -> Draft {
+pub(super) fn convert_websocket(entry: &KumaMonitor) -> Draft {
     let mut draft = Draft::new(Kind::Websocket, &entry.url);
-    let mut headers = headers(entry, &mut draft);
+    let mut headers = convert_headers(entry, &mut draft);
 
     // Pass credentials as an `Authorization` header, the only form that version 0.2.0 agents
     // support.
-    let authorization = match auth(entry, &mut draft) {
+    let authorization = match convert_auth(entry, &mut draft) {
         Some(Auth::Bearer(token)) => Some(format!("Bearer {token}")),
         Some(Auth::Basic(Basic { username, password })) => {
             Some(format!("Basic {}", STANDARD.encode(format!("{username}:{password}"))))
@@ -87,19 +87,19 @@ pub(super) fn websocket(entry: &Entry) -> Draft {
     draft.spec.websocket.headers = headers;
     draft.spec.tls.verify = !entry.ignore_tls;
     if entry.accepted_statuscodes_json.iter().any(|code| code != "1000") {
-        draft.leave_out("its accepted close codes");
+        draft.add_omission("its accepted close codes");
     }
     draft
 }
 
-fn headers(entry: &Entry, draft: &mut Draft) -> BTreeMap<String, String> {
-    loose::plain(&entry.headers).unwrap_or_else(|| {
-        draft.leave_out("its headers, which are not a JSON object of texts");
+fn convert_headers(entry: &KumaMonitor, draft: &mut Draft) -> BTreeMap<String, String> {
+    loose::from_value(&entry.headers).unwrap_or_else(|| {
+        draft.add_omission("its headers, which are not a JSON object of texts");
         BTreeMap::new()
     })
 }
 
-fn auth(entry: &Entry, draft: &mut Draft) -> Option<Auth> {
+fn convert_auth(entry: &KumaMonitor, draft: &mut Draft) -> Option<Auth> {
     let (username, password) = (entry.basic_auth_user.clone(), entry.basic_auth_pass.clone());
     match entry.auth_method.as_str() {
         "bearer" if !entry.bearer_token.is_empty() => {

@@ -10,10 +10,10 @@ mod notification;
 #[cfg(test)]
 mod tests;
 
-use super::file::document;
-use super::imported::{Imported, slug, title};
+use super::file::read_document;
+use super::imported::{ImportOutput, slugify, string_field_or};
 use super::loose;
-use super::resource::{Group, Part, StatusPage};
+use super::resource::{Group, Component, StatusPage};
 use anyhow::{Context, Result};
 use hyperverge_control_core::status_page::{MAX_COMPONENTS, MAX_TITLE_CHARS};
 use notification::Channels;
@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::Path;
 
-pub(crate) const DATABASE: &[u8] = b"SQLite format 3";
+pub(crate) const SQLITE_MAGIC: &[u8] = b"SQLite format 3";
 
 /// An Uptime Kuma backup. Entries are deserialised individually, so that an invalid entry doesn't
 /// fail the whole import.
@@ -58,23 +58,23 @@ struct PageGroup {
 }
 
 /// Maps each monitor's Uptime Kuma ID to its original title and its imported name.
-type Names = BTreeMap<String, (String, String)>;
+type MonitorNames = BTreeMap<String, (String, String)>;
 
-pub async fn read(path: &Path) -> Result<Imported> {
-    let mut begin = Vec::new();
+pub async fn read(path: &Path) -> Result<ImportOutput> {
+    let mut magic = Vec::new();
     std::fs::File::open(path)
-        .and_then(|file| file.take(DATABASE.len() as u64).read_to_end(&mut begin))
+        .and_then(|file| file.take(SQLITE_MAGIC.len() as u64).read_to_end(&mut magic))
         .with_context(|| format!("reading {}", path.display()))?;
-    Ok(convert(&if begin == DATABASE { database::read(path).await? } else { document(path)? }))
+    Ok(convert(&if magic == SQLITE_MAGIC { database::read(path).await? } else { read_document(path)? }))
 }
 
-pub(super) fn convert(file: &Value) -> Imported {
-    add(file, Imported::default())
+pub(super) fn convert(file: &Value) -> ImportOutput {
+    import_into(file, ImportOutput::default())
 }
 
-pub(super) fn add(file: &Value, mut imported: Imported) -> Imported {
-    let read = imported.read("the file", &as_backup(file), |key, _| key == "version");
-    let backup: Backup = read.unwrap_or_default();
+pub(super) fn import_into(file: &Value, mut imported: ImportOutput) -> ImportOutput {
+    let parsed = imported.parse_section("the file", &to_backup_format(file), |key, _| key == "version");
+    let backup: Backup = parsed.unwrap_or_default();
     let entries = match backup.monitor_list {
         Value::Null => Vec::new(),
         Value::Array(list) => list,
@@ -82,34 +82,34 @@ pub(super) fn add(file: &Value, mut imported: Imported) -> Imported {
         other => vec![other],
     };
 
-    let channels = Channels::add(&backup.notification_list, &mut imported);
-    let mut names = Names::new();
-    let paused = in_paused_groups(&entries);
-    for mut entry in entries.into_iter().map(entry::normalised) {
-        let (id, title) = (title(&entry, "id", ""), title(&entry, "name", "monitor"));
-        let follows_group = paused.contains(&id) && !is_paused(&entry);
-        if follows_group {
+    let channels = Channels::import(&backup.notification_list, &mut imported);
+    let mut names = MonitorNames::new();
+    let paused_ids = paused_group_descendants(&entries);
+    for mut entry in entries.into_iter().map(entry::normalise) {
+        let (id, title) = (string_field_or(&entry, "id", ""), string_field_or(&entry, "name", "monitor"));
+        let paused_by_group = paused_ids.contains(&id) && !is_paused(&entry);
+        if paused_by_group {
             entry["active"] = false.into();
         }
-        let name = imported.add_entry(&title, &entry, entry::is_neutral, |entry| {
+        let name = imported.add_entry(&title, &entry, entry::is_ignorable, |entry| {
             monitor::convert(entry, &channels)
         });
-        if follows_group && name.is_some() {
-            imported.leave_out(&title, "its group, which is paused. The monitor is paused");
+        if paused_by_group && name.is_some() {
+            imported.add_omission(&title, "its group, which is paused. The monitor is paused");
         }
         names.extend(name.map(|name| (id, (title, name))));
     }
 
     for entry in &backup.pages {
-        let page = imported.read(&title(entry, "name", "status page"), entry, |_, _| false);
-        imported.pages.extend(page.map(|page| status_page(page, &names)));
+        let page = imported.parse_section(&string_field_or(entry, "name", "status page"), entry, |_, _| false);
+        imported.pages.extend(page.map(|page| convert_status_page(page, &names)));
     }
     imported
 }
 
 /// Normalises a file to the backup format. Export scripts may write a bare array, an object keyed
 /// by ID, or a single monitor.
-fn as_backup(file: &Value) -> Value {
+fn to_backup_format(file: &Value) -> Value {
     let is_monitor = |entry: &Value| entry["type"].is_string() || entry["url"].is_string();
     match file {
         Value::Object(_) if is_monitor(file) => json!({ "monitorList": [file] }),
@@ -119,47 +119,47 @@ fn as_backup(file: &Value) -> Value {
 }
 
 fn is_paused(entry: &Value) -> bool {
-    loose::plain(&entry["active"]) == Some(false)
+    loose::from_value(&entry["active"]) == Some(false)
 }
 
 /// Returns the IDs of all descendants of paused groups.
-fn in_paused_groups(entries: &[Value]) -> BTreeSet<String> {
+fn paused_group_descendants(entries: &[Value]) -> BTreeSet<String> {
     let mut children: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for entry in entries.iter().filter(|entry| !loose::is_empty(&entry["id"])) {
-        children.entry(title(entry, "parent", "")).or_default().push(title(entry, "id", ""));
+        children.entry(string_field_or(entry, "parent", "")).or_default().push(string_field_or(entry, "id", ""));
     }
     children.remove("");
 
     let paused = entries.iter().filter(|entry| is_paused(entry));
-    let mut open: Vec<String> = paused.map(|entry| title(entry, "id", "")).collect();
-    let mut found = BTreeSet::new();
-    while let Some(group) = open.pop() {
-        let below = children.remove(&group).unwrap_or_default();
-        found.extend(below.iter().cloned());
-        open.extend(below);
+    let mut stack: Vec<String> = paused.map(|entry| string_field_or(entry, "id", "")).collect();
+    let mut descendants = BTreeSet::new();
+    while let Some(group) = stack.pop() {
+        let child_ids = children.remove(&group).unwrap_or_default();
+        descendants.extend(child_ids.iter().cloned());
+        stack.extend(child_ids);
     }
-    found
+    descendants
 }
 
-fn status_page(page: Page, names: &Names) -> StatusPage {
+fn convert_status_page(page: Page, names: &MonitorNames) -> StatusPage {
     // Component names must be unique within a page. Keep one component beyond the limit, so that
     // `apply` reports that the limit was exceeded.
-    let mut taken = crate::name::UniqueNames::default();
-    let mut part = |id: &String| {
-        let (title, monitor) = names.get(id).filter(|_| taken.count() <= MAX_COMPONENTS)?;
+    let mut used_names = crate::name::UniqueNames::default();
+    let mut convert_component = |id: &String| {
+        let (title, monitor) = names.get(id).filter(|_| used_names.count() <= MAX_COMPONENTS)?;
         let title: String = title.chars().take(MAX_TITLE_CHARS).collect();
-        Some(Part { name: taken.add(&title, ' '), monitors: vec![monitor.clone()] })
+        Some(Component { name: used_names.allocate(&title, ' '), monitors: vec![monitor.clone()] })
     };
-    let group = |PageGroup { name, monitors }| Group {
+    let convert_group = |PageGroup { name, monitors }| Group {
         name,
-        parts: monitors.iter().filter_map(&mut part).collect(),
+        parts: monitors.iter().filter_map(&mut convert_component).collect(),
     };
 
     StatusPage {
-        name: slug(&page.name),
+        name: slugify(&page.name),
         title: page.title,
         published: page.published,
         host: page.host,
-        groups: page.groups.into_iter().map(group).collect(),
+        groups: page.groups.into_iter().map(convert_group).collect(),
     }
 }

@@ -1,45 +1,45 @@
 //! Converts the settings common to all Uptime Kuma monitors, and the simpler monitor types.
 
-use super::entry::Entry;
+use super::entry::KumaMonitor;
 use super::notification::Channels;
 use super::{assertion, connection, http};
-use crate::draft::{Draft, host_and_port, unknown_type};
-use crate::imported::{slug, title};
+use crate::draft::{Draft, join_host_port, unsupported_type_message};
+use crate::imported::{slugify, string_field_or};
 use crate::loose;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::limits::TIMEOUT_MAX;
 use hyperverge_protocol::monitor::{Family, Kind, Security, StartTls};
 
-pub(super) fn convert(entry: Entry, channels: &Channels) -> Result<Draft, String> {
+pub(super) fn convert(entry: KumaMonitor, channels: &Channels) -> Result<Draft, String> {
     let mut draft = match entry.r#type.trim().to_lowercase().as_str() {
-        word @ ("http" | "keyword" | "json-query") => http::convert(&entry, word)?,
-        "websocket-upgrade" => http::websocket(&entry),
-        "grpc-keyword" => grpc(&entry),
-        "port" => port(&entry),
+        monitor_type @ ("http" | "keyword" | "json-query") => http::convert(&entry, monitor_type)?,
+        "websocket-upgrade" => http::convert_websocket(&entry),
+        "grpc-keyword" => convert_grpc(&entry),
+        "port" => convert_port(&entry),
         "ping" => Draft::new(Kind::Icmp, &entry.hostname),
-        "ntp" => ntp(&entry),
-        "dns" => dns(&entry),
-        "smtp" => smtp(&entry),
+        "ntp" => convert_ntp(&entry),
+        "dns" => convert_dns(&entry),
+        "smtp" => convert_smtp(&entry),
         "postgres" => connection::convert(Kind::Postgres, &entry)?,
         "mysql" => connection::convert(Kind::Mysql, &entry)?,
         "redis" => connection::convert(Kind::Redis, &entry)?,
-        "push" => push(&entry),
+        "push" => convert_push(&entry),
         "group" => return Err("a group: its monitors are imported without it".to_owned()),
-        other => return Err(unknown_type("type", other)),
+        other => return Err(unsupported_type_message("type", other)),
     };
 
-    let span = |seconds: f64| (seconds > 0.0).then(|| Span::from_secs(seconds.round() as u64));
+    let to_span = |seconds: f64| (seconds > 0.0).then(|| Span::from_secs(seconds.round() as u64));
     let spec = &mut draft.spec;
-    spec.interval = span(entry.interval).unwrap_or(spec.interval);
+    spec.interval = to_span(entry.interval).unwrap_or(spec.interval);
     spec.enabled &= entry.active.unwrap_or(true);
     for tag in &entry.tags {
-        spec.labels.insert(slug(&title(tag, "name", "")), title(tag, "value", "yes"));
+        spec.labels.insert(slugify(&string_field_or(tag, "name", "")), string_field_or(tag, "value", "yes"));
     }
 
     if spec.kind != Kind::Heartbeat {
         // Clamp the timeout, because Uptime Kuma sets it to 80% of the interval, which can exceed
         // our limit.
-        spec.timeout = span(entry.timeout).map(|timeout| timeout.min(Span(TIMEOUT_MAX)));
+        spec.timeout = to_span(entry.timeout).map(|timeout| timeout.min(Span(TIMEOUT_MAX)));
         spec.invert = entry.upside_down;
         spec.network.family = match entry.ip_family.as_str() {
             "ipv4" => Family::Ipv4,
@@ -50,25 +50,25 @@ pub(super) fn convert(entry: Entry, channels: &Channels) -> Result<Draft, String
             spec.policy.fail_after = retries.saturating_add(1);
         }
         if entry.maxretries > Some(0) && ![0.0, entry.interval].contains(&entry.retry_interval) {
-            draft.leave_out("its interval between retries");
+            draft.add_omission("its interval between retries");
         }
     }
 
-    draft.spec.notify = channels.named(&entry.notifications);
+    draft.spec.notify = channels.names_for(&entry.notifications);
     add_conditions(&entry, &mut draft);
     Ok(draft)
 }
 
 /// Converts the conditions of DNS, MySQL and PostgreSQL monitors. Conditions on other monitors are
 /// left over from a type change, and are ignored.
-fn add_conditions(entry: &Entry, draft: &mut Draft) {
+fn add_conditions(entry: &KumaMonitor, draft: &mut Draft) {
     let kind = draft.spec.kind;
     if loose::is_empty(&entry.conditions)
         || !matches!(kind, Kind::Dns | Kind::Mysql | Kind::Postgres)
     {
         return;
     }
-    match assertion::dns_conditions(entry).filter(|_| kind == Kind::Dns) {
+    match assertion::convert_dns_conditions(entry).filter(|_| kind == Kind::Dns) {
         Some(assertion) => draft.spec.assert.push(assertion),
         None => draft.pause("its conditions: write them in `assert`"),
     }
@@ -76,15 +76,15 @@ fn add_conditions(entry: &Entry, draft: &mut Draft) {
 
 /// Converts a `port` monitor. Uptime Kuma only verifies the certificate if expiry notifications are
 /// enabled.
-fn port(entry: &Entry) -> Draft {
-    let target = host_and_port(&entry.hostname, entry.port);
+fn convert_port(entry: &KumaMonitor) -> Draft {
+    let target = join_host_port(&entry.hostname, entry.port);
     let security = entry.smtp_security.as_str();
     if !entry.expiry_notification || !matches!(security, "secure" | "starttls") {
         return Draft::new(Kind::Tcp, &target);
     }
 
     let mut draft = Draft::new(Kind::Tls, &target);
-    draft.spec.warn.certificate_days = Some(http::CERTIFICATE_DAYS);
+    draft.spec.warn.certificate_days = Some(http::CERTIFICATE_WARNING_DAYS);
     // Infer the protocol from the port. Uptime Kuma instead detects SMTP, IMAP or XMPP from the
     // server's greeting.
     match (security, entry.port) {
@@ -96,16 +96,16 @@ fn port(entry: &Entry) -> Draft {
     draft
 }
 
-fn ntp(entry: &Entry) -> Draft {
-    Draft::new(Kind::Ntp, &host_and_port(&entry.hostname, entry.port.filter(|port| *port != 123)))
+fn convert_ntp(entry: &KumaMonitor) -> Draft {
+    Draft::new(Kind::Ntp, &join_host_port(&entry.hostname, entry.port.filter(|port| *port != 123)))
 }
 
-fn dns(entry: &Entry) -> Draft {
+fn convert_dns(entry: &KumaMonitor) -> Draft {
     let mut draft = Draft::new(Kind::Dns, &entry.hostname);
     // The field can list several servers, but only the first is needed.
-    let server = entry.dns_resolve_server.split(',').map(str::trim).find(|one| !one.is_empty());
+    let server = entry.dns_resolve_server.split(',').map(str::trim).find(|server| !server.is_empty());
     let port = entry.port.filter(|port| *port != 53);
-    draft.spec.dns.server = server.map(|server| host_and_port(server, port));
+    draft.spec.dns.server = server.map(|server| join_host_port(server, port));
     if server.is_none() && port.is_some() {
         draft.pause("the option `port`, because it names no server");
     }
@@ -113,10 +113,10 @@ fn dns(entry: &Entry) -> Draft {
     draft
 }
 
-fn smtp(entry: &Entry) -> Draft {
+fn convert_smtp(entry: &KumaMonitor) -> Draft {
     // Uptime Kuma defaults to port 25, even with TLS.
     let port = entry.port.or(Some(25));
-    let mut draft = Draft::new(Kind::Smtp, &host_and_port(&entry.hostname, port));
+    let mut draft = Draft::new(Kind::Smtp, &join_host_port(&entry.hostname, port));
     draft.spec.login.security = match entry.smtp_security.as_str() {
         "secure" => Security::Tls,
         "starttls" => Security::Starttls,
@@ -127,25 +127,25 @@ fn smtp(entry: &Entry) -> Draft {
 
 /// Converts a gRPC monitor. Uptime Kuma can call any method, whereas a `grpc` check only calls the
 /// health service.
-fn grpc(entry: &Entry) -> Draft {
+fn convert_grpc(entry: &KumaMonitor) -> Draft {
     let mut draft = Draft::new(Kind::Grpc, &entry.grpc_url);
     draft.spec.grpc.tls = entry.grpc_enable_tls;
     let (service, method) = (entry.grpc_service_name.trim(), entry.grpc_method.trim());
     if service.rsplit('.').next() == Some("Health") && method.eq_ignore_ascii_case("check") {
-        let asked = title(&entry.grpc_body, "service", "");
-        draft.spec.grpc.service = Some(asked).filter(|asked| !asked.is_empty());
+        let checked_service = string_field_or(&entry.grpc_body, "service", "");
+        draft.spec.grpc.service = Some(checked_service).filter(|name| !name.is_empty());
     } else {
-        let what = format!("its call of `{service}.{method}`");
-        draft.pause(&format!("{what}: a `grpc` check asks the health service instead"));
+        let description = format!("its call of `{service}.{method}`");
+        draft.pause(&format!("{description}: a `grpc` check asks the health service instead"));
     }
     draft
 }
 
-fn push(entry: &Entry) -> Draft {
+fn convert_push(entry: &KumaMonitor) -> Draft {
     let mut draft = Draft::new(Kind::Heartbeat, &entry.name);
-    draft.note_report_address();
+    draft.note_new_ping_url();
     if entry.maxretries > Some(0) {
-        draft.leave_out("its retries: `heartbeat.grace` says how late a report may be");
+        draft.add_omission("its retries: `heartbeat.grace` says how late a report may be");
     }
     if entry.upside_down {
         draft.pause("its upside down mode: a `heartbeat` monitor is up while its job reports");

@@ -2,11 +2,11 @@
 
 use super::convert;
 use crate::resource;
-use crate::tests::{assert_gives, yaml};
+use crate::tests::{assert_imported, parse_yaml};
 use serde_json::json;
 
 #[test]
-fn ports_keep_their_tls_and_number() {
+fn tls_settings_and_port_numbers_are_preserved() {
     let file = r#"
 monitorList:
   - &a { name: a, type: port, hostname: a.example, port: 465, smtpSecurity: secure, expiryNotification: true }
@@ -23,11 +23,11 @@ monitorList:
 - { name: e, type: dns, target: a.example, dns: { server: "[2001:db8::1]:5353" } }
 "#;
     let report = ["c: its STARTTLS: name the protocol in `tls.starttls`. The monitor is paused"];
-    assert_gives(&convert(&yaml(file)), monitors, &report);
+    assert_imported(&convert(&parse_yaml(file)), monitors, &report);
 }
 
 #[test]
-fn reversed_job_and_child_of_paused_group_are_paused() {
+fn inverted_heartbeat_and_paused_group_child_are_paused() {
     let file = r#"
 monitorList:
   - { id: 1, name: child, type: ping, hostname: a.example, parent: 2, active: 1 }
@@ -48,11 +48,11 @@ monitorList:
         "job: its address for reports: the page of the new monitor shows another one",
         "job: its upside down mode: a `heartbeat` monitor is up while its job reports. The monitor is paused",
     ];
-    assert_gives(&convert(&yaml(file)), monitors, &report);
+    assert_imported(&convert(&parse_yaml(file)), monitors, &report);
 }
 
 #[test]
-fn request_has_only_what_kuma_sends() {
+fn request_body_and_headers_match_kuma() {
     let file = r#"
 monitorList:
   - &a { name: a, type: http, url: "https://a.example", method: POST, body: "{}", authMethod: ~, basic_auth_user: old }
@@ -64,11 +64,11 @@ monitorList:
 - { <<: *a, name: b, http: { method: POST, body: a=1, headers: { Content-Type: application/x-www-form-urlencoded } } }
 - { <<: *a, name: c, http: { method: POST, body: "{}", headers: { content-type: text/plain } } }
 "#;
-    assert_gives(&convert(&yaml(file)), monitors, &[]);
+    assert_imported(&convert(&parse_yaml(file)), monitors, &[]);
 }
 
 #[test]
-fn mutual_tls_keeps_certificate_and_key() {
+fn mtls_certificate_and_key_are_preserved() {
     let pem = |label: &str| format!("-----BEGIN {label}-----\nAAAA\n-----END {label}-----\n");
     let (certificate, key) = (pem("CERTIFICATE"), pem("PRIVATE KEY"));
     let entry = json!({
@@ -77,24 +77,24 @@ fn mutual_tls_keeps_certificate_and_key() {
     });
     let tls = json!({ "ca": certificate, "certificate": certificate, "key": key });
     let monitors = json!([{ "name": "monitor", "target": "https://a.example", "tls": tls }]);
-    assert_gives(&convert(&json!({ "monitorList": [entry] })), &monitors.to_string(), &[]);
+    assert_imported(&convert(&json!({ "monitorList": [entry] })), &monitors.to_string(), &[]);
 }
 
 #[test]
-fn texts_are_no_variables() {
+fn variable_syntax_in_strings_is_escaped() {
     let file = r#"
 monitorList: [{ name: a, type: keyword, url: "https://a.example", keyword: "${price}", invertKeyword: true }]
 pages: [{ name: shop, title: "${shop}" }]
 "#;
-    let imported = convert(&yaml(file));
+    let imported = convert(&parse_yaml(file));
     let monitors =
         r#"[{ name: a, target: "https://a.example", expect: { body_without: "$${price}" } }]"#;
-    assert_gives(&imported, monitors, &[]);
-    assert_eq!(resource::of_page(&imported.pages[0])["title"], "$${shop}");
+    assert_imported(&imported, monitors, &[]);
+    assert_eq!(resource::from_page(&imported.pages[0])["title"], "$${shop}");
 }
 
 #[test]
-fn oauth2_keeps_its_client_credentials_and_audience() {
+fn oauth2_credentials_and_audience_are_preserved() {
     let file = r#"
 monitorList:
   - &a { name: a, type: http, url: "https://a.example", authMethod: oauth2-cc, oauth_token_url: "https://id.example/token",
@@ -106,11 +106,11 @@ monitorList:
     token_url: "https://id.example/token", client_id: probe, client_secret: made-up } } } }
 - { name: b, target: "https://a.example", http: { auth: { oauth2: { <<: *client, scopes: [read, list], audience: orders } } } }
 "#;
-    assert_gives(&convert(&yaml(file)), monitors, &[]);
+    assert_imported(&convert(&parse_yaml(file)), monitors, &[]);
 }
 
 #[test]
-fn bare_list_keeps_queries_and_conditions() {
+fn top_level_array_imports_queries_and_conditions() {
     let file = r#"
 - &a { name: a, type: json-query, url: "https://a.example", jsonPath: "$.a[0].b", expectedValue: 5 }
 - { <<: *a, name: b, jsonPath: $count(a) }
@@ -124,23 +124,23 @@ fn bare_list_keeps_queries_and_conditions() {
     assert: ['dns.answers.exists(record, (record == "192.0.2.1" || !(record.startsWith("10."))))'] }
 "#;
     let report = ["b: its JSON query: write it in `assert`. The monitor is paused"];
-    assert_gives(&convert(&yaml(file)), monitors, &report);
+    assert_imported(&convert(&parse_yaml(file)), monitors, &report);
 }
 
 #[test]
-fn monitor_names_the_channels_of_its_notifications() {
+fn monitor_notifications_map_to_channel_names() {
     let file = r#"
 notificationList:
   - { id: 1, name: Phone, config: '{"type": "ntfy", "ntfyserverurl": "https://a.example/", "ntfytopic": "b"}' }
   - { id: 2, name: Other, config: '{"type": "gotify"}' }
 monitorList: [{ name: a, url: "https://a.example", notificationIDList: { "1": true, "2": true } }]
 "#;
-    let imported = convert(&yaml(file));
+    let imported = convert(&parse_yaml(file));
     let report = ["Other: a notification by `gotify`: create a channel, such as a `custom` one"];
-    assert_gives(
+    assert_imported(
         &imported,
         r#"[{ name: a, target: "https://a.example", notify: [phone] }]"#,
         &report,
     );
-    assert_eq!(resource::of_channel(&imported.channels[0])["config"]["url"], "https://a.example/b");
+    assert_eq!(resource::from_channel(&imported.channels[0])["config"]["url"], "https://a.example/b");
 }

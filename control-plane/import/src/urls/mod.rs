@@ -4,9 +4,9 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-use crate::draft::{Draft, Period};
-use crate::imported::{Imported, free_title};
-use crate::name::{distinct, hashed, slug, words};
+use crate::draft::{Draft, DurationValue};
+use crate::imported::{ImportOutput, display_title};
+use crate::name::{make_unique, with_hash_suffix, slugify, to_kebab_case};
 use crate::{effects, loose};
 use anyhow::{Result, ensure};
 use hyperverge_protocol::monitor::{Kind, StatusRange};
@@ -16,113 +16,113 @@ use table::{Column, Row};
 use url::Url;
 
 /// Maximum number of rows in a URL list.
-const ROWS: usize = 200_000;
+const MAX_ROWS: usize = 200_000;
 
 /// Converts the URL list in `text`, which was read from `file_name`.
-pub fn convert(text: &str, file: &str) -> Result<Imported> {
-    add(text, file, Imported::default())
+pub fn convert(text: &str, file_name: &str) -> Result<ImportOutput> {
+    import_into(text, file_name, ImportOutput::default())
 }
 
-pub(crate) fn add(text: &str, file: &str, mut imported: Imported) -> Result<Imported> {
-    let rows = table::rows(text, file, &mut imported)?;
-    ensure!(rows.len() <= ROWS, "the list has more than {ROWS} rows");
+pub(crate) fn import_into(text: &str, file_name: &str, mut imported: ImportOutput) -> Result<ImportOutput> {
+    let rows = table::parse_rows(text, file_name, &mut imported)?;
+    ensure!(rows.len() <= MAX_ROWS, "the list has more than {MAX_ROWS} rows");
 
     let (mut drafts, mut seen) = (Vec::new(), BTreeSet::new());
     for row in &rows {
-        let place = format!("line {}", row.line);
-        match monitor(row) {
+        let location = format!("line {}", row.line);
+        match convert_row(row) {
             Ok(draft) if !seen.insert((draft.spec.target.clone(), row.get(Column::Name))) => {
-                imported.leave_out(&place, "an earlier line has the same URL");
+                imported.add_omission(&location, "an earlier line has the same URL");
             }
-            Ok(draft) => drafts.push((place, draft)),
-            Err(why) => imported.leave_out(&place, why),
+            Ok(draft) => drafts.push((location, draft)),
+            Err(reason) => imported.add_omission(&location, reason),
         }
     }
 
     let names: Vec<_> =
-        drafts.iter().map(|(_, it)| (it.spec.name.clone(), it.spec.target.as_str())).collect();
-    for (name, (place, draft)) in distinct(&names).into_iter().zip(drafts) {
-        imported.add_as(&name, &place, Ok(draft));
+        drafts.iter().map(|(_, draft)| (draft.spec.name.clone(), draft.spec.target.as_str())).collect();
+    for (name, (location, draft)) in make_unique(&names).into_iter().zip(drafts) {
+        imported.add_named_monitor(&name, &location, Ok(draft));
     }
     Ok(imported)
 }
 
 /// Parses a cell as a URL, assuming HTTPS if there is no scheme.
-fn url_of(cell: &str) -> Option<(String, Url)> {
+fn parse_url(cell: &str) -> Option<(String, Url)> {
     let has_scheme = cell.contains("://");
     let text = if has_scheme { cell.to_owned() } else { format!("https://{cell}") };
     let url = Url::parse(&text).ok()?;
     let host = url.host_str()?;
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || ".-_:[]".contains(c);
+    let is_host_char = |c: char| c.is_ascii_alphanumeric() || ".-_:[]".contains(c);
     // Compare the host with the original text, because the URL parser accepts numbers such as
     // `12.5` as IP addresses.
-    let is_name =
+    let is_hostname =
         host.contains('.') && cell.to_lowercase().starts_with(host) || host.contains("xn--");
-    let is_url = host.chars().all(is_plain)
-        && (has_scheme || (is_name && !cell.contains(char::is_whitespace)));
+    let is_url = host.chars().all(is_host_char)
+        && (has_scheme || (is_hostname && !cell.contains(char::is_whitespace)));
     is_url.then(|| (text.replace(' ', "%20"), url))
 }
 
-fn monitor(row: &Row) -> Result<Draft, String> {
+fn convert_row(row: &Row) -> Result<Draft, String> {
     let cell = row.get(Column::Url).ok_or("it has no URL")?;
-    let (target, url) = url_of(cell).ok_or("it has no URL such as https://example.com/health")?;
+    let (target, url) = parse_url(cell).ok_or("it has no URL such as https://example.com/health")?;
     let mut draft = Draft::new(Kind::Http, &target);
 
-    let address = format!("{} {}", url.host_str().unwrap_or_default(), url.path());
-    draft.spec.name = slug(row.get(Column::Name).unwrap_or(&address));
+    let host_and_path = format!("{} {}", url.host_str().unwrap_or_default(), url.path());
+    draft.spec.name = slugify(row.get(Column::Name).unwrap_or(&host_and_path));
     if url.query().is_some() && row.get(Column::Name).is_none() {
         // Hash the URL into the name, so that the name stays stable if a line with a different
         // query is added.
-        draft.spec.name = hashed(&draft.spec.name, &target);
+        draft.spec.name = with_hash_suffix(&draft.spec.name, &target);
     }
-    draft.spec.title = row.get(Column::Name).and_then(free_title);
+    draft.spec.title = row.get(Column::Name).and_then(display_title);
 
-    let period = |column, name: &str| match row.get(column) {
+    let parse_period = |column, name: &str| match row.get(column) {
         None => Ok(None),
-        Some(cell) => match loose::plain(&json!(cell.replace(' ', ""))) {
+        Some(cell) => match loose::from_value(&json!(cell.replace(' ', ""))) {
             // Reject values such as `1.000`, which a spreadsheet may use for one thousand seconds.
-            Some(known @ Period::Known(_)) if !has_thousands(cell) => Ok(Some(known)),
+            Some(known @ DurationValue::Literal(_)) if !has_thousands_separator(cell) => Ok(Some(known)),
             _ => Err(format!("its {name} `{cell}` must be a duration, such as 30s or 5m")),
         },
     };
-    draft.set_periods(period(Column::Interval, "interval")?, period(Column::Timeout, "timeout")?);
+    draft.set_interval_and_timeout(parse_period(Column::Interval, "interval")?, parse_period(Column::Timeout, "timeout")?);
 
-    let (status, word): (Vec<_>, Vec<_>) = row
+    let (numeric, non_numeric): (Vec<_>, Vec<_>) = row
         .get(Column::Status)
         .into_iter()
-        .partition(|it| it.contains(|c: char| c.is_ascii_digit()));
+        .partition(|value| value.contains(|c: char| c.is_ascii_digit()));
     draft
-        .left_out
-        .extend(word.iter().map(|cell| format!("its status `{cell}`, which is no status of HTTP")));
-    if let [cell] = status[..] {
-        let each = list(cell)
+        .omissions
+        .extend(non_numeric.iter().map(|cell| format!("its status `{cell}`, which is no status of HTTP")));
+    if let [cell] = numeric[..] {
+        let ranges = split_list(cell)
             .flat_map(str::split_whitespace)
-            .map(|it| it.trim_end_matches(".0").parse::<StatusRange>());
-        let refusal =
+            .map(|code| code.trim_end_matches(".0").parse::<StatusRange>());
+        let invalid_status =
             |_| format!("its status `{cell}` must be a number or a range, such as 200 or 2xx");
-        draft.spec.expect.status = each.collect::<Result<_, _>>().map_err(refusal)?;
-        if draft.spec.expect.status.iter().all(|it| (300..400).contains(&it.first)) {
+        draft.spec.expect.status = ranges.collect::<Result<_, _>>().map_err(invalid_status)?;
+        if draft.spec.expect.status.iter().all(|range| (300..400).contains(&range.first)) {
             draft.spec.http.redirects = 0;
         }
     }
 
     draft.spec.expect.body = row.get(Column::Text).map(str::to_owned);
-    for label in row.get(Column::Labels).into_iter().flat_map(list) {
+    for label in row.get(Column::Labels).into_iter().flat_map(split_list) {
         let (name, value) = label.split_once(['=', ':']).unwrap_or((label, "true"));
-        draft.spec.labels.insert(words(name), value.trim().to_owned());
+        draft.spec.labels.insert(to_kebab_case(name), value.trim().to_owned());
     }
 
-    if let Some(verb) = effects::in_path(url.path()) {
+    if let Some(verb) = effects::mutating_verb_in_path(url.path()) {
         draft.warnings.push(format!("it seems to {verb} something, and each check repeats that"));
     }
     Ok(draft)
 }
 
-fn has_thousands(cell: &str) -> bool {
+fn has_thousands_separator(cell: &str) -> bool {
     cell.split_once('.')
-        .is_some_and(|(_, end)| end.bytes().take_while(u8::is_ascii_digit).count() == 3)
+        .is_some_and(|(_, suffix)| suffix.bytes().take_while(u8::is_ascii_digit).count() == 3)
 }
 
-fn list(cell: &str) -> impl Iterator<Item = &str> {
+fn split_list(cell: &str) -> impl Iterator<Item = &str> {
     cell.split([',', ';', '|']).map(str::trim).filter(|item| !item.is_empty())
 }

@@ -1,14 +1,14 @@
 //! Splits a URL list into rows and columns.
 
-use super::url_of;
-use crate::imported::Imported;
-use crate::name::words;
+use super::parse_url;
+use crate::imported::ImportOutput;
+use crate::name::to_kebab_case;
 use anyhow::{Result, bail};
 use std::collections::BTreeMap;
 
 const DELIMITERS: [u8; 4] = [b'\t', b';', b',', b'|'];
 /// Maximum number of rows searched for the header, which may follow a title or notes.
-const ROWS_ABOVE_HEADER: usize = 20;
+const MAX_HEADER_SEARCH_ROWS: usize = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Column {
@@ -47,92 +47,92 @@ impl Row {
 /// A line number and the cells on that line.
 type Record = (u64, Vec<String>);
 
-pub(super) fn rows(text: &str, file: &str, imported: &mut Imported) -> Result<Vec<Row>> {
+pub(super) fn parse_rows(text: &str, file_name: &str, imported: &mut ImportOutput) -> Result<Vec<Row>> {
     if text.starts_with("PK\u{3}\u{4}") || text.contains('\0') {
-        bail!("{file} is not a text file; save a spreadsheet as CSV");
+        bail!("{file_name} is not a text file; save a spreadsheet as CSV");
     }
     let text = &text.replace("\r\n", "\n").replace('\r', "\n");
 
-    let headed = DELIMITERS.into_iter().filter_map(|delimiter| {
-        let mut above = records(text, delimiter).take(ROWS_ABOVE_HEADER).enumerate();
+    let candidates = DELIMITERS.into_iter().filter_map(|delimiter| {
+        let mut leading_records = parse_records(text, delimiter).take(MAX_HEADER_SEARCH_ROWS).enumerate();
         let headers =
-            above.by_ref().take_while(|(_, (_, cells))| !cells.iter().any(|it| it.contains("://")));
-        let headers = headers.map(|(at, (_, cells))| (columns(&cells), at, cells));
-        let (columns, at, header) =
-            headers.filter(|it| it.0.contains_key(&Column::Url)).max_by_key(|it| it.0.len())?;
-        Some((delimiter, columns, at, header))
+            leading_records.by_ref().take_while(|(_, (_, cells))| !cells.iter().any(|cell| cell.contains("://")));
+        let headers = headers.map(|(index, (_, cells))| (find_columns(&cells), index, cells));
+        let (columns, header_index, header) =
+            headers.filter(|candidate| candidate.0.contains_key(&Column::Url)).max_by_key(|candidate| candidate.0.len())?;
+        Some((delimiter, columns, header_index, header))
     });
-    let Some((delimiter, columns, at, header)) = headed.max_by_key(|it| (it.1.len(), it.3.len()))
+    let Some((delimiter, columns, header_index, header)) = candidates.max_by_key(|candidate| (candidate.1.len(), candidate.3.len()))
     else {
-        return Ok(without_header(text, file, imported));
+        return Ok(parse_headerless(text, file_name, imported));
     };
 
     for (_, heading) in header
         .iter()
         .enumerate()
-        .filter(|(at, it)| !it.is_empty() && !columns.values().any(|used| used == at))
+        .filter(|(index, heading)| !heading.is_empty() && !columns.values().any(|used| used == index))
     {
-        imported.leave_out("the header", format!("the column `{heading}`"));
+        imported.add_omission("the header", format!("the column `{heading}`"));
     }
 
     if header.len() == 1 && !text.contains('"') {
-        let rest = lines(text).skip_while(|(_, cells)| *cells != header).skip(1);
-        return Ok(rest.map(|record| unnamed(record, imported)).collect());
+        let rest = tokenize_lines(text).skip_while(|(_, cells)| *cells != header).skip(1);
+        return Ok(rest.map(|record| infer_row(record, imported)).collect());
     }
 
     let mut rows = Vec::new();
-    for (line, cells) in records(text, delimiter).skip(at + 1).filter(|(_, cells)| *cells != header)
+    for (line, cells) in parse_records(text, delimiter).skip(header_index + 1).filter(|(_, cells)| *cells != header)
     {
         if cells.iter().skip(header.len()).any(|cell| !cell.is_empty()) {
-            let why =
+            let reason =
                 "it has more cells than the header; put quotes around a cell with the delimiter";
-            imported.leave_out(&format!("line {line}"), why);
+            imported.add_omission(&format!("line {line}"), reason);
             continue;
         }
-        let cell = |(column, at): (&Column, &usize)| Some((*column, cells.get(*at)?.clone()));
+        let cell = |(column, index): (&Column, &usize)| Some((*column, cells.get(*index)?.clone()));
         rows.push(Row { line, cells: columns.iter().filter_map(cell).collect() });
     }
     Ok(rows)
 }
 
-fn columns(header: &[String]) -> BTreeMap<Column, usize> {
-    let header: Vec<String> = header.iter().map(|it| words(&it.replace("URLs", "urls"))).collect();
-    let find = |known: &str| {
-        header.iter().zip(0..).find(|(heading, _)| *heading == known).map(|(_, at)| at)
+fn find_columns(header: &[String]) -> BTreeMap<Column, usize> {
+    let header: Vec<String> = header.iter().map(|heading| to_kebab_case(&heading.replace("URLs", "urls"))).collect();
+    let find_exact = |name: &str| {
+        header.iter().zip(0..).find(|(heading, _)| *heading == name).map(|(_, index)| index)
     };
-    let ending = |end: &str| header.iter().position(|heading| heading.ends_with(end));
+    let find_suffix = |suffix: &str| header.iter().position(|heading| heading.ends_with(suffix));
 
-    let position = |(column, known): (Column, &str)| {
+    let locate = |(column, aliases): (Column, &str)| {
         let compound = match column {
-            Column::Url if header.len() > 1 => ending("-url"),
-            Column::Name => ending("-name"),
+            Column::Url if header.len() > 1 => find_suffix("-url"),
+            Column::Name => find_suffix("-name"),
             _ => None,
         };
-        let mut known = known.split(' ');
-        Some((column, known.next().and_then(find).or(compound).or_else(|| known.find_map(find))?))
+        let mut aliases = aliases.split(' ');
+        Some((column, aliases.next().and_then(find_exact).or(compound).or_else(|| aliases.find_map(find_exact))?))
     };
-    HEADINGS.into_iter().filter_map(position).collect()
+    HEADINGS.into_iter().filter_map(locate).collect()
 }
 
 /// Parses delimited records, skipping empty records and comments.
-fn records(text: &str, delimiter: u8) -> impl Iterator<Item = Record> {
+fn parse_records(text: &str, delimiter: u8) -> impl Iterator<Item = Record> {
     let mut reader = csv::ReaderBuilder::new();
     let reader =
         reader.delimiter(delimiter).has_headers(false).flexible(true).from_reader(text.as_bytes());
 
-    let all = reader.into_records().flatten().map(|record| {
-        let start = record.position().map_or((1, 0), |at| (at.line(), at.byte() as usize));
+    let parsed = reader.into_records().flatten().map(|record| {
+        let start = record.position().map_or((1, 0), |position| (position.line(), position.byte() as usize));
         // The reader reports the position before any preceding blank lines, so add them to the line
         // number.
-        let empty =
+        let blank_lines =
             text.get(start.1..).unwrap_or_default().bytes().take_while(|b| *b == b'\n').count();
         let cell = |cell: &str| {
             let cell = cell.trim();
-            cell.strip_prefix('"').and_then(|it| it.strip_suffix('"')).unwrap_or(cell).to_owned()
+            cell.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(cell).to_owned()
         };
-        (start.0 + empty as u64, record.iter().map(cell).collect::<Vec<_>>())
+        (start.0 + blank_lines as u64, record.iter().map(cell).collect::<Vec<_>>())
     });
-    all.filter(|(_, cells)| cells.iter().any(|it| !it.is_empty()) && !is_comment(&cells[0]))
+    parsed.filter(|(_, cells)| cells.iter().any(|cell| !cell.is_empty()) && !is_comment(&cells[0]))
 }
 
 fn is_comment(cell: &str) -> bool {
@@ -140,7 +140,7 @@ fn is_comment(cell: &str) -> bool {
 }
 
 /// Splits each line into whitespace-separated words.
-fn lines(text: &str) -> impl Iterator<Item = Record> {
+fn tokenize_lines(text: &str) -> impl Iterator<Item = Record> {
     let cells = |line: &str| {
         let words = line.split_whitespace().take_while(|word| !word.starts_with('#'));
         let words = words.filter(|word| !matches!(*word, "-" | "*"));
@@ -155,29 +155,29 @@ fn lines(text: &str) -> impl Iterator<Item = Record> {
 ///
 /// URLs can contain commas and semicolons, so these only count as delimiters in a CSV file or
 /// before the URL's path.
-fn without_header(text: &str, file: &str, imported: &mut Imported) -> Vec<Row> {
-    let is_csv = file.to_lowercase().ends_with(".csv");
-    let parts_cells = |delimiter: &u8| {
-        let mark = char::from(*delimiter);
-        let is_parted = |line: &str| match line.split_once(mark) {
+fn parse_headerless(text: &str, file_name: &str, imported: &mut ImportOutput) -> Vec<Row> {
+    let is_csv = file_name.to_lowercase().ends_with(".csv");
+    let delimits_all_lines = |delimiter: &u8| {
+        let separator = char::from(*delimiter);
+        let is_delimited = |line: &str| match line.split_once(separator) {
             Some((first, _)) => {
-                is_csv || mark == '\t' || !first.contains("://") || first.matches('/').count() == 2
+                is_csv || separator == '\t' || !first.contains("://") || first.matches('/').count() == 2
             }
             None => false,
         };
         text.lines()
             .filter(|line| line.contains("://") || line.contains('.'))
-            .all(|line| is_parted(line) || is_comment(line))
+            .all(|line| is_delimited(line) || is_comment(line))
     };
 
-    match DELIMITERS.into_iter().find(parts_cells) {
-        Some(delimiter) => records(text, delimiter).map(|it| unnamed(it, imported)).collect(),
-        None => lines(text).map(|it| unnamed(in_two(it), imported)).collect(),
+    match DELIMITERS.into_iter().find(delimits_all_lines) {
+        Some(delimiter) => parse_records(text, delimiter).map(|record| infer_row(record, imported)).collect(),
+        None => tokenize_lines(text).map(|record| infer_row(split_url_and_name(record), imported)).collect(),
     }
 }
 
 /// Separates a line's URL from the surrounding words, which are joined to form the monitor name.
-fn in_two((line, words): Record) -> Record {
+fn split_url_and_name((line, words): Record) -> Record {
     let (mut cells, name): (Vec<_>, Vec<_>) =
         words.iter().cloned().partition(|word| word.contains("://"));
     if cells.is_empty() {
@@ -188,19 +188,19 @@ fn in_two((line, words): Record) -> Record {
 }
 
 /// Builds a row without a header, using the first cell that isn't a URL as the name.
-fn unnamed((line, mut cells): Record, imported: &mut Imported) -> Row {
+fn infer_row((line, mut cells): Record, imported: &mut ImportOutput) -> Row {
     cells.retain(|cell| !cell.is_empty());
-    let at = cells
+    let url_index = cells
         .iter()
-        .position(|it| it.contains("://"))
-        .or_else(|| cells.iter().rposition(|it| url_of(it).is_some()));
-    let url = at.map(|at| (Column::Url, cells.remove(at)));
+        .position(|cell| cell.contains("://"))
+        .or_else(|| cells.iter().rposition(|cell| parse_url(cell).is_some()));
+    let url = url_index.map(|index| (Column::Url, cells.remove(index)));
     let name =
-        cells.iter().position(|it| !it.contains("://")).map(|at| (Column::Name, cells.remove(at)));
+        cells.iter().position(|cell| !cell.contains("://")).map(|index| (Column::Name, cells.remove(index)));
 
     if url.is_some() && !cells.is_empty() {
-        let why = "its further cells: write one URL in a line, or add a header such as `name,url,interval`";
-        imported.leave_out(&format!("line {line}"), why);
+        let reason = "its further cells: write one URL in a line, or add a header such as `name,url,interval`";
+        imported.add_omission(&format!("line {line}"), reason);
     }
     Row { line, cells: url.into_iter().chain(name).collect() }
 }

@@ -1,15 +1,15 @@
 //! Tests for importing URL lists in common formats.
 
 use super::*;
-use crate::tests::assert_gives;
+use crate::tests::assert_imported;
 
-const MONITORS: &str = r#"
+const EXPECTED_MONITORS: &str = r#"
 - { name: my-shop, title: My Shop, target: "https://a.example/x?ids=1,2" }
 - { name: b-example, target: "https://b.example" }
 "#;
 
 #[test]
-fn every_form_of_a_list_gives_the_same_monitors() {
+fn all_list_formats_produce_same_monitors() {
     for (file, text) in [
         ("a.txt", "# ours\n\nhttps://a.example/x?ids=1,2 My Shop\r\n  b.example # old\r\n"),
         ("a.txt", "My Shop\thttps://a.example/x?ids=1,2\n\tb.example"),
@@ -20,12 +20,12 @@ fn every_form_of_a_list_gives_the_same_monitors() {
         ),
         ("a.csv", "\"https://a.example/x?ids=1,2\",My Shop\nb.example,"),
     ] {
-        assert_gives(&convert(text, file).expect("read"), MONITORS, &[]);
+        assert_imported(&convert(text, file).expect("read"), EXPECTED_MONITORS, &[]);
     }
 }
 
 #[test]
-fn columns_set_fields_and_each_loss_names_its_line() {
+fn columns_set_fields_and_errors_report_line_numbers() {
     let text = "url,interval,status,keyword,tags,owner
 https://a.example,5 m,\"200, 3xx\",ok,team=shop; paid,Ada
 
@@ -44,5 +44,5 @@ https://c.example/?a=1,2,3,4,5,6,7";
         "line 5: an earlier line has the same URL",
         "line 6: it has no URL such as https://example.com/health",
     ];
-    assert_gives(&convert(text, "a.csv").expect("read"), monitors, &report);
+    assert_imported(&convert(text, "a.csv").expect("read"), monitors, &report);
 }

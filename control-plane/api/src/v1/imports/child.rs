@@ -50,9 +50,9 @@ async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, Imp
     };
     Ok(ImportResult {
         resources: converted.resources,
-        left_out: to_omissions(converted.left_out),
+        left_out: to_omissions(converted.skipped),
         warnings: to_omissions(converted.warnings),
-        variables: Vec::from_iter(converted.unset),
+        variables: Vec::from_iter(converted.unset_variables),
     })
 }
 

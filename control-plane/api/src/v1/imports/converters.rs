@@ -4,7 +4,7 @@ use super::{ImportRequest, ImportError};
 use crate::Problem;
 use crate::limits::{MAX_IMPORT_PROCESSES, MAX_IMPORT_RESULT_BYTES, IMPORT_TIMEOUT};
 use hyperverge_control_core::ids::OrganisationId;
-use hyperverge_import::upload::TOO_LARGE;
+use hyperverge_import::upload::TOO_LARGE_MESSAGE;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::io;
@@ -48,7 +48,7 @@ impl ConverterPool {
 
         let result = tokio::time::timeout(IMPORT_TIMEOUT, convert_in_child(binary, input)).await;
         let result = result.unwrap_or(Ok(None)).map_err(Problem::internal)?;
-        let too_large = || ImportError::new("files", format!("cannot be imported: {TOO_LARGE}"));
+        let too_large = || ImportError::new("files", format!("cannot be imported: {TOO_LARGE_MESSAGE}"));
         Ok(result.unwrap_or_else(|| Err(too_large())))
     }
 

@@ -3,8 +3,8 @@
 mod scheme;
 
 use super::condition;
-use crate::draft::{Draft, Period};
-use crate::imported::slug;
+use crate::draft::{Draft, DurationValue};
+use crate::imported::slugify;
 use hyperverge_protocol::monitor::{Family, Kind, Method, RecordType};
 use serde::Deserialize;
 use serde_json::Value;
@@ -17,7 +17,7 @@ pub(super) struct Endpoint {
     group: Option<String>,
     enabled: Option<bool>,
     url: String,
-    interval: Option<Period>,
+    interval: Option<DurationValue>,
     method: Method,
     headers: BTreeMap<String, String>,
     body: Option<String>,
@@ -42,26 +42,26 @@ struct Dns {
 struct Client {
     insecure: bool,
     ignore_redirect: bool,
-    timeout: Option<Period>,
+    timeout: Option<DurationValue>,
     network: String,
     proxy_url: Option<String>,
-    oauth2: Option<crate::oauth2::Client>,
+    oauth2: Option<crate::oauth2::ClientCredentials>,
     tls: Option<Value>,
     tunnel: Option<Value>,
     identity_aware_proxy: Option<Value>,
 }
 
 pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
-    let unknown = fill_body(&mut endpoint);
-    let mut draft = scheme::check(&mut endpoint)?;
+    let dynamic_placeholders = substitute_body_placeholders(&mut endpoint);
+    let mut draft = scheme::create_draft(&mut endpoint)?;
     draft.has_variables = true;
-    for begin in unknown {
-        draft.leave_out(format!("the value of `{begin}…` in its body: a check sends the name"));
+    for placeholder in dynamic_placeholders {
+        draft.add_omission(format!("the value of `{placeholder}…` in its body: a check sends the name"));
     }
 
-    draft.set_periods(endpoint.interval, endpoint.client.timeout);
+    draft.set_interval_and_timeout(endpoint.interval, endpoint.client.timeout);
     if endpoint.client.insecure {
-        draft.skip_verification();
+        draft.disable_tls_verification();
     }
     let spec = &mut draft.spec;
     spec.enabled &= endpoint.enabled.unwrap_or(true);
@@ -77,11 +77,11 @@ pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
     if spec.kind == Kind::Ssh && !has_login {
         // Without credentials, status 0 only means that the server sent its SSH banner, so the
         // condition is redundant.
-        endpoint.conditions.retain(|one| !one.trim().eq_ignore_ascii_case("[STATUS] == 0"));
+        endpoint.conditions.retain(|condition| !condition.trim().eq_ignore_ascii_case("[STATUS] == 0"));
     }
-    condition::add_all(&endpoint.conditions, &mut draft);
+    condition::apply_all(&endpoint.conditions, &mut draft);
 
-    for (is_left, what) in [
+    for (is_used, description) in [
         (endpoint.body.is_some(), "the option `body`"),
         (has_login, "its login"),
         (
@@ -91,23 +91,23 @@ pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
         (endpoint.client.tunnel.is_some(), "its tunnel: run an agent in that network"),
         (endpoint.client.identity_aware_proxy.is_some(), "its identity-aware proxy"),
     ] {
-        if is_left {
-            draft.pause(what);
+        if is_used {
+            draft.pause(description);
         }
     }
     if endpoint.maintenance_windows.is_some() {
-        draft.leave_out("its maintenance windows");
+        draft.add_omission("its maintenance windows");
     }
     Ok(draft)
 }
 
 pub(super) fn group_label(group: Option<String>) -> Option<(String, String)> {
-    group.map(|group| ("group".to_owned(), slug(&group)))
+    group.map(|group| ("group".to_owned(), slugify(&group)))
 }
 
 /// Substitutes the static placeholders in the request body. Returns any dynamic placeholders, whose
 /// values change with each check.
-fn fill_body(endpoint: &mut Endpoint) -> Vec<&'static str> {
+fn substitute_body_placeholders(endpoint: &mut Endpoint) -> Vec<&'static str> {
     let Some(body) = &mut endpoint.body else {
         return Vec::new();
     };

@@ -1,14 +1,14 @@
 //! Selects the monitor kind from the scheme of an endpoint's URL.
 
 use super::Endpoint;
-use crate::draft::{ANY_STATUS, Draft, unknown_type};
+use crate::draft::{ANY_STATUS, Draft, unsupported_type_message};
 use hyperverge_protocol::monitor::{Kind, StartTls, Step};
 use serde_json::json;
 use std::mem::take;
 
 /// Creates a draft with the kind-specific settings. Takes `endpoint.body` if the monitor kind can
 /// send a body.
-pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
+pub(super) fn create_draft(endpoint: &mut Endpoint) -> Result<Draft, String> {
     let url = endpoint.url.trim().to_owned();
     if let Some(dns) = &endpoint.dns {
         let mut draft = Draft::new(Kind::Dns, &dns.query_name);
@@ -18,11 +18,11 @@ pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
     }
 
     if url.starts_with("${") {
-        let mut draft = http(endpoint, &url);
+        let mut draft = create_http_draft(endpoint, &url);
         // The scheme is unknown, so infer it from the conditions. Without a login, status and JSON
         // body conditions only apply to HTTP.
-        let is_http = |one: &String| one.contains("[STATUS]") || one.contains("[BODY].");
-        if !endpoint.conditions.iter().any(is_http) {
+        let is_http_condition = |condition: &String| condition.contains("[STATUS]") || condition.contains("[BODY].");
+        if !endpoint.conditions.iter().any(is_http_condition) {
             draft.pause(
                 "the scheme of its `url`, which is a variable: set `type` unless it is HTTP",
             );
@@ -34,7 +34,7 @@ pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
     let scheme = scheme.to_lowercase();
     let url = format!("{scheme}://{address}");
     let mut draft = match scheme.as_str() {
-        "http" | "https" => return Ok(http(endpoint, &url)),
+        "http" | "https" => return Ok(create_http_draft(endpoint, &url)),
         "ws" | "wss" => Draft::new(Kind::Websocket, &url),
         "grpc" | "grpcs" => Draft::new(Kind::Grpc, address),
         "tcp" => Draft::new(Kind::Tcp, address),
@@ -42,7 +42,7 @@ pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
         "icmp" => Draft::new(Kind::Icmp, address),
         "ssh" => Draft::new(Kind::Ssh, address),
         "tls" | "starttls" => Draft::new(Kind::Tls, address),
-        other => return Err(unknown_type("scheme", other)),
+        other => return Err(unsupported_type_message("scheme", other)),
     };
 
     let spec = &mut draft.spec;
@@ -52,8 +52,8 @@ pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
             spec.websocket.send = endpoint.body.take();
         }
         "udp" => {
-            let why = "it sends nothing: write a `udp` monitor with a text in `udp.send`";
-            spec.udp.send = Some(endpoint.body.take().ok_or(why)?);
+            let error = "it sends nothing: write a `udp` monitor with a text in `udp.send`";
+            spec.udp.send = Some(endpoint.body.take().ok_or(error)?);
         }
         "tcp" => spec.tcp.steps.extend(endpoint.body.take().map(Step::Send)),
         "grpcs" => spec.grpc.tls = true,
@@ -64,7 +64,7 @@ pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
     Ok(draft)
 }
 
-fn http(endpoint: &mut Endpoint, url: &str) -> Draft {
+fn create_http_draft(endpoint: &mut Endpoint, url: &str) -> Draft {
     let mut draft = Draft::new(Kind::Http, url);
     // Gatus accepts any status code unless a condition restricts it.
     draft.spec.expect.status = vec![ANY_STATUS];

@@ -1,20 +1,20 @@
 //! Translates `pm.expect(…)`, `pm.response.to…` and legacy `tests[…]` assertions.
 
-use super::Reader;
-use super::matcher::{compared, matched};
-use super::syntax::Part::{Call, Name};
-use super::syntax::{Expression, Part};
-use super::term::{BODY, JSON, STATUS, Term, field, header};
-use crate::values::plain;
+use super::ScriptAnalyzer;
+use super::matcher::{translate_comparison, translate_matcher};
+use super::syntax::ChainSegment::{Call, Name};
+use super::syntax::{Expression, ChainSegment};
+use super::term::{BODY_EXPR, JSON_EXPR, STATUS_EXPR, Term, field_access, header_access};
+use crate::values::to_unquoted_string;
 use hyperverge_protocol::expression;
 use hyperverge_protocol::monitor::Kind;
 use serde_json::{Value, json};
 
 /// Chai chain words that are skipped because they only make an assertion read like a sentence.
-const FILLERS: &str =
+const CHAIN_WORDS: &str =
     "also and at be been but deep does has have is of own same still that to which with";
 /// Maps the names used in `pm.response.to.be.…` and `status("OK")` to inclusive status code ranges.
-const STATUSES: [(&str, u16, u16); 16] = [
+const NAMED_STATUSES: [(&str, u16, u16); 16] = [
     ("ok", 200, 200),
     ("created", 201, 201),
     ("accepted", 202, 202),
@@ -34,27 +34,27 @@ const STATUSES: [(&str, u16, u16); 16] = [
 ];
 
 #[derive(Debug)]
-pub(super) enum Test {
+pub(super) enum ResponseTest {
     /// The allowed status codes, in ascending order.
     Status(Vec<u16>),
     Assertion(String),
     Schema(Value),
 }
 
-impl Test {
-    pub(super) fn status(is_denied: bool, is_allowed: impl Fn(u16) -> bool) -> Self {
-        Self::Status((100..=599).filter(|status| is_allowed(*status) != is_denied).collect())
+impl ResponseTest {
+    pub(super) fn status(is_negated: bool, is_allowed: impl Fn(u16) -> bool) -> Self {
+        Self::Status((100..=599).filter(|status| is_allowed(*status) != is_negated).collect())
     }
 
-    pub(super) fn assertion(is_denied: bool, source: String) -> Self {
-        Self::Assertion(if is_denied { format!("!({source})") } else { source })
+    pub(super) fn assertion(is_negated: bool, source: String) -> Self {
+        Self::Assertion(if is_negated { format!("!({source})") } else { source })
     }
 
     /// Returns the test, or `None` if its expression or schema would fail monitor validation.
-    fn checked(self) -> Option<Self> {
+    fn validate(self) -> Option<Self> {
         let is_valid = |source| {
             expression::Expression::parse(source, Kind::Http)
-                .is_ok_and(|it| it.find_type_mismatch().is_none())
+                .is_ok_and(|parsed| parsed.find_type_mismatch().is_none())
         };
         match &self {
             Self::Assertion(source) if !is_valid(source) => None,
@@ -68,89 +68,89 @@ impl Test {
     }
 }
 
-impl Reader<'_, '_> {
+impl ScriptAnalyzer<'_, '_> {
     /// Translates the right-hand side of a legacy `tests["…"] = …` assignment.
-    pub(super) fn condition(&mut self, condition: &Expression<'_>) -> Option<Test> {
+    pub(super) fn translate_condition(&mut self, condition: &Expression<'_>) -> Option<ResponseTest> {
         let test = match condition {
-            Expression::Comparison(mark, sides) => {
-                let (subject, other) = (self.term(&sides[0])?.source(), self.term(&sides[1])?);
-                match other {
+            Expression::Comparison(operator, operands) => {
+                let (subject, expected) = (self.translate_term(&operands[0])?.to_cel(), self.translate_term(&operands[1])?);
+                match expected {
                     // Emulate JavaScript's loose equality, under which `42 == "42"`.
                     Term::Literal(value)
-                        if matches!(*mark, "==" | "!=") && plain(&value).parse::<i64>().is_ok() =>
+                        if matches!(*operator, "==" | "!=") && to_unquoted_string(&value).parse::<i64>().is_ok() =>
                     {
                         match subject.as_str() {
-                            STATUS => compared(
-                                STATUS,
-                                mark,
-                                &Term::Literal(plain(&value).parse().ok()?),
+                            STATUS_EXPR => translate_comparison(
+                                STATUS_EXPR,
+                                operator,
+                                &Term::Literal(to_unquoted_string(&value).parse().ok()?),
                                 false,
                             ),
-                            _ => compared(
+                            _ => translate_comparison(
                                 &format!("string({subject})"),
-                                mark,
-                                &Term::Literal(plain(&value).into()),
+                                operator,
+                                &Term::Literal(to_unquoted_string(&value).into()),
                                 false,
                             ),
                         }
                     }
-                    _ => compared(&subject, &mark[..mark.len().min(2)], &other, false),
+                    _ => translate_comparison(&subject, &operator[..operator.len().min(2)], &expected, false),
                 }
             }
             Expression::Chain(parts) => {
                 let [
                     subject @ ..,
-                    Name(word @ ("has" | "includes" | "hasOwnProperty")),
+                    Name(method @ ("has" | "includes" | "hasOwnProperty")),
                     Call(arguments),
                 ] = &parts[..]
                 else {
                     return None;
                 };
-                let word = if *word == "hasOwnProperty" { "property" } else { "include" };
-                matched(
-                    &self.chain(subject)?.source(),
-                    word,
-                    &[self.term(arguments.first()?)?],
+                let matcher_name = if *method == "hasOwnProperty" { "property" } else { "include" };
+                translate_matcher(
+                    &self.translate_chain(subject)?.to_cel(),
+                    matcher_name,
+                    &[self.translate_term(arguments.first()?)?],
                     false,
                 )?
             }
             _ => return None,
         };
-        test.checked()
+        test.validate()
     }
 
-    pub(super) fn expectation(&mut self, parts: &[Part<'_>]) -> Option<Vec<Test>> {
-        let (mut subject, mut words) = match parts {
+    pub(super) fn translate_expectation(&mut self, parts: &[ChainSegment<'_>]) -> Option<Vec<ResponseTest>> {
+        let (mut subject, mut remaining) = match parts {
             [Name("pm"), Name("response"), rest @ ..] => (None, rest),
             [Name("pm"), Name("expect"), Call(arguments), rest @ ..] => match arguments.first()? {
                 Expression::Chain(parts) if matches!(parts[..], [Name("pm"), Name("response")]) => {
                     (None, rest)
                 }
-                other => (Some(self.term(other)?.source()), rest),
+                other => (Some(self.translate_term(other)?.to_cel()), rest),
             },
             _ => return None,
         };
 
-        let (mut tests, mut is_denied) = (Vec::new(), false);
-        while let Some(part) = words.split_off_first() {
+        let (mut tests, mut is_negated) = (Vec::new(), false);
+        while let Some(part) = remaining.split_off_first() {
             let Name(word) = part else { return None };
-            let call = match words.first() {
-                Some(Call(arguments)) => words.split_off_first().map(|_| &arguments[..]),
+            let call = match remaining.first() {
+                Some(Call(arguments)) => remaining.split_off_first().map(|_| &arguments[..]),
                 _ => None,
             };
-            let arguments = call.unwrap_or_default().iter().map(|it| self.argument(it));
+            let arguments = call.unwrap_or_default().iter().map(|argument| self.translate_argument(argument));
             let arguments = arguments.collect::<Option<Vec<_>>>()?;
             match (*word, &subject) {
-                ("not", _) => is_denied = true,
-                _ if FILLERS.split(' ').any(|filler| filler == *word) => {}
-                ("length" | "lengthOf", Some(of)) if call.is_none() => {
-                    subject = Some(format!("size({of})"))
+                ("not", _) => is_negated = true,
+                _ if CHAIN_WORDS.split(' ').any(|chain_word| chain_word == *word) => {}
+                ("length" | "lengthOf", Some(target)) if call.is_none() => {
+                    subject = Some(format!("size({target})"))
                 }
-                (_, None) => tests.push(of_response(word, &arguments, is_denied)?),
-                (_, Some(of)) => {
-                    tests.push(matched(of, word, &arguments, is_denied)?);
+                (_, None) => tests.push(translate_response_matcher(word, &arguments, is_negated)?),
+                (_, Some(target)) => {
+                    tests.push(translate_matcher(target, word, &arguments, is_negated)?);
                     if let ("property", [Term::Literal(key), ..]) = (*word, &arguments[..]) {
-                        subject = Some(field(of, key));
+                        subject = Some(field_access(target, key));
                     }
                 }
             }
@@ -158,61 +158,61 @@ impl Reader<'_, '_> {
 
         tests
             .into_iter()
-            .map(Test::checked)
+            .map(ResponseTest::validate)
             .collect::<Option<Vec<_>>>()
             .filter(|tests| !tests.is_empty())
     }
 
-    fn argument(&mut self, argument: &Expression<'_>) -> Option<Term> {
-        let Expression::Pattern(source, flags) = argument else { return self.term(argument) };
+    fn translate_argument(&mut self, argument: &Expression<'_>) -> Option<Term> {
+        let Expression::Regex(source, flags) = argument else { return self.translate_term(argument) };
         let flags: String = flags.chars().filter(|flag| "ims".contains(*flag)).collect();
         let flags = if flags.is_empty() { flags } else { format!("(?{flags})") };
         // In JavaScript, `\w` and `\d` only match ASCII, so replace them with explicit ASCII
         // classes.
-        let ascii = |part: &str| {
+        let to_ascii_classes = |part: &str| {
             part.replace(r"\/", "/").replace(r"\w", "[[:word:]]").replace(r"\d", "[0-9]")
         };
         Some(Term::Literal(json!(
-            flags + &source.split(r"\\").map(ascii).collect::<Vec<_>>().join(r"\\")
+            flags + &source.split(r"\\").map(to_ascii_classes).collect::<Vec<_>>().join(r"\\")
         )))
     }
 }
 
-fn of_response(word: &str, arguments: &[Term], is_denied: bool) -> Option<Test> {
-    let named = |word: &str| {
+fn translate_response_matcher(matcher_name: &str, arguments: &[Term], is_negated: bool) -> Option<ResponseTest> {
+    let named_status = |name: &str| {
         let (_, first, last) =
-            STATUSES.into_iter().find(|(known, ..)| known.eq_ignore_ascii_case(word))?;
-        Some(Test::status(is_denied, |status| (first..=last).contains(&status)))
+            NAMED_STATUSES.into_iter().find(|(candidate, ..)| candidate.eq_ignore_ascii_case(name))?;
+        Some(ResponseTest::status(is_negated, |status| (first..=last).contains(&status)))
     };
-    let at = |path: &str| {
+    let json_path = |path: &str| {
         let keys = path.split(['.', '[', ']']).filter(|key| !key.is_empty());
-        keys.fold(JSON.to_owned(), |of, key| {
-            field(&of, &key.parse::<u32>().map_or_else(|_| json!(key), Value::from))
+        keys.fold(JSON_EXPR.to_owned(), |parent, key| {
+            field_access(&parent, &key.parse::<u32>().map_or_else(|_| json!(key), Value::from))
         })
     };
 
-    Some(match (word, arguments) {
-        ("status", [Term::Literal(Value::String(reason))]) => named(&reason.replace(' ', ""))?,
-        ("status" | "statusCode", [code]) => compared(STATUS, "==", code, is_denied),
-        ("header", [Term::Literal(Value::String(name))]) => Test::assertion(
-            is_denied,
+    Some(match (matcher_name, arguments) {
+        ("status", [Term::Literal(Value::String(reason))]) => named_status(&reason.replace(' ', ""))?,
+        ("status" | "statusCode", [code]) => translate_comparison(STATUS_EXPR, "==", code, is_negated),
+        ("header", [Term::Literal(Value::String(name))]) => ResponseTest::assertion(
+            is_negated,
             format!("{} in response.headers", json!(name.to_lowercase())),
         ),
-        ("header", [name, value]) if !is_denied => compared(&header(name)?, "==", value, false),
-        ("body" | "withBody", []) => Test::assertion(is_denied, "response.size > 0".to_owned()),
-        ("body", [text @ Term::Literal(Value::String(_))]) => compared(BODY, "==", text, is_denied),
-        ("json" | "jsonBody", []) if !is_denied => Test::Assertion(format!("{JSON} != null")),
+        ("header", [name, value]) if !is_negated => translate_comparison(&header_access(name)?, "==", value, false),
+        ("body" | "withBody", []) => ResponseTest::assertion(is_negated, "response.size > 0".to_owned()),
+        ("body", [text @ Term::Literal(Value::String(_))]) => translate_comparison(BODY_EXPR, "==", text, is_negated),
+        ("json" | "jsonBody", []) if !is_negated => ResponseTest::Assertion(format!("{JSON_EXPR} != null")),
         ("jsonBody", [Term::Literal(Value::String(path))]) => {
-            matched(&at(path), "undefined", &[], !is_denied)?
+            translate_matcher(&json_path(path), "undefined", &[], !is_negated)?
         }
-        ("jsonBody", [Term::Literal(Value::String(path)), value]) if !is_denied => {
-            compared(&at(path), "==", value, false)
+        ("jsonBody", [Term::Literal(Value::String(path)), value]) if !is_negated => {
+            translate_comparison(&json_path(path), "==", value, false)
         }
-        ("body" | "jsonBody", [whole @ Term::Literal(Value::Object(_))]) => {
-            compared(JSON, "==", whole, is_denied)
+        ("body" | "jsonBody", [object @ Term::Literal(Value::Object(_))]) => {
+            translate_comparison(JSON_EXPR, "==", object, is_negated)
         }
-        ("jsonSchema", [Term::Literal(schema)]) if !is_denied => Test::Schema(schema.clone()),
-        (_, []) => named(word)?,
+        ("jsonSchema", [Term::Literal(schema)]) if !is_negated => ResponseTest::Schema(schema.clone()),
+        (_, []) => named_status(matcher_name)?,
         _ => return None,
     })
 }

@@ -1,54 +1,54 @@
 //! Translates Chai matchers, such as `eql` and `include`, to CEL assertions.
 
-use super::expectation::Test;
-use super::term::{BODY, JSON, STATUS, Term, field};
+use super::expectation::ResponseTest;
+use super::term::{BODY_EXPR, JSON_EXPR, STATUS_EXPR, Term, field_access};
 use serde_json::Value;
 
 /// Builds a test that compares `subject` with `expected`. `operator` must be valid in both
 /// JavaScript and CEL.
-pub(super) fn compared(subject: &str, mark: &str, other: &Term, is_denied: bool) -> Test {
-    let number = match other {
-        Term::Literal(value) if subject == STATUS => value.as_f64(),
+pub(super) fn translate_comparison(subject: &str, operator: &str, expected: &Term, is_negated: bool) -> ResponseTest {
+    let number = match expected {
+        Term::Literal(value) if subject == STATUS_EXPR => value.as_f64(),
         _ => None,
     };
     let Some(number) = number else {
-        return match (mark, is_denied) {
-            ("!=", false) => equality(subject, format!("{subject} == {}", other.source()), true),
-            ("==", _) => equality(subject, format!("{subject} == {}", other.source()), is_denied),
-            _ => Test::assertion(is_denied, format!("{subject} {mark} {}", other.source())),
+        return match (operator, is_negated) {
+            ("!=", false) => equality_test(subject, format!("{subject} == {}", expected.to_cel()), true),
+            ("==", _) => equality_test(subject, format!("{subject} == {}", expected.to_cel()), is_negated),
+            _ => ResponseTest::assertion(is_negated, format!("{subject} {operator} {}", expected.to_cel())),
         };
     };
 
-    Test::status(is_denied, |status| match f64::from(status).total_cmp(&number) {
-        std::cmp::Ordering::Less => matches!(mark, "<" | "<=" | "!="),
-        std::cmp::Ordering::Equal => matches!(mark, "==" | "<=" | ">="),
-        std::cmp::Ordering::Greater => matches!(mark, ">" | ">=" | "!="),
+    ResponseTest::status(is_negated, |status| match f64::from(status).total_cmp(&number) {
+        std::cmp::Ordering::Less => matches!(operator, "<" | "<=" | "!="),
+        std::cmp::Ordering::Equal => matches!(operator, "==" | "<=" | ">="),
+        std::cmp::Ordering::Greater => matches!(operator, ">" | ">=" | "!="),
     })
 }
 
 /// Builds an equality test. A negated test also passes if the field is missing, as it would in
 /// JavaScript.
-fn equality(subject: &str, source: String, is_denied: bool) -> Test {
-    let is_field = [JSON, "response.headers"]
+fn equality_test(subject: &str, source: String, is_negated: bool) -> ResponseTest {
+    let is_field = [JSON_EXPR, "response.headers"]
         .iter()
-        .any(|it| subject.len() > it.len() && subject.starts_with(it));
-    if is_denied
+        .any(|prefix| subject.len() > prefix.len() && subject.starts_with(prefix));
+    if is_negated
         && is_field
-        && let Some(exists) = presence(subject)
+        && let Some(exists) = presence_expression(subject)
     {
-        Test::Assertion(format!("!({exists} && {source})"))
+        ResponseTest::Assertion(format!("!({exists} && {source})"))
     } else {
-        Test::assertion(is_denied, source)
+        ResponseTest::assertion(is_negated, source)
     }
 }
 
-pub(super) fn matched(
+pub(super) fn translate_matcher(
     subject: &str,
-    word: &str,
+    name: &str,
     arguments: &[Term],
-    is_denied: bool,
-) -> Option<Test> {
-    let mark = match word {
+    is_negated: bool,
+) -> Option<ResponseTest> {
+    let operator = match name {
         "eql" | "eqls" | "equal" | "equals" | "eq" => Some("=="),
         "below" | "lessThan" | "lt" => Some("<"),
         "above" | "greaterThan" | "gt" => Some(">"),
@@ -56,63 +56,63 @@ pub(super) fn matched(
         "least" | "gte" => Some(">="),
         _ => None,
     };
-    if let Some(mark) = mark {
-        return Some(compared(subject, mark, arguments.first()?, is_denied));
+    if let Some(operator) = operator {
+        return Some(translate_comparison(subject, operator, arguments.first()?, is_negated));
     }
 
-    let source = match (word, arguments) {
-        ("oneOf", [Term::Literal(Value::Array(all))]) if subject == STATUS => {
-            return Some(Test::status(is_denied, |status| all.contains(&status.into())));
+    let source = match (name, arguments) {
+        ("oneOf", [Term::Literal(Value::Array(choices))]) if subject == STATUS_EXPR => {
+            return Some(ResponseTest::status(is_negated, |status| choices.contains(&status.into())));
         }
-        ("within", [Term::Literal(low), Term::Literal(high)]) if subject == STATUS => {
+        ("within", [Term::Literal(low), Term::Literal(high)]) if subject == STATUS_EXPR => {
             let range = low.as_u64()?..=high.as_u64()?;
-            return Some(Test::status(is_denied, |status| range.contains(&status.into())));
+            return Some(ResponseTest::status(is_negated, |status| range.contains(&status.into())));
         }
-        ("oneOf", [all]) => {
-            return Some(equality(subject, format!("{subject} in {}", all.source()), is_denied));
+        ("oneOf", [choices]) => {
+            return Some(equality_test(subject, format!("{subject} in {}", choices.to_cel()), is_negated));
         }
-        ("include" | "includes" | "contain" | "contains", [Term::Read(part)]) if part == STATUS => {
-            return matched(STATUS, "oneOf", &[Term::Literal(subject.parse().ok()?)], is_denied);
+        ("include" | "includes" | "contain" | "contains", [Term::Dynamic(needle)]) if needle == STATUS_EXPR => {
+            return translate_matcher(STATUS_EXPR, "oneOf", &[Term::Literal(subject.parse().ok()?)], is_negated);
         }
         ("property", [Term::Literal(key), size]) if key == "length" => {
-            format!("size({subject}) == {}", size.source())
+            format!("size({subject}) == {}", size.to_cel())
         }
         ("within", [low, high]) => {
-            format!("({subject} >= {} && {subject} <= {})", low.source(), high.source())
+            format!("({subject} >= {} && {subject} <= {})", low.to_cel(), high.to_cel())
         }
         ("true" | "false" | "null", []) => {
-            return Some(equality(subject, format!("{subject} == {word}"), is_denied));
+            return Some(equality_test(subject, format!("{subject} == {name}"), is_negated));
         }
-        ("ok", []) if !is_denied => format!("!({subject} in [null, false, 0, \"\"])"),
-        ("exist", []) if !is_denied => format!("{subject} != null"),
+        ("ok", []) if !is_negated => format!("!({subject} in [null, false, 0, \"\"])"),
+        ("exist", []) if !is_negated => format!("{subject} != null"),
         ("exist", []) => {
-            return Some(Test::Assertion(format!(
+            return Some(ResponseTest::Assertion(format!(
                 "(!{} || {subject} == null)",
-                presence(subject)?
+                presence_expression(subject)?
             )));
         }
-        ("undefined", []) => return Some(Test::assertion(!is_denied, presence(subject)?)),
+        ("undefined", []) => return Some(ResponseTest::assertion(!is_negated, presence_expression(subject)?)),
         ("empty", []) => format!("size({subject}) == 0"),
-        ("length" | "lengthOf", [size]) => format!("size({subject}) == {}", size.source()),
-        ("property", [key]) => format!("{} in {subject}", key.source()),
-        ("property", [Term::Literal(key), value]) if !is_denied => {
-            format!("{} == {}", field(subject, key), value.source())
+        ("length" | "lengthOf", [size]) => format!("size({subject}) == {}", size.to_cel()),
+        ("property", [key]) => format!("{} in {subject}", key.to_cel()),
+        ("property", [Term::Literal(key), value]) if !is_negated => {
+            format!("{} == {}", field_access(subject, key), value.to_cel())
         }
-        ("match", [pattern]) => format!("{subject}.matches({})", pattern.source()),
-        ("a" | "an", [Term::Literal(Value::String(sort))]) if !is_denied => of_sort(subject, sort)?,
-        ("include" | "includes" | "contain" | "contains" | "string", [part]) => {
-            return included(subject, part, is_denied);
+        ("match", [pattern]) => format!("{subject}.matches({})", pattern.to_cel()),
+        ("a" | "an", [Term::Literal(Value::String(type_name))]) if !is_negated => type_check_expression(subject, type_name)?,
+        ("include" | "includes" | "contain" | "contains" | "string", [needle]) => {
+            return containment_test(subject, needle, is_negated);
         }
         _ => return None,
     };
-    Some(Test::assertion(is_denied, source))
+    Some(ResponseTest::assertion(is_negated, source))
 }
 
 /// Returns a CEL expression that tests whether the last field, header or index in `subject` exists.
-fn presence(subject: &str) -> Option<String> {
-    match subject.strip_suffix(']').and_then(|it| it.rsplit_once('[')) {
-        Some((of, key)) if key.starts_with('"') => Some(format!("({key} in {of})")),
-        Some((of, index)) => Some(format!("(size({of}) > {})", index.parse::<u32>().ok()?)),
+fn presence_expression(subject: &str) -> Option<String> {
+    match subject.strip_suffix(']').and_then(|rest| rest.rsplit_once('[')) {
+        Some((parent, key)) if key.starts_with('"') => Some(format!("({key} in {parent})")),
+        Some((parent, index)) => Some(format!("(size({parent}) > {})", index.parse::<u32>().ok()?)),
         None => Some(format!("has({subject})")),
     }
 }
@@ -121,8 +121,8 @@ fn presence(subject: &str) -> Option<String> {
 ///
 /// Assertions have no type operator, so each expression is chosen to be false or an error for all
 /// other types.
-fn of_sort(subject: &str, sort: &str) -> Option<String> {
-    Some(match sort.to_lowercase().as_str() {
+fn type_check_expression(subject: &str, type_name: &str) -> Option<String> {
+    Some(match type_name.to_lowercase().as_str() {
         "string" => format!("string({subject}) == {subject}"),
         "number" => format!("double({subject}) == {subject}"),
         "boolean" => format!("{subject} in [true, false]"),
@@ -136,14 +136,14 @@ fn of_sort(subject: &str, sort: &str) -> Option<String> {
 /// Builds a containment test for a subject that may be a string or a list.
 ///
 /// Both forms are joined with `||`, which ignores the error from the form that doesn't apply.
-fn included(subject: &str, part: &Term, is_denied: bool) -> Option<Test> {
-    let (not, text) = (if is_denied { "!" } else { "" }, part.source());
-    let (in_text, in_list) =
-        (format!("{not}{subject}.contains({text})"), format!("{not}({text} in {subject})"));
-    Some(Test::Assertion(match part {
+fn containment_test(subject: &str, needle: &Term, is_negated: bool) -> Option<ResponseTest> {
+    let (negation, needle_source) = (if is_negated { "!" } else { "" }, needle.to_cel());
+    let (string_test, list_test) =
+        (format!("{negation}{subject}.contains({needle_source})"), format!("{negation}({needle_source} in {subject})"));
+    Some(ResponseTest::Assertion(match needle {
         Term::Literal(Value::Object(_) | Value::Array(_)) => return None,
-        _ if subject == BODY || subject.starts_with("response.headers") => in_text,
-        Term::Literal(Value::String(_)) | Term::Read(_) => format!("({in_text} || {in_list})"),
-        Term::Literal(_) => in_list,
+        _ if subject == BODY_EXPR || subject.starts_with("response.headers") => string_test,
+        Term::Literal(Value::String(_)) | Term::Dynamic(_) => format!("({string_test} || {list_test})"),
+        Term::Literal(_) => list_test,
     }))
 }

@@ -1,144 +1,144 @@
 //! A recursive descent parser for a single JavaScript statement.
 
-use super::syntax::{Expression, Kind, Part, Statement, statements};
-use super::tokens::{Placed, Token};
+use super::syntax::{Expression, StatementKind, ChainSegment, Statement, parse_statements};
+use super::tokens::{SpannedToken, Token};
 use serde_json::{Map, Value};
 
 /// Maximum nesting depth of brackets.
-const DEPTH: usize = 40;
-const COMPARISONS: [&str; 8] = ["===", "!==", "==", "!=", "<", "<=", ">", ">="];
+const MAX_DEPTH: usize = 40;
+const COMPARISON_OPERATORS: [&str; 8] = ["===", "!==", "==", "!=", "<", "<=", ">", ">="];
 
 pub(super) struct Parser<'a> {
-    pub(super) tokens: &'a [Placed<'a>],
+    pub(super) tokens: &'a [SpannedToken<'a>],
     pub(super) depth: usize,
 }
 
 impl<'a> Parser<'a> {
-    fn next(&mut self) -> Option<&'a Token<'a>> {
-        self.tokens.split_off_first().map(|placed| &placed.token)
+    fn next_token(&mut self) -> Option<&'a Token<'a>> {
+        self.tokens.split_off_first().map(|spanned| &spanned.token)
     }
 
     /// Consumes the next token and returns `true` if it is the given identifier or punctuation.
-    fn takes(&mut self, word: &str) -> bool {
-        let is_next = matches!(self.tokens.first().map(|spanned| &spanned.token), Some(Token::Name(text) | Token::Mark(text)) if *text == word);
-        is_next && self.next().is_some()
+    fn consume(&mut self, expected: &str) -> bool {
+        let is_next = matches!(self.tokens.first().map(|spanned| &spanned.token), Some(Token::Ident(text) | Token::Punct(text)) if *text == expected);
+        is_next && self.next_token().is_some()
     }
 
     /// Consumes tokens up to the matching closing bracket, and returns a parser for the enclosed
     /// tokens. The opening bracket must already have been consumed.
-    fn enclosed(&mut self) -> Option<Self> {
-        let mut open = 1_usize;
-        let end = self.tokens.iter().position(|placed| {
-            open += usize::from(matches!(placed.token, Token::Mark("(" | "[" | "{")));
-            open -= usize::from(matches!(placed.token, Token::Mark(")" | "]" | "}")));
-            open == 0
+    fn take_bracketed(&mut self) -> Option<Self> {
+        let mut open_brackets = 1_usize;
+        let end = self.tokens.iter().position(|spanned| {
+            open_brackets += usize::from(matches!(spanned.token, Token::Punct("(" | "[" | "{")));
+            open_brackets -= usize::from(matches!(spanned.token, Token::Punct(")" | "]" | "}")));
+            open_brackets == 0
         })?;
-        let inside = Self { tokens: &self.tokens[..end], depth: self.depth + 1 };
+        let inner = Self { tokens: &self.tokens[..end], depth: self.depth + 1 };
         self.tokens = &self.tokens[end + 1..];
-        (inside.depth <= DEPTH).then_some(inside)
+        (inner.depth <= MAX_DEPTH).then_some(inner)
     }
 
-    fn block(&mut self) -> Option<Vec<Statement<'a>>> {
-        let inside = self.takes("{").then(|| self.enclosed())??;
-        Some(statements(inside.tokens, inside.depth))
+    fn parse_block(&mut self) -> Option<Vec<Statement<'a>>> {
+        let inner = self.consume("{").then(|| self.take_bracketed())??;
+        Some(parse_statements(inner.tokens, inner.depth))
     }
 
-    pub(super) fn statement(&mut self) -> Option<Kind<'a>> {
-        let is_try = self.takes("try");
-        if is_try || (self.takes("if") && self.takes("(") && self.enclosed().is_some()) {
-            let block = self.block()?;
+    pub(super) fn parse_statement(&mut self) -> Option<StatementKind<'a>> {
+        let is_try = self.consume("try");
+        if is_try || (self.consume("if") && self.consume("(") && self.take_bracketed().is_some()) {
+            let block = self.parse_block()?;
             self.tokens = if is_try { &[] } else { self.tokens };
-            return Some(Kind::Conditional(block));
+            return Some(StatementKind::Conditional(block));
         }
 
-        let _is_declared = self.takes("var") || self.takes("let") || self.takes("const");
-        match self.expression()? {
-            Expression::Chain(left) if self.takes("=") => {
-                Some(Kind::Assignment(left, self.expression()?))
+        let _is_declared = self.consume("var") || self.consume("let") || self.consume("const");
+        match self.parse_expression()? {
+            Expression::Chain(left) if self.consume("=") => {
+                Some(StatementKind::Assignment(left, self.parse_expression()?))
             }
-            other => Some(Kind::Expression(other)),
+            other => Some(StatementKind::Expression(other)),
         }
     }
 
-    fn expression(&mut self) -> Option<Expression<'a>> {
-        let left = self.operand()?;
-        match COMPARISONS.into_iter().find(|mark| self.takes(mark)) {
-            Some(mark) => Some(Expression::Comparison(mark, Box::new([left, self.operand()?]))),
+    fn parse_expression(&mut self) -> Option<Expression<'a>> {
+        let left = self.parse_operand()?;
+        match COMPARISON_OPERATORS.into_iter().find(|operator| self.consume(operator)) {
+            Some(operator) => Some(Expression::Comparison(operator, Box::new([left, self.parse_operand()?]))),
             None => Some(left),
         }
     }
 
     /// Parses a comma-separated list up to the matching closing bracket.
-    fn list<T>(&mut self, item: fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
-        let (mut inside, mut items) = (self.enclosed()?, Vec::new());
-        while !inside.tokens.is_empty() {
-            items.push(item(&mut inside)?);
-            if !inside.takes(",") && !inside.tokens.is_empty() {
+    fn parse_list<T>(&mut self, parse_item: fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
+        let (mut inner, mut items) = (self.take_bracketed()?, Vec::new());
+        while !inner.tokens.is_empty() {
+            items.push(parse_item(&mut inner)?);
+            if !inner.consume(",") && !inner.tokens.is_empty() {
                 return None;
             }
         }
         Some(items)
     }
 
-    fn literal(&mut self) -> Option<Value> {
-        match self.operand()? {
+    fn parse_literal(&mut self) -> Option<Value> {
+        match self.parse_operand()? {
             Expression::Literal(value) => Some(value),
             _ => None,
         }
     }
 
-    fn field(&mut self) -> Option<(String, Value)> {
-        let name = match self.next()? {
-            Token::Name(name) => (*name).to_owned(),
-            Token::Literal(name) => crate::values::plain(name),
+    fn parse_field(&mut self) -> Option<(String, Value)> {
+        let name = match self.next_token()? {
+            Token::Ident(name) => (*name).to_owned(),
+            Token::Literal(name) => crate::values::to_unquoted_string(name),
             _ => return None,
         };
-        Some((name, self.takes(":").then(|| self.literal())??))
+        Some((name, self.consume(":").then(|| self.parse_literal())??))
     }
 
-    fn operand(&mut self) -> Option<Expression<'a>> {
-        Some(match self.next()? {
+    fn parse_operand(&mut self) -> Option<Expression<'a>> {
+        Some(match self.next_token()? {
             Token::Literal(value) => Expression::Literal(value.clone()),
-            Token::Pattern(source, flags) => Expression::Pattern(source, flags),
-            Token::Name(word @ ("true" | "false" | "null")) => {
-                Expression::Literal(word.parse().ok()?)
+            Token::Regex(source, flags) => Expression::Regex(source, flags),
+            Token::Ident(keyword @ ("true" | "false" | "null")) => {
+                Expression::Literal(keyword.parse().ok()?)
             }
-            Token::Mark("-") => match self.next()? {
+            Token::Punct("-") => match self.next_token()? {
                 Token::Literal(Value::Number(number)) => {
                     Expression::Literal(format!("-{number}").parse().ok()?)
                 }
                 _ => return None,
             },
-            Token::Mark("[") => Expression::Literal(self.list(Self::literal)?.into()),
-            Token::Mark("{") => Expression::Literal(Map::from_iter(self.list(Self::field)?).into()),
-            Token::Name("function") if self.takes("(") && self.takes(")") => {
-                Expression::Function(self.block()?)
+            Token::Punct("[") => Expression::Literal(self.parse_list(Self::parse_literal)?.into()),
+            Token::Punct("{") => Expression::Literal(Map::from_iter(self.parse_list(Self::parse_field)?).into()),
+            Token::Ident("function") if self.consume("(") && self.consume(")") => {
+                Expression::Function(self.parse_block()?)
             }
-            Token::Mark("(") if self.takes(")") && self.takes("=>") => {
+            Token::Punct("(") if self.consume(")") && self.consume("=>") => {
                 match self.tokens.first()?.token {
-                    Token::Mark("{") => Expression::Function(self.block()?),
-                    _ if self.depth >= DEPTH => return None,
-                    _ => Expression::Function(statements(
+                    Token::Punct("{") => Expression::Function(self.parse_block()?),
+                    _ if self.depth >= MAX_DEPTH => return None,
+                    _ => Expression::Function(parse_statements(
                         std::mem::take(&mut self.tokens),
                         self.depth + 1,
                     )),
                 }
             }
-            Token::Name(name) => Expression::Chain(self.chain(name)?),
+            Token::Ident(name) => Expression::Chain(self.parse_chain(name)?),
             _ => return None,
         })
     }
 
-    fn chain(&mut self, first: &'a str) -> Option<Vec<Part<'a>>> {
-        let mut parts = vec![Part::Name(first)];
+    fn parse_chain(&mut self, first: &'a str) -> Option<Vec<ChainSegment<'a>>> {
+        let mut parts = vec![ChainSegment::Name(first)];
         loop {
-            parts.push(if self.takes(".") || self.takes("?.") {
-                let Token::Name(name) = self.next()? else { return None };
-                Part::Name(name)
-            } else if self.takes("(") {
-                Part::Call(self.list(Self::expression)?)
-            } else if self.takes("[") {
-                Part::Index(self.list(Self::expression)?.pop()?)
+            parts.push(if self.consume(".") || self.consume("?.") {
+                let Token::Ident(name) = self.next_token()? else { return None };
+                ChainSegment::Name(name)
+            } else if self.consume("(") {
+                ChainSegment::Call(self.parse_list(Self::parse_expression)?)
+            } else if self.consume("[") {
+                ChainSegment::Index(self.parse_list(Self::parse_expression)?.pop()?)
             } else {
                 return Some(parts);
             });

@@ -1,73 +1,73 @@
 //! Translates values in a Postman script into CEL expressions.
 
-use super::Reader;
-use super::syntax::Part::{Call, Index, Name};
-use super::syntax::{Expression, Part};
-use crate::postman::variables::{Variable, taken_name};
+use super::ScriptAnalyzer;
+use super::syntax::ChainSegment::{Call, Index, Name};
+use super::syntax::{Expression, ChainSegment};
+use crate::postman::variables::{Variable, flow_variable_name};
 use hyperverge_protocol::limits::MAX_ASSERTION_BYTES;
 use serde_json::{Value, json};
 
-pub(super) const STATUS: &str = "response.status";
-pub(super) const BODY: &str = "response.body";
-pub(super) const JSON: &str = "response.json()";
-const TIME: &str = "phases.total";
+pub(super) const STATUS_EXPR: &str = "response.status";
+pub(super) const BODY_EXPR: &str = "response.body";
+pub(super) const JSON_EXPR: &str = "response.json()";
+const RESPONSE_TIME_EXPR: &str = "phases.total";
 
 #[derive(Debug, Clone)]
 pub(super) enum Term {
     Literal(Value),
     /// A CEL expression that reads from the response.
-    Read(String),
+    Dynamic(String),
 }
 
 impl Term {
-    pub(super) fn source(&self) -> String {
+    pub(super) fn to_cel(&self) -> String {
         match self {
             Self::Literal(value) => value.to_string(),
-            Self::Read(source) => source.clone(),
+            Self::Dynamic(source) => source.clone(),
         }
     }
 }
 
 /// Returns an expression that accesses the field or element `key` of `base`.
-pub(super) fn field(of: &str, key: &Value) -> String {
-    const RESERVED: &str = "as break const continue else false for function if import in let loop \
+pub(super) fn field_access(base: &str, key: &Value) -> String {
+    const RESERVED_WORDS: &str = "as break const continue else false for function if import in let loop \
         namespace null package return true var void while";
-    let is_plain = |name: &&str| {
+    let is_identifier = |name: &&str| {
         name.starts_with(|c: char| c.is_ascii_alphabetic())
             && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-            && !RESERVED.split(' ').any(|word| word == *name)
+            && !RESERVED_WORDS.split(' ').any(|word| word == *name)
     };
 
     key.as_str()
-        .filter(is_plain)
-        .map_or_else(|| format!("{of}[{key}]"), |name| format!("{of}.{name}"))
+        .filter(is_identifier)
+        .map_or_else(|| format!("{base}[{key}]"), |name| format!("{base}.{name}"))
 }
 
-pub(super) fn header(name: &Term) -> Option<String> {
+pub(super) fn header_access(name: &Term) -> Option<String> {
     let Term::Literal(Value::String(name)) = name else { return None };
     Some(format!("response.headers[{}]", json!(name.to_lowercase())))
 }
 
-impl Reader<'_, '_> {
-    pub(super) fn term(&mut self, expression: &Expression<'_>) -> Option<Term> {
+impl ScriptAnalyzer<'_, '_> {
+    pub(super) fn translate_term(&mut self, expression: &Expression<'_>) -> Option<Term> {
         match expression {
             Expression::Literal(value) => Some(Term::Literal(value.clone())),
-            Expression::Chain(parts) => self.chain(parts),
-            Expression::Pattern(..) | Expression::Comparison(..) | Expression::Function(_) => None,
+            Expression::Chain(parts) => self.translate_chain(parts),
+            Expression::Regex(..) | Expression::Comparison(..) | Expression::Function(_) => None,
         }
     }
 
-    pub(super) fn chain(&mut self, parts: &[Part<'_>]) -> Option<Term> {
-        let (mut term, rest) = self.start(parts)?;
+    pub(super) fn translate_chain(&mut self, parts: &[ChainSegment<'_>]) -> Option<Term> {
+        let (mut term, rest) = self.translate_chain_head(parts)?;
         for part in rest {
-            let Term::Read(of) = &term else { return None };
-            term = Term::Read(match part {
-                Name("length") => format!("size({of})"),
-                Name(name) => field(of, &json!(name)),
-                Index(Expression::Literal(key)) => field(of, key),
+            let Term::Dynamic(base) = &term else { return None };
+            term = Term::Dynamic(match part {
+                Name("length") => format!("size({base})"),
+                Name(name) => field_access(base, &json!(name)),
+                Index(Expression::Literal(key)) => field_access(base, key),
                 Index(_) | Call(_) => return None,
             });
-            if term.source().len() > MAX_ASSERTION_BYTES {
+            if term.to_cel().len() > MAX_ASSERTION_BYTES {
                 return None;
             }
         }
@@ -75,25 +75,25 @@ impl Reader<'_, '_> {
     }
 
     /// Translates the start of a chain, and returns the resulting term and the remaining segments.
-    fn start<'p, 's>(&mut self, parts: &'p [Part<'s>]) -> Option<(Term, &'p [Part<'s>])> {
-        let read = |source: &str| Term::Read(source.to_owned());
+    fn translate_chain_head<'p, 's>(&mut self, parts: &'p [ChainSegment<'s>]) -> Option<(Term, &'p [ChainSegment<'s>])> {
+        let dynamic = |source: &str| Term::Dynamic(source.to_owned());
         Some(match parts {
             [Name("pm"), Name("response"), rest @ ..] => match rest {
-                [Name("json"), Call(_), rest @ ..] => (read(JSON), rest),
-                [Name("text"), Call(_), rest @ ..] => (read(BODY), rest),
-                [Name("code"), rest @ ..] => (read(STATUS), rest),
-                [Name("responseTime"), rest @ ..] => (read(TIME), rest),
-                [Name("responseSize"), rest @ ..] => (read("response.size"), rest),
+                [Name("json"), Call(_), rest @ ..] => (dynamic(JSON_EXPR), rest),
+                [Name("text"), Call(_), rest @ ..] => (dynamic(BODY_EXPR), rest),
+                [Name("code"), rest @ ..] => (dynamic(STATUS_EXPR), rest),
+                [Name("responseTime"), rest @ ..] => (dynamic(RESPONSE_TIME_EXPR), rest),
+                [Name("responseSize"), rest @ ..] => (dynamic("response.size"), rest),
                 [Name("headers"), Name("get"), Call(name), rest @ ..] => {
-                    (read(&header(&self.term(name.first()?)?)?), rest)
+                    (dynamic(&header_access(&self.translate_term(name.first()?)?)?), rest)
                 }
                 _ => return None,
             },
             [Name("postman"), Name("getResponseHeader"), Call(name), rest @ ..] => {
-                (read(&header(&self.term(name.first()?)?)?), rest)
+                (dynamic(&header_access(&self.translate_term(name.first()?)?)?), rest)
             }
             [Name("JSON"), Name("parse"), Call(text), rest @ ..] => {
-                (self.term(text.first()?)?.source() == BODY).then(|| (read(JSON), rest))?
+                (self.translate_term(text.first()?)?.to_cel() == BODY_EXPR).then(|| (dynamic(JSON_EXPR), rest))?
             }
             [Name("pm"), Name(_), Name("get"), Call(name), rest @ ..]
             | [
@@ -103,21 +103,21 @@ impl Reader<'_, '_> {
                 rest @ ..,
             ] => {
                 let [Expression::Literal(Value::String(name))] = &name[..] else { return None };
-                (self.variable(name)?, rest)
+                (self.resolve_variable(name)?, rest)
             }
-            [Name(name), rest @ ..] if self.names.contains_key(*name) => {
-                (self.names.get(*name)?.clone(), rest)
+            [Name(name), rest @ ..] if self.locals.contains_key(*name) => {
+                (self.locals.get(*name)?.clone(), rest)
             }
-            [Name("responseCode"), Name("code"), rest @ ..] => (read(STATUS), rest),
-            [Name("responseBody"), rest @ ..] => (read(BODY), rest),
-            [Name("responseTime"), rest @ ..] => (read(TIME), rest),
+            [Name("responseCode"), Name("code"), rest @ ..] => (dynamic(STATUS_EXPR), rest),
+            [Name("responseBody"), rest @ ..] => (dynamic(BODY_EXPR), rest),
+            [Name("responseTime"), rest @ ..] => (dynamic(RESPONSE_TIME_EXPR), rest),
             _ => return None,
         })
     }
 
-    fn variable(&mut self, name: &str) -> Option<Term> {
-        if let Some(source) = self.effects.taken.get(name) {
-            return Some(Term::Read(source.clone()));
+    fn resolve_variable(&mut self, name: &str) -> Option<Term> {
+        if let Some(source) = self.effects.captures.get(name) {
+            return Some(Term::Dynamic(source.clone()));
         }
 
         match self.variables.get(name)? {
@@ -127,7 +127,7 @@ impl Reader<'_, '_> {
                 None
             }
             Variable::Known(value) => Some(Term::Literal(value)),
-            Variable::Taken(_) => Some(Term::Read(field("values", &json!(taken_name(name))))),
+            Variable::Extracted(_) => Some(Term::Dynamic(field_access("values", &json!(flow_variable_name(name))))),
             _ => None,
         }
     }

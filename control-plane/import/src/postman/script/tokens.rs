@@ -3,73 +3,73 @@
 use serde_json::Value;
 
 /// Multi-character operators, sorted so that the longest match is found first.
-const MARKS: [&str; 11] = ["===", "!==", "==", "!=", "<=", ">=", "=>", "&&", "||", "?.", "+="];
+const OPERATORS: [&str; 11] = ["===", "!==", "==", "!=", "<=", ">=", "=>", "&&", "||", "?.", "+="];
 
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Token<'a> {
-    Name(&'a str),
-    Mark(&'a str),
+    Ident(&'a str),
+    Punct(&'a str),
     Literal(Value),
     /// A regular expression with its flags.
-    Pattern(&'a str, &'a str),
+    Regex(&'a str, &'a str),
     /// An unsupported token, such as a template literal with an embedded expression.
-    Other,
+    Unsupported,
 }
 
 /// A token and its position in the source.
 #[derive(Debug)]
-pub(super) struct Placed<'a> {
+pub(super) struct SpannedToken<'a> {
     pub(super) token: Token<'a>,
     pub(super) line: usize,
     /// The source text from the start of the token onwards.
     pub(super) rest: &'a str,
 }
 
-pub(super) fn of(source: &str) -> Vec<Placed<'_>> {
-    let (mut tokens, mut rest, mut line) = (Vec::<Placed<'_>>::new(), source, 1);
+pub(super) fn tokenize(source: &str) -> Vec<SpannedToken<'_>> {
+    let (mut tokens, mut rest, mut line) = (Vec::<SpannedToken<'_>>::new(), source, 1);
     while let Some(first) = rest.chars().next() {
-        let run = |is_part: fn(char) -> bool| rest.find(|c| !is_part(c)).unwrap_or(rest.len());
+        let len_while = |predicate: fn(char) -> bool| rest.find(|c| !predicate(c)).unwrap_or(rest.len());
         let after_value =
-            !matches!(tokens.last().map(|it| &it.token), Some(Token::Mark("(" | "," | "=")));
+            !matches!(tokens.last().map(|last| &last.token), Some(Token::Punct("(" | "," | "=")));
 
         let (token, length) = match first {
             _ if first.is_whitespace() => (None, first.len_utf8()),
-            _ if rest.starts_with("//") => (None, run(|c| c != '\n')),
-            _ if rest.starts_with("/*") => (None, rest.find("*/").map_or(rest.len(), |at| at + 2)),
+            _ if rest.starts_with("//") => (None, len_while(|c| c != '\n')),
+            _ if rest.starts_with("/*") => (None, rest.find("*/").map_or(rest.len(), |index| index + 2)),
             '"' | '\'' | '`' => {
-                let end = closing(rest, first);
-                (Some(text(&rest[1..end], first)), rest.ceil_char_boundary(end + 1))
+                let end = find_closing_quote(rest, first);
+                (Some(parse_string(&rest[1..end], first)), rest.ceil_char_boundary(end + 1))
             }
             '/' if !after_value => {
-                let end = closing(rest, '/');
-                let after = rest.ceil_char_boundary(end + 1);
-                let flags = rest[after..].bytes().take_while(u8::is_ascii_alphabetic).count();
-                (Some(Token::Pattern(&rest[1..end], &rest[after..after + flags])), after + flags)
+                let end = find_closing_quote(rest, '/');
+                let flags_start = rest.ceil_char_boundary(end + 1);
+                let flags_len = rest[flags_start..].bytes().take_while(u8::is_ascii_alphabetic).count();
+                (Some(Token::Regex(&rest[1..end], &rest[flags_start..flags_start + flags_len])), flags_start + flags_len)
             }
             '0'..='9' => {
-                let length = run(|c| c.is_ascii_alphanumeric() || c == '.');
+                let length = len_while(|c| c.is_ascii_alphanumeric() || c == '.');
                 (
                     Some(
-                        serde_json::from_str(&rest[..length]).map_or(Token::Other, Token::Literal),
+                        serde_json::from_str(&rest[..length]).map_or(Token::Unsupported, Token::Literal),
                     ),
                     length,
                 )
             }
             _ if first.is_alphabetic() || "_$".contains(first) => {
-                let length = run(|c| c.is_alphanumeric() || "_$".contains(c));
+                let length = len_while(|c| c.is_alphanumeric() || "_$".contains(c));
                 let word = &rest[..length];
-                (Some(Token::Name(word)), length)
+                (Some(Token::Ident(word)), length)
             }
             _ => {
-                let length = MARKS
+                let length = OPERATORS
                     .iter()
-                    .find(|it| rest.starts_with(*it))
-                    .map_or(first.len_utf8(), |it| it.len());
-                (Some(Token::Mark(&rest[..length])), length)
+                    .find(|operator| rest.starts_with(*operator))
+                    .map_or(first.len_utf8(), |operator| operator.len());
+                (Some(Token::Punct(&rest[..length])), length)
             }
         };
 
-        tokens.extend(token.map(|token| Placed { token, line, rest }));
+        tokens.extend(token.map(|token| SpannedToken { token, line, rest }));
         line += rest[..length].matches('\n').count();
         rest = &rest[length..];
     }
@@ -77,32 +77,32 @@ pub(super) fn of(source: &str) -> Vec<Placed<'_>> {
 }
 
 /// Returns the byte offset of the `quote` that closes the literal at the start of `source`.
-fn closing(source: &str, quote: char) -> usize {
+fn find_closing_quote(source: &str, quote: char) -> usize {
     let mut is_escaped = false;
-    let ends = |(_, c): &(usize, char)| {
-        let ends = !is_escaped && (*c == quote || (*c == '\n' && quote != '`'));
+    let is_terminator = |(_, c): &(usize, char)| {
+        let terminates = !is_escaped && (*c == quote || (*c == '\n' && quote != '`'));
         is_escaped = !is_escaped && *c == '\\';
-        ends
+        terminates
     };
-    source.char_indices().skip(1).find(ends).map_or(source.len(), |(at, _)| at)
+    source.char_indices().skip(1).find(is_terminator).map_or(source.len(), |(index, _)| index)
 }
 
 /// Parses a string literal by converting it to JSON, which supports the common JavaScript escapes
 /// but only double quotes.
-fn text(inside: &str, quote: char) -> Token<'static> {
-    if quote == '`' && inside.contains("${") {
-        return Token::Other;
+fn parse_string(contents: &str, quote: char) -> Token<'static> {
+    if quote == '`' && contents.contains("${") {
+        return Token::Unsupported;
     }
 
-    let (mut json, mut chars) = (String::from('"'), inside.chars());
+    let (mut json, mut chars) = (String::from('"'), contents.chars());
     while let Some(c) = chars.next() {
         match (c, if c == '\\' { chars.next() } else { None }) {
-            (_, Some(plain @ ('\'' | '`'))) => json.push(plain),
+            (_, Some(quote_char @ ('\'' | '`'))) => json.push(quote_char),
             (_, Some(escaped)) => json.extend(['\\', escaped]),
             ('"', None) => json.push_str("\\\""),
             ('\n', None) => json.push_str("\\n"),
             (c, None) => json.push(c),
         }
     }
-    serde_json::from_str(&(json + "\"")).map_or(Token::Other, Token::Literal)
+    serde_json::from_str(&(json + "\"")).map_or(Token::Unsupported, Token::Literal)
 }
