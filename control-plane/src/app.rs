@@ -14,12 +14,12 @@ mod one_host;
 mod routes;
 mod tasks;
 
-pub use routes::CONSOLE;
+pub use routes::CONSOLE_FILES;
 
 use crate::limits;
-use crate::reload::Reload;
+use crate::reload::ConfigReloader;
 use crate::server::{self, Certificate, Readiness};
-use crate::startup::{self, Configured, known_keys};
+use crate::startup::{self, ValidatedConfig, known_keys};
 use anyhow::{Context, bail};
 use futures_util::future::LocalBoxFuture;
 use hyperverge_control_base::keys::{self, OnMissingKey};
@@ -43,7 +43,7 @@ use tokio_util::sync::CancellationToken;
 /// Runs the control plane until `stop` is cancelled, normally by the caller's signal handler.
 /// Reloads the configuration whenever `hangups` fires.
 pub fn serve(
-    configured: Configured,
+    configured: ValidatedConfig,
     roles: Roles,
     hangups: Signal,
     stop: CancellationToken,
@@ -51,7 +51,7 @@ pub fn serve(
     Box::pin(async move {
         // Handle SIGXFSZ so that exceeding the file size limit fails the write instead of killing
         // the process.
-        let _size_limit = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
+        let _sigxfsz_handler = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
 
         let opened = database::open(configured.settings.database.url.expose(), &stop).await;
         let Some(store) = opened.context("database.url")? else { return Ok(()) };
@@ -59,13 +59,13 @@ pub fn serve(
 
         let mut app = App::start(configured, store, &roles, hangups).await?;
         let mut tasks = Tasks::new(stop.clone());
-        app.spawn(&roles, &mut tasks).await?;
+        app.spawn_tasks(&roles, &mut tasks).await?;
 
-        let early = tasks.first_to_end().await;
-        app.readiness.stop();
+        let failed_task = tasks.wait_for_failure_or_stop().await;
+        app.readiness.mark_stopping();
         stop.cancel();
-        let finished = tokio::time::timeout(limits::SHUTDOWN_TIMEOUT, async {
-            tasks.all_end().await;
+        let shutdown_result = tokio::time::timeout(limits::SHUTDOWN_TIMEOUT, async {
+            tasks.join_all().await;
             if roles.contains(Role::Scheduler)
                 && let Err(error) = release_leases(&app.shared).await
             {
@@ -75,7 +75,7 @@ pub fn serve(
         .await;
         tokio::join!(app.shared.store.close(), collector::stop(app.shared.clone()));
 
-        match (early, finished) {
+        match (failed_task, shutdown_result) {
             (Some(name), _) => bail!("the {name} task stopped unexpectedly"),
             (None, Err(_)) => {
                 warn!(waited = ?limits::SHUTDOWN_TIMEOUT, "stopped before all work was finished");
@@ -99,38 +99,38 @@ struct App {
     shared: Arc<Shared>,
     readiness: Arc<Readiness>,
     listener: Option<TcpListener>,
-    reload: Option<Reload>,
-    link: Option<quinn::Endpoint>,
-    has_upkeep: bool,
+    reload: Option<ConfigReloader>,
+    link_endpoint: Option<quinn::Endpoint>,
+    upkeep_enabled: bool,
 }
 
 impl App {
     async fn start(
-        configured: Configured,
+        configured: ValidatedConfig,
         store: Store,
         roles: &Roles,
         hangups: Signal,
     ) -> anyhow::Result<Self> {
-        let Configured { source, settings, sources, certificate, roots } = configured;
-        let absent = match known_keys::are_known(&store).await? {
+        let ValidatedConfig { source, settings, sources, certificate, roots } = configured;
+        let on_missing_keys = match known_keys::has_registered_keys(&store).await? {
             true => OnMissingKey::Fail,
             false => OnMissingKey::Create,
         };
-        let keys = keys::load(&settings, roles.signs_assignments(), absent)?;
-        let keys = known_keys::after_rotation(&store, &settings, keys).await?;
-        known_keys::require_known(&store, &keys).await?;
+        let keys = keys::load(&settings, roles.signs_assignments(), on_missing_keys)?;
+        let keys = known_keys::finish_pending_rotation(&store, &settings, keys).await?;
+        known_keys::register_or_verify(&store, &keys).await?;
 
-        let sealed = sealing::migrate_plaintext_secrets(&store, &keys).await?;
-        if sealed > 0 {
-            info!(rows = sealed, "stored secrets are encrypted");
+        let encrypted_rows = sealing::migrate_plaintext_secrets(&store, &keys).await?;
+        if encrypted_rows > 0 {
+            info!(rows = encrypted_rows, "stored secrets are encrypted");
         }
 
-        let has_upkeep = store.can_overwrite_unused().await?;
-        if has_upkeep {
+        let upkeep_enabled = store.can_overwrite_unused().await?;
+        if upkeep_enabled {
             upkeep::scrub_at_startup(&store).await;
         }
-        let lacks_console = roles.contains(Role::Api) && CONSOLE.is_empty();
-        if let Some(advice) = startup::advice_on_build(lacks_console, !has_upkeep) {
+        let lacks_console = roles.contains(Role::Api) && CONSOLE_FILES.is_empty();
+        if let Some(advice) = startup::incomplete_build_warning(lacks_console, !upkeep_enabled) {
             info!("{advice}");
         }
 
@@ -140,39 +140,39 @@ impl App {
         };
         let listener =
             TcpListener::bind(&listen).await.with_context(|| format!("server.listen: {listen}"))?;
-        let server = listener.local_addr().context("server.listen")?;
+        let server_address = listener.local_addr().context("server.listen")?;
 
         let link = match roles.contains(Role::Gateway) {
             true => Some(bind(&settings.link.listen, &keys)?),
             false => None,
         };
-        let (link, link_address) = link.unzip();
+        let (link_endpoint, link_address) = link.unzip();
         if let Some(address) = link_address {
             info!(%address, "the link listens");
         }
 
-        let bound = BoundAddresses { server, link: link_address };
+        let bound_addresses = BoundAddresses { server: server_address, link: link_address };
         let readiness = Arc::new(Readiness::new(roles));
-        let live = bound.apply_to(settings.clone(), &sources);
-        let shared = Arc::new(Shared::new(store, keys, live));
+        let effective_settings = bound_addresses.apply_to(settings.clone(), &sources);
+        let shared = Arc::new(Shared::new(store, keys, effective_settings));
         shared.set_roots(roots.with_host_store());
         collector::start(&shared);
         shared.metrics.set_process_info(&roles.names());
 
         info!(
-            address = %server,
+            address = %server_address,
             roles = roles.names().join(","),
             version = env!("CARGO_PKG_VERSION"),
             "listening"
         );
-        let reload = Some(Reload { source, settings, certificate, bound, hangups });
-        Ok(Self { shared, readiness, listener: Some(listener), reload, link, has_upkeep })
+        let reload = Some(ConfigReloader { source, settings, certificate, bound_addresses, hangups });
+        Ok(Self { shared, readiness, listener: Some(listener), reload, link_endpoint, upkeep_enabled })
     }
 
-    async fn spawn(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
+    async fn spawn_tasks(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
         let shared = &self.shared;
-        let (has_upkeep, stop) = (self.has_upkeep, tasks.stop.clone());
-        let process = TaskContext { shared: shared.clone(), roles: roles.clone(), can_scrub_database: has_upkeep, stop };
+        let (upkeep_enabled, stop) = (self.upkeep_enabled, tasks.stop.clone());
+        let process = TaskContext { shared: shared.clone(), roles: roles.clone(), can_scrub_database: upkeep_enabled, stop };
         tasks.spawn_periodic(&process, None);
 
         if roles.contains(Role::Api) {
@@ -186,31 +186,31 @@ impl App {
             tasks.spawn("setup", one_host::enrol_agent(shared.clone(), host, tasks.stop.clone()));
         }
 
-        let mut entrance = None;
-        if let Some(endpoint) = self.link.take() {
-            let (ingest, ingesting) = ingest::ingest_task(shared.clone(), tasks.stop.clone());
-            tasks.spawn("ingest", collector::beside_ingest(shared.clone(), ingesting));
-            let gateway = Gateway::new(shared.clone(), endpoint, submit(ingest)).await?;
-            entrance = Some(gateway.websocket_acceptor());
+        let mut websocket_acceptor = None;
+        if let Some(endpoint) = self.link_endpoint.take() {
+            let (ingest, ingest_task) = ingest::ingest_task(shared.clone(), tasks.stop.clone());
+            tasks.spawn("ingest", collector::run_with_span_export(shared.clone(), ingest_task));
+            let gateway = Gateway::new(shared.clone(), endpoint, submit_callback(ingest)).await?;
+            websocket_acceptor = Some(gateway.websocket_acceptor());
             tasks.spawn("gateway", gateway.run(tasks.stop.clone()));
         }
 
         if let (Some(listener), Some(reload)) = (self.listener.take(), self.reload.take()) {
             let tls = watch::Sender::new(reload.certificate.as_ref().map(Certificate::acceptor));
-            let router = routes::router(shared, roles, self.readiness.clone(), entrance);
-            let serving = server::serve(listener, tls.subscribe(), router, tasks.stop.clone());
-            tasks.spawn("server", serving);
+            let router = routes::router(shared, roles, self.readiness.clone(), websocket_acceptor);
+            let server_task = server::serve(listener, tls.subscribe(), router, tasks.stop.clone());
+            tasks.spawn("server", server_task);
             tasks.spawn("reload", reload.run(shared.clone(), tls, tasks.stop.clone()));
         }
 
         let (readiness, store, stop) =
             (self.readiness.clone(), shared.store.clone(), tasks.stop.clone());
-        tasks.spawn("health", async move { readiness.stuck.watch(&store, stop).await });
+        tasks.spawn("health", async move { readiness.stuck_detector.watch(&store, stop).await });
 
         if roles.contains(Role::Notifier) {
-            let delivering = notify::run(shared.clone(), tasks.stop.clone());
+            let delivery_task = notify::run(shared.clone(), tasks.stop.clone());
             tasks.spawn("delivery", async {
-                if let Err(error) = delivering.await {
+                if let Err(error) = delivery_task.await {
                     error!(%error, "notifications cannot be delivered");
                 }
             });
@@ -223,7 +223,7 @@ impl App {
 }
 
 /// Returns the callback that the gateway uses to submit batches for ingest.
-fn submit(ingest: IngestHandle) -> SubmitFn {
+fn submit_callback(ingest: IngestHandle) -> SubmitFn {
     Arc::new(move |source, envelope| {
         let ingest = ingest.clone();
         Box::pin(async move { ingest.handle_batch(&source, &envelope).await })

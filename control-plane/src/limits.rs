@@ -7,61 +7,61 @@ pub use hyperverge_control_scheduler::limits::*;
 use std::time::Duration;
 
 /// How long `/ready` waits for the database.
-pub const READY_PROBE: Duration = Duration::from_secs(2);
+pub const READY_PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long `/ready` waits while a bulk request is writing to SQLite, before returning its previous
 /// result.
-pub const READY_BEHIND_BULK: Duration = Duration::from_millis(250);
+pub const READY_BULK_WRITE_TIMEOUT: Duration = Duration::from_millis(250);
 /// How often a new single-host installation checks whether its owner has registered.
-pub const OWNER_LOOK: Duration = Duration::from_millis(500);
+pub const OWNER_POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How often a process checks whether it needs a restart.
-pub const STUCK_CHECK: Duration = Duration::from_secs(10);
+pub const STUCK_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// How long database writes must keep failing before the process considers a restart.
-pub const STUCK_AFTER: Duration = Duration::from_secs(300);
+pub const STUCK_THRESHOLD: Duration = Duration::from_secs(300);
 /// Initial and maximum backoff when waiting for PostgreSQL at startup.
-pub const DATABASE_WAIT: (Duration, Duration) =
+pub const DATABASE_CONNECT_BACKOFF: (Duration, Duration) =
     (Duration::from_millis(250), Duration::from_secs(5));
 /// Maximum number of bytes drained from a rejected request's body so that the client can read the
 /// response.
-pub const BODY_REST_BYTES: usize = 2 * MAX_APPLY_BYTES as usize;
+pub const MAX_BODY_DRAIN_BYTES: usize = 2 * MAX_APPLY_BYTES as usize;
 /// Timeout for draining a rejected request's body.
-pub const BODY_REST: Duration = Duration::from_secs(15);
+pub const BODY_DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 /// Maximum number of concurrent connections to the TCP listener.
-pub const HTTP_CONNECTIONS: usize = 4_096;
+pub const MAX_HTTP_CONNECTIONS: usize = 4_096;
 /// Buffer size of an HTTP/1 connection, which also limits the size of the request head.
 pub const HTTP_BUFFER_BYTES: usize = 64 * 1024;
 /// How long a client may take to complete a TLS handshake, send the request head or resume reading
 /// a response.
-pub const HTTP_IDLE: Duration = Duration::from_secs(15);
+pub const HTTP_IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a connection may be idle between requests. This exceeds the 60 seconds that load
 /// balancers use.
-pub const HTTP_KEPT_ALIVE: Duration = Duration::from_secs(75);
+pub const HTTP_KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(75);
 /// How long a connection may be idle during shutdown.
-pub const HTTP_FAREWELL: Duration = Duration::from_secs(1);
+pub const HTTP_SHUTDOWN_IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often the server checks its certificate files for changes.
-pub const CERTIFICATE_LOOK: Duration = Duration::from_secs(60);
+pub const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(60);
 /// Maximum number of bytes read from a certificate file to detect changes.
-pub const CERTIFICATE_BYTES: u64 = 1024 * 1024;
+pub const MAX_CERTIFICATE_FILE_BYTES: u64 = 1024 * 1024;
 /// Minimum length of a backup passphrase, in characters.
 pub const PASSPHRASE_MIN_CHARS: usize = 12;
 /// Maximum length of a backup passphrase, in bytes.
 pub const PASSPHRASE_MAX_BYTES: usize = 1_024;
 /// Free disk space that a backup needs in addition to its data.
-pub const BACKUP_SPARE_BYTES: u64 = 1024 * 1024;
+pub const BACKUP_HEADROOM_BYTES: u64 = 1024 * 1024;
 /// Maximum number of unsent notifications that `restore` lists individually.
-pub const UNSENT_PRINTED: i64 = 200;
+pub const MAX_UNSENT_LISTED: i64 = 200;
 /// How long to wait for PostgreSQL to close the sessions of a control plane that has exited.
-pub const SESSIONS_END: Duration = Duration::from_secs(5);
+pub const SESSION_CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Maximum size of a `generate-past` plan file. A monitor with five regions needs about 300 bytes.
-pub const PAST_PLAN_BYTES: u64 = 16 * 1024 * 1024;
+pub const MAX_HISTORY_PLAN_BYTES: u64 = 16 * 1024 * 1024;
 
 /// How long a command waits for running processes to pick up a key change.
-pub const KEYS_FOLLOWED: Duration = Duration::from_secs(10);
+pub const KEY_PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long `check-config` waits for the database.
-pub const KEYS_CHECK: Duration = Duration::from_secs(5);
+pub const KEY_CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How often `migrate-to` reports progress while copying a table.
-pub const COPY_PROGRESS: Duration = Duration::from_secs(2);
+pub const COPY_PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// How often stored checks are exported as OpenTelemetry spans.
-pub const SPAN_ROUND: Duration = Duration::from_secs(1);
+pub const SPAN_EXPORT_INTERVAL: Duration = Duration::from_secs(1);

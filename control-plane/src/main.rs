@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Exit code after a second signal, following the shell convention for termination by SIGINT.
-const KILLED: i32 = 130;
+const FORCED_EXIT_CODE: i32 = 130;
 
 /// The HyperVerge control plane.
 #[derive(Debug, Parser)]
@@ -128,16 +128,16 @@ enum OrganisationCommand {
 }
 
 fn main() -> ExitCode {
-    let done = match Cli::parse().command {
+    let result = match Cli::parse().command {
         // Don't start a runtime, because its thread stacks would count towards the converter's
         // memory limit.
         Command::ConvertUpload => api::convert_upload().map_err(anyhow::Error::from),
         command => run(command),
     };
-    done.map_or_else(|error| complain(&error), |()| ExitCode::SUCCESS)
+    result.map_or_else(|error| report_error(&error), |()| ExitCode::SUCCESS)
 }
 
-fn complain(error: &anyhow::Error) -> ExitCode {
+fn report_error(error: &anyhow::Error) -> ExitCode {
     let text = format!("hyperverge-control-plane: {}", telemetry::error_chain(error.as_ref()));
     hyperverge_logging::print_exit_message(std::io::stderr(), &text);
     ExitCode::FAILURE
@@ -154,9 +154,9 @@ async fn run(command: Command) -> anyhow::Result<()> {
     match command {
         Command::Serve { source, roles } => serve(&source, &roles).await,
         Command::CheckConfig { source, roles } => check_config(&source, &roles).await,
-        Command::Openapi => openapi(),
+        Command::Openapi => print_openapi(),
         Command::ConvertUpload => anyhow::bail!("a conversion needs no runtime"),
-        Command::Metrics => metrics(),
+        Command::Metrics => print_metrics(),
         Command::Man { folder } => Ok(clap_mangen::generate_to(Cli::command(), folder)?),
         Command::GeneratePast { source, plan, checks } => {
             let store = open_existing(&load_settings(&source)?).await?;
@@ -164,7 +164,7 @@ async fn run(command: Command) -> anyhow::Result<()> {
             store.close().await;
             print(&format!("generated {} checks\n", count?))
         }
-        Command::Backup(args) if args.is_to_stdout() => {
+        Command::Backup(args) if args.writes_to_stdout() => {
             let text = commands::backup(args).await?;
             std::io::stderr().write_all(text.as_bytes()).context("standard error")
         }
@@ -175,7 +175,7 @@ async fn run(command: Command) -> anyhow::Result<()> {
             print(&commands::rotate_wrapping_key(&source).await?)
         }
         Command::Keys { command } => print(&command.run().await?),
-        Command::Organisation { command } => organisation(command).await,
+        Command::Organisation { command } => run_organisation_command(command).await,
         Command::People { command } => command.run().await,
         Command::Healthcheck { source } => healthcheck(&source).await,
     }
@@ -185,10 +185,10 @@ async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     // Register this handler first, because SIGHUP terminates a process that doesn't handle it.
     let hangups = signal(SignalKind::hangup())?;
     let roles = Roles::new(roles);
-    let configured = startup::examine(source.source()?, &roles).map_err(|error| {
-        let check =
+    let configured = startup::load_for_startup(source.source()?, &roles).map_err(|error| {
+        let hint =
             "`hyperverge-control-plane check-config` checks the configuration without a start";
-        anyhow::anyhow!("{}\n{check}", telemetry::error_chain(&error))
+        anyhow::anyhow!("{}\n{hint}", telemetry::error_chain(&error))
     })?;
 
     let _logging = telemetry::install(&configured.settings.log)?;
@@ -199,32 +199,32 @@ async fn serve(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     let stop = CancellationToken::new();
     let terminate = signal(SignalKind::terminate())?;
     let interrupt = signal(SignalKind::interrupt())?;
-    tokio::spawn(on_signals(terminate, interrupt, stop.clone()));
+    tokio::spawn(handle_shutdown_signals(terminate, interrupt, stop.clone()));
     app::serve(configured, roles, hangups, stop).await
 }
 
-async fn on_signals(mut terminate: Signal, mut interrupt: Signal, stop: CancellationToken) {
-    let mut next = async || {
+async fn handle_shutdown_signals(mut terminate: Signal, mut interrupt: Signal, stop: CancellationToken) {
+    let mut next_signal = async || {
         tokio::select! { _ = terminate.recv() => "SIGTERM", _ = interrupt.recv() => "SIGINT" }
     };
-    let signal = next().await;
+    let signal = next_signal().await;
     info!(signal, "stopping; another signal stops at once");
     stop.cancel();
 
-    let signal = next().await;
+    let signal = next_signal().await;
     warn!(signal, "stopping at once");
     hyperverge_logging::finish();
-    std::process::exit(KILLED);
+    std::process::exit(FORCED_EXIT_CODE);
 }
 
 async fn check_config(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
     let roles = Roles::new(roles);
-    let configured = startup::examine(source.source()?, &roles)?;
-    if let Some(warning) = rotation::check(&configured.settings, roles.signs_assignments()).await? {
+    let configured = startup::load_for_startup(source.source()?, &roles)?;
+    if let Some(warning) = rotation::check_keys(&configured.settings, roles.signs_assignments()).await? {
         writeln!(std::io::stderr(), "warning: {warning}").context("standard error")?;
     }
-    let keys = configured.settings.keys_dir();
-    print(&format!("configuration is good; keys are in {}\n", keys.display()))
+    let keys_dir = configured.settings.keys_dir();
+    print(&format!("configuration is good; keys are in {}\n", keys_dir.display()))
 }
 
 async fn healthcheck(source: &SettingsArgs) -> anyhow::Result<()> {
@@ -235,24 +235,24 @@ async fn healthcheck(source: &SettingsArgs) -> anyhow::Result<()> {
     Ok(server::probe(listen, !server.tls_cert.is_empty()).await?)
 }
 
-fn openapi() -> anyhow::Result<()> {
+fn print_openapi() -> anyhow::Result<()> {
     print(&format!("{}\n", serde_json::to_string_pretty(&api::openapi())?))
 }
 
-fn metrics() -> anyhow::Result<()> {
+fn print_metrics() -> anyhow::Result<()> {
     print(&hyperverge_control_services::metrics::documentation())
 }
 
-async fn organisation(command: OrganisationCommand) -> anyhow::Result<()> {
+async fn run_organisation_command(command: OrganisationCommand) -> anyhow::Result<()> {
     let OrganisationCommand::Create { source, name, owner_email } = command;
     let settings = load_settings(&source)?;
-    let (password, made) = password()?;
+    let (password, is_generated) = read_or_generate_password()?;
     let store = Store::open(settings.database.url.expose()).await.context("database.url")?;
     let id = tenants::create(&store, &name, &owner_email, password.clone()).await?;
     store.close().await;
 
     print(&format!("organisation {id}\n"))?;
-    if made {
+    if is_generated {
         print(&format!("password of {owner_email}, shown only now: {password}\n"))?;
     }
     Ok(())
@@ -272,7 +272,7 @@ async fn open_existing(settings: &Settings) -> anyhow::Result<Store> {
 
 /// Reads a password from standard input, or generates one in a terminal. Also returns whether the
 /// password was generated.
-fn password() -> anyhow::Result<(String, bool)> {
+fn read_or_generate_password() -> anyhow::Result<(String, bool)> {
     let input = std::io::stdin();
     if input.is_terminal() {
         return Ok((hex::encode(clock::rng().random::<[u8; 12]>()), true));

@@ -1,6 +1,6 @@
 //! The `people recover` and `people link` commands.
 
-use super::{open_existing, password, print};
+use super::{open_existing, read_or_generate_password, print};
 use clap::Subcommand;
 use hyperverge_control_base::settings::SettingsArgs;
 use hyperverge_control_plane::recovery;
@@ -32,23 +32,23 @@ impl PeopleCommand {
         let settings = load_settings(source)?;
         let store = open_existing(&settings).await?;
 
-        let (done, warnings) = match self {
+        let (message, warnings) = match self {
             Self::Recover { email, .. } => {
-                let (password, is_new) = password()?;
+                let (password, is_generated) = read_or_generate_password()?;
                 let warnings =
-                    recovery::recover(&store, &settings, &email, password.clone()).await?;
-                let shown =
-                    if is_new { format!(", shown only now: {password}") } else { String::new() };
-                (format!("{email} has no second factor, and a new password{shown}"), warnings)
+                    recovery::recover_account(&store, &settings, &email, password.clone()).await?;
+                let password_note =
+                    if is_generated { format!(", shown only now: {password}") } else { String::new() };
+                (format!("{email} has no second factor, and a new password{password_note}"), warnings)
             }
             Self::Link { email, subject, .. } => {
-                let warnings = recovery::link(&store, &settings, &email, &subject).await?;
+                let warnings = recovery::link_sso_account(&store, &settings, &email, &subject).await?;
                 (format!("{email} is linked to {subject}"), warnings)
             }
         };
 
         store.close().await;
-        print(&format!("{done}\n"))?;
+        print(&format!("{message}\n"))?;
         warnings.iter().try_for_each(|warning| print(&format!("warning: {warning}\n")))
     }
 }

@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 /// Resets a user's password, disables their two-factor authentication and revokes their sessions.
 /// Returns any warnings for the operator.
-pub async fn recover(
+pub async fn recover_account(
     store: &Store,
     settings: &Settings,
     email: &str,
@@ -25,7 +25,7 @@ pub async fn recover(
     let password_hash = Passwords::default().hash(password).await?;
 
     let mut tx = store.begin().await?;
-    let user = lock(&mut tx, email).await?;
+    let user = load_user_for_update(&mut tx, email).await?;
     access::change_password(&mut tx, &user, &password_hash, None).await?;
     second_factors::remove(&mut tx, user.organisation, user.id).await?;
     let is_suspended = users::active_role(&mut tx, user.organisation, user.id).await?.is_none();
@@ -41,9 +41,9 @@ pub async fn recover(
         methods::allows_passwords(&mut tx, &settings.oidc, user.organisation).await?;
     tx.commit().await?;
 
-    let what = "An operator gave your account a new password, and removed its second factor.";
-    let mail = AccountEmail::security_notice(&user, "Your HyperVerge account was recovered", what);
-    let mut warnings = Vec::from_iter(send(settings, mail).await);
+    let description = "An operator gave your account a new password, and removed its second factor.";
+    let message = AccountEmail::security_notice(&user, "Your HyperVerge account was recovered", description);
+    let mut warnings = Vec::from_iter(send_email(settings, message).await);
     if is_suspended {
         warnings.push(
             "the sign-in provider has suspended this account; an admin can unlink it".to_owned(),
@@ -56,40 +56,40 @@ pub async fn recover(
 }
 
 /// Links a user to a subject at the SSO provider. Returns any warnings for the operator.
-pub async fn link(
+pub async fn link_sso_account(
     store: &Store,
     settings: &Settings,
     email: &str,
     subject: &str,
 ) -> Result<Vec<String>> {
     let mut tx = store.begin().await?;
-    let user = lock(&mut tx, email).await?;
+    let user = load_user_for_update(&mut tx, email).await?;
     let has_provider = methods::has_provider(&mut tx, &settings.oidc, user.organisation).await?;
     ensure!(has_provider, "`[oidc]` names no provider for the organisation of {}", user.email);
 
     let author = Author::host_command(user.organisation);
     let linked = oidc::link_subject(&mut tx, &settings.oidc, &author, &user, subject).await?;
-    let Some(mail) = linked.map_err(|problem| anyhow!("{problem}"))? else { return Ok(Vec::new()) };
+    let Some(message) = linked.map_err(|problem| anyhow!("{problem}"))? else { return Ok(Vec::new()) };
     tx.commit().await?;
-    Ok(Vec::from_iter(send(settings, mail).await))
+    Ok(Vec::from_iter(send_email(settings, message).await))
 }
 
 /// Looks up a user by email address, and locks their organisation.
-async fn lock(tx: &mut Tx, email: &str) -> Result<User> {
+async fn load_user_for_update(tx: &mut Tx, email: &str) -> Result<User> {
     let email = email::normalise(email).map_err(|problem| anyhow!("{problem}"))?;
-    let found = users::find_by_email(tx, &email).await?;
-    let (user, _) = found.with_context(|| format!("no account has the address {email}"))?;
+    let account = users::find_by_email(tx, &email).await?;
+    let (user, _) = account.with_context(|| format!("no account has the address {email}"))?;
     organisations::lock(tx, user.organisation).await?;
     Ok(user)
 }
 
 /// Sends an account email, and returns a warning if that fails.
-async fn send(settings: &Settings, mail: AccountEmail) -> Option<String> {
-    let sent = match Roots::default().with_file(&settings.tls.ca_file) {
-        Ok(roots) => send_account_email(settings, Arc::new(roots.with_host_store()), mail)
+async fn send_email(settings: &Settings, message: AccountEmail) -> Option<String> {
+    let result = match Roots::default().with_file(&settings.tls.ca_file) {
+        Ok(roots) => send_account_email(settings, Arc::new(roots.with_host_store()), message)
             .await
             .map_err(|error| error.to_string()),
         Err(error) => Err(error.to_string()),
     };
-    sent.err().map(|why| format!("the mail about this change was not sent: {why}"))
+    result.err().map(|error| format!("the mail about this change was not sent: {error}"))
 }

@@ -3,7 +3,7 @@
 //! An invalid configuration is ignored. The settings that require a restart are listed in
 //! [`keep_startup_settings`] and in docs/reference/settings.md.
 
-use crate::limits::CERTIFICATE_LOOK;
+use crate::limits::CERTIFICATE_POLL_INTERVAL;
 use crate::server::Certificate;
 use crate::startup;
 use hyperverge_control_base::settings::{BoundAddresses, Settings, ConfigLoader, postgres_urls};
@@ -17,47 +17,47 @@ use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
-const RENEWED: &str = "new connections use the renewed certificate";
+const CERTIFICATE_RENEWED_MESSAGE: &str = "new connections use the renewed certificate";
 
 /// Publishes the TLS acceptor for new connections, or `None` for plain HTTP.
-type Acceptor = watch::Sender<Option<TlsAcceptor>>;
+type AcceptorSender = watch::Sender<Option<TlsAcceptor>>;
 
 /// Applies configuration changes to the running process.
 #[derive(Debug)]
-pub struct Reload {
+pub struct ConfigReloader {
     pub source: ConfigLoader,
     /// The settings as loaded, before the bound addresses are filled in.
     pub settings: Settings,
     pub certificate: Option<Certificate>,
-    pub bound: BoundAddresses,
+    pub bound_addresses: BoundAddresses,
     pub hangups: Signal,
 }
 
-impl Reload {
+impl ConfigReloader {
     /// Watches for SIGHUP and certificate changes until `stop` is cancelled, and publishes the
     /// current certificate to the server through `tls`.
-    pub async fn run(mut self, shared: Arc<Shared>, tls: Acceptor, stop: CancellationToken) {
+    pub async fn run(mut self, shared: Arc<Shared>, tls: AcceptorSender, stop: CancellationToken) {
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
                 Some(()) = self.hangups.recv() => self.reload(&shared, &tls),
-                () = tokio::time::sleep(CERTIFICATE_LOOK) => self.renew_certificate(&tls),
+                () = tokio::time::sleep(CERTIFICATE_POLL_INTERVAL) => self.renew_certificate(&tls),
             }
         }
     }
 
     /// Makes new connections use the current certificate. Call this before logging the change,
     /// because scripts connect as soon as they see the log line.
-    fn serve_certificate(&self, tls: &Acceptor) {
+    fn publish_certificate(&self, tls: &AcceptorSender) {
         tls.send_replace(self.certificate.as_ref().map(Certificate::acceptor));
     }
 
-    fn renew_certificate(&mut self, tls: &Acceptor) {
-        match self.certificate.as_mut().and_then(Certificate::renew) {
+    fn renew_certificate(&mut self, tls: &AcceptorSender) {
+        match self.certificate.as_mut().and_then(Certificate::reload_if_changed) {
             None => {}
             Some(Ok(())) => {
-                self.serve_certificate(tls);
-                info!("{RENEWED}");
+                self.publish_certificate(tls);
+                info!("{CERTIFICATE_RENEWED_MESSAGE}");
             }
             Some(Err(error)) => {
                 let error = telemetry::error_chain(&error);
@@ -66,8 +66,8 @@ impl Reload {
         }
     }
 
-    fn reload(&mut self, shared: &Shared, tls: &Acceptor) {
-        let new = match startup::configure(self.source.clone()) {
+    fn reload(&mut self, shared: &Shared, tls: &AcceptorSender) {
+        let new = match startup::load_for_reload(self.source.clone()) {
             Ok(new) => new,
             Err(error) => {
                 error!(%error, "the new configuration has errors; the old one stays");
@@ -75,38 +75,38 @@ impl Reload {
             }
         };
 
-        let settings = at_run_time(&self.settings, new.settings.clone());
+        let settings = keep_startup_settings(&self.settings, new.settings.clone());
         if let Err(error) = hyperverge_logging::set_level(&settings.log.level) {
             warn!(%error, "the log level stays as it was");
         }
 
         let changed = changed_keys(&self.settings, &settings).join(", ");
-        let waiting = changed_keys(&settings, &new.settings).join(", ");
+        let needs_restart = changed_keys(&settings, &new.settings).join(", ");
         let old = std::mem::replace(&mut self.certificate, new.certificate);
-        self.serve_certificate(tls);
+        self.publish_certificate(tls);
         if old.zip(self.certificate.as_ref()).is_some_and(|(old, new)| old.differs_from(new)) {
-            info!("{RENEWED}");
+            info!("{CERTIFICATE_RENEWED_MESSAGE}");
         }
 
         shared.set_roots(new.roots.with_host_store());
-        shared.set_settings(self.bound.apply_to(settings.clone(), &new.sources));
+        shared.set_settings(self.bound_addresses.apply_to(settings.clone(), &new.sources));
         self.settings = settings;
         info!(changed, "the configuration was read again");
-        if !waiting.is_empty() {
-            warn!(keys = waiting, "these changed keys need a restart");
+        if !needs_restart.is_empty() {
+            warn!(keys = needs_restart, "these changed keys need a restart");
         }
     }
 }
 
 /// Returns `new`, but with the values from `old` for settings that only take effect at startup.
-fn at_run_time(old: &Settings, mut new: Settings) -> Settings {
+fn keep_startup_settings(old: &Settings, mut new: Settings) -> Settings {
     new.server.listen.clone_from(&old.server.listen);
     new.link.listen.clone_from(&old.link.listen);
     // New database credentials don't require a restart, because the store reloads them on demand.
-    let [before, after] = [old, &new].map(|it| postgres_urls::parse_servers(it.database.url.expose()));
-    let is_same =
+    let [before, after] = [old, &new].map(|settings| postgres_urls::parse_servers(settings.database.url.expose()));
+    let is_same_database =
         before.ok().zip(after.ok()).is_some_and(|(a, b)| postgres_urls::are_same_databases(&a, &b));
-    if old.sqlite_file().is_some() || !is_same {
+    if old.sqlite_file().is_some() || !is_same_database {
         new.database.clone_from(&old.database);
     }
     new.keys.clone_from(&old.keys);

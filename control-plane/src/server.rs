@@ -23,7 +23,7 @@ mod tls;
 pub use health::Readiness;
 pub use listen::serve;
 pub use probe::{ProbeError, probe};
-pub use stuck::Stuck;
+pub use stuck::StuckDetector;
 pub use tls::{Certificate, TlsError};
 
 use axum::Router;
@@ -32,12 +32,12 @@ use hyperverge_control_services::shared::Shared;
 use std::sync::Arc;
 
 /// Builds the health check and metrics routes.
-pub(crate) fn operations(shared: &Arc<Shared>, readiness: Arc<Readiness>) -> Router {
+pub(crate) fn health_routes(shared: &Arc<Shared>, readiness: Arc<Readiness>) -> Router {
     let routes = Router::new()
-        .route("/health", get(health::alive))
-        .route("/live", get(health::alive))
+        .route("/health", get(health::live))
+        .route("/live", get(health::live))
         .route("/ready", get(health::ready))
         .route("/metrics", get(health::metrics))
-        .with_state(health::Health { shared: shared.clone(), readiness });
-    observe::around(routes, shared)
+        .with_state(health::HealthState { shared: shared.clone(), readiness });
+    observe::with_request_metrics(routes, shared)
 }

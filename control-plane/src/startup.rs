@@ -8,7 +8,7 @@ mod key_files;
 pub mod known_keys;
 mod missing_parts;
 
-pub use missing_parts::advice_on_build;
+pub use missing_parts::incomplete_build_warning;
 
 use crate::server::{Certificate, TlsError};
 use hyperverge_control_base::keys::KeyFileError;
@@ -27,27 +27,27 @@ pub enum StartupError {
     Load(#[from] LoadError),
     #[error("{origin}: {source}")]
     Tls {
-        place: String,
+        origin: String,
         #[source]
         source: TlsError,
     },
     #[error("{origin}")]
     CaFile {
-        place: String,
+        origin: String,
         #[source]
         source: CaFileError,
     },
     #[error(transparent)]
     Key(#[from] KeyFileError),
     #[error("{origin}: {rule}")]
-    Machine { place: String, rule: String },
+    HostEnvironment { origin: String, rule: String },
     #[error("{}", .0.iter().map(|one| error_chain(one)).collect::<Vec<_>>().join("\n"))]
-    Several(Vec<Self>),
+    Multiple(Vec<Self>),
 }
 
 /// A configuration that has been loaded and validated.
 #[derive(Debug)]
-pub struct Configured {
+pub struct ValidatedConfig {
     pub source: ConfigLoader,
     pub settings: Settings,
     pub sources: SettingSources,
@@ -60,8 +60,8 @@ pub struct Configured {
 ///
 /// # Errors
 /// Returns all problems found, each with the origin of the setting.
-pub fn configure(source: ConfigLoader) -> Result<Configured, StartupError> {
-    judge(source, |_, _| Vec::new())
+pub fn load_for_reload(source: ConfigLoader) -> Result<ValidatedConfig, StartupError> {
+    load_and_validate(source, |_, _| Vec::new())
 }
 
 /// Like [`load_for_reload`], but also validates the listen addresses, database directory and key
@@ -69,69 +69,69 @@ pub fn configure(source: ConfigLoader) -> Result<Configured, StartupError> {
 ///
 /// # Errors
 /// Returns all problems found, each with the origin of the setting.
-pub fn examine(mut source: ConfigLoader, roles: &Roles) -> Result<Configured, StartupError> {
+pub fn load_for_startup(mut source: ConfigLoader, roles: &Roles) -> Result<ValidatedConfig, StartupError> {
     roles.apply_port_override(&mut source.environment);
-    judge(source, |settings, sources| {
-        let mut problems = key_files::judge(settings, roles.signs_assignments());
+    load_and_validate(source, |settings, sources| {
+        let mut problems = key_files::validate(settings, roles.signs_assignments());
         let mut addresses = vec![("server.listen", &settings.server.listen)];
         if roles.contains(Role::Gateway) {
             addresses.push(("link.listen", &settings.link.listen));
         }
         problems.extend(addresses.into_iter().filter_map(|(key, listen)| {
-            let rule = format!("{key} {listen}: {}", unknown_address(listen)?);
-            Some(StartupError::Machine { place: sources.location(key).to_owned(), rule })
+            let rule = format!("{key} {listen}: {}", bind_error(listen)?);
+            Some(StartupError::HostEnvironment { origin: sources.location(key).to_owned(), rule })
         }));
-        problems.extend(missing_folder(settings, sources));
+        problems.extend(check_database_dir(settings, sources));
         problems
     })
 }
 
-fn judge(
+fn load_and_validate(
     source: ConfigLoader,
-    more: impl FnOnce(&Settings, &SettingSources) -> Vec<StartupError>,
-) -> Result<Configured, StartupError> {
-    let LoadedSettings { settings, sources, errors: problems } =
+    extra_checks: impl FnOnce(&Settings, &SettingSources) -> Vec<StartupError>,
+) -> Result<ValidatedConfig, StartupError> {
+    let LoadedSettings { settings, sources, errors } =
         hyperverge_control_services::secrets::read_settings(&source)?;
-    let mut problems: Vec<_> = problems.into_iter().map(StartupError::from).collect();
+    let mut problems: Vec<_> = errors.into_iter().map(StartupError::from).collect();
     let certificate = Certificate::load(&settings.server).unwrap_or_else(|source| {
-        let place = sources.location("server.tls_cert").to_owned();
-        problems.push(StartupError::Tls { place, source });
+        let origin = sources.location("server.tls_cert").to_owned();
+        problems.push(StartupError::Tls { origin, source });
         None
     });
     let roots = Roots::default().with_file(&settings.tls.ca_file).unwrap_or_else(|source| {
-        let place = sources.location("tls.ca_file").to_owned();
-        problems.push(StartupError::CaFile { place, source });
+        let origin = sources.location("tls.ca_file").to_owned();
+        problems.push(StartupError::CaFile { origin, source });
         Roots::default()
     });
 
-    problems.extend(more(&settings, &sources));
+    problems.extend(extra_checks(&settings, &sources));
     match problems.is_empty() {
-        true => Ok(Configured { source, settings, sources, certificate, roots }),
-        false => Err(StartupError::Several(problems)),
+        true => Ok(ValidatedConfig { source, settings, sources, certificate, roots }),
+        false => Err(StartupError::Multiple(problems)),
     }
 }
 
 /// Returns an error if this host can't bind the IP address. The port isn't tested, because a
 /// running control plane may be using it.
-fn unknown_address(listen: &str) -> Option<std::io::Error> {
+fn bind_error(listen: &str) -> Option<std::io::Error> {
     let ip: IpAddr = listen.parse::<SocketAddr>().ok()?.ip();
     TcpListener::bind((ip, 0)).err()
 }
 
 /// Checks that an explicitly configured SQLite directory exists, since SQLite only creates the
 /// file. The default directory is created by the packages.
-fn missing_folder(settings: &Settings, sources: &SettingSources) -> Option<StartupError> {
+fn check_database_dir(settings: &Settings, sources: &SettingSources) -> Option<StartupError> {
     if !sources.is_set("database.url") {
         return None;
     }
     let url = settings.database.url.expose();
     let options: SqliteConnectOptions = url.strip_prefix("sqlite:").and(url.parse().ok())?;
-    let folder = options.get_filename().parent().filter(|path| *path != Path::new(""))?;
-    (!folder.is_dir()).then(|| StartupError::Machine {
-        place: sources.location("database.url").to_owned(),
+    let dir = options.get_filename().parent().filter(|path| *path != Path::new(""))?;
+    (!dir.is_dir()).then(|| StartupError::HostEnvironment {
+        origin: sources.location("database.url").to_owned(),
         rule: format!(
             "database.url must name a file in a folder that exists, not in {}",
-            folder.display()
+            dir.display()
         ),
     })
 }

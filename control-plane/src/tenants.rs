@@ -16,7 +16,7 @@ use hyperverge_protocol::problem::FieldProblem;
 #[derive(Debug, thiserror::Error)]
 pub enum CreateError {
     #[error("{0}")]
-    Input(FieldProblem),
+    InvalidInput(FieldProblem),
     #[error("owner-email is taken")]
     EmailTaken,
     #[error(transparent)]
@@ -32,9 +32,9 @@ pub async fn create(
     owner_email: &str,
     password: String,
 ) -> Result<OrganisationId, CreateError> {
-    let name = validate_organisation_name(name).map_err(CreateError::Input)?;
-    let email = email::normalise(owner_email).map_err(CreateError::Input)?;
-    password::validate(&password).map_err(CreateError::Input)?;
+    let name = validate_organisation_name(name).map_err(CreateError::InvalidInput)?;
+    let email = email::normalise(owner_email).map_err(CreateError::InvalidInput)?;
+    password::validate(&password).map_err(CreateError::InvalidInput)?;
     let password_hash = Passwords::default().hash(password).await?;
 
     let mut tx = store.begin().await?;

@@ -20,25 +20,25 @@ async fn write(store: &Store) -> Result<(), StoreError> {
 }
 
 /// Sets the maximum size of any file written by this process.
-fn limit_files(bytes: Option<u64>) {
+fn set_file_size_limit(bytes: Option<u64>) {
     let maximum = getrlimit(Resource::Fsize).maximum;
     setrlimit(Resource::Fsize, Rlimit { current: bytes, maximum }).unwrap();
 }
 
 #[tokio::test]
-async fn sqlite_writes_again_once_its_disk_has_room() {
+async fn sqlite_writes_resume_after_disk_full() {
     // Without a handler, the first write past the limit would terminate the process.
-    let _limit_reached = signal(SignalKind::from_raw(libc::SIGXFSZ)).unwrap();
+    let _sigxfsz_handler = signal(SignalKind::from_raw(libc::SIGXFSZ)).unwrap();
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(&format!("sqlite://{}/a.db", dir.path().display())).await.unwrap();
     write(&store).await.unwrap();
 
-    limit_files(Some(1));
+    set_file_size_limit(Some(1));
     for _ in 0..3 {
-        let refused = write(&store).await.unwrap_err();
-        assert!(refused.is_unavailable(), "{refused:?}");
+        let error = write(&store).await.unwrap_err();
+        assert!(error.is_unavailable(), "{error:?}");
     }
-    limit_files(None);
+    set_file_size_limit(None);
     write(&store).await.unwrap();
     store.close().await;
 }

@@ -2,7 +2,7 @@
 //!
 //! Like other outgoing requests, these honour `[egress] proxy` and `[tls] ca_file`.
 
-use crate::limits::SPAN_ROUND;
+use crate::limits::SPAN_EXPORT_INTERVAL;
 use bytes::Bytes;
 use http::{Request, Response};
 use hyperverge_control_services::notify;
@@ -32,21 +32,21 @@ pub(super) fn start(shared: &Arc<Shared>) {
 
 /// Runs `ingest_task` while periodically exporting spans for stored checks, with a final export
 /// after the task finishes.
-pub(super) async fn beside_ingest(shared: Arc<Shared>, ingesting: impl Future<Output = ()>) {
-    let Some(exporter) = shared.spans.get() else { return ingesting.await };
+pub(super) async fn run_with_span_export(shared: Arc<Shared>, ingest_task: impl Future<Output = ()>) {
+    let Some(exporter) = shared.spans.get() else { return ingest_task.await };
 
-    let ended = CancellationToken::new();
-    let rounds = async {
-        while ended.run_until_cancelled(tokio::time::sleep(SPAN_ROUND)).await.is_some() {
+    let ingest_done = CancellationToken::new();
+    let export_loop = async {
+        while ingest_done.run_until_cancelled(tokio::time::sleep(SPAN_EXPORT_INTERVAL)).await.is_some() {
             exporter.export_checks(&shared.store).await;
         }
         exporter.export_checks(&shared.store).await;
     };
     let ingest = async {
-        ingesting.await;
-        ended.cancel();
+        ingest_task.await;
+        ingest_done.cancel();
     };
-    tokio::join!(ingest, rounds);
+    tokio::join!(ingest, export_loop);
 }
 
 /// Flushes the remaining spans, giving up if the collector is too slow.
@@ -66,8 +66,8 @@ struct CollectorClient {
 impl HttpClient for CollectorClient {
     async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
         let shared = self.shared.upgrade().ok_or("the process is stopping")?;
-        let answer = self.runtime.spawn(send(shared, request)).await?;
-        let error = match &answer {
+        let result = self.runtime.spawn(send(shared, request)).await?;
+        let error = match &result {
             Ok(response) if response.status().is_success() => None,
             Ok(response) => Some(format!("answered {}", response.status())),
             Err(error) => Some(error.to_string()),
@@ -78,12 +78,12 @@ impl HttpClient for CollectorClient {
             (true, None) => info!("the collector takes spans again"),
             _ => {}
         }
-        answer
+        result
     }
 }
 
 async fn send(shared: Arc<Shared>, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
-    let sending = notify::fetch(&shared, request.map(Vec::from));
-    let answer = tokio::time::timeout(export_timeout(), sending).await;
-    Ok(answer.map_err(|_| "no answer in time")??.map(Bytes::from))
+    let response_future = notify::fetch(&shared, request.map(Vec::from));
+    let result = tokio::time::timeout(export_timeout(), response_future).await;
+    Ok(result.map_err(|_| "no answer in time")??.map(Bytes::from))
 }

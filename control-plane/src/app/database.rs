@@ -1,6 +1,6 @@
 //! Opens the database at startup, allowing for PostgreSQL starting after the control plane.
 
-use crate::limits::DATABASE_WAIT;
+use crate::limits::DATABASE_CONNECT_BACKOFF;
 use hyperverge_control_base::settings::{LoadedSettings, ConfigLoader};
 use hyperverge_control_services::secrets::read_settings;
 use hyperverge_control_store::{Store, StoreError, UrlSource};
@@ -11,16 +11,16 @@ use tokio_util::sync::CancellationToken;
 /// Opens the database, retrying until a server is reachable. Returns `None` if `stop` is cancelled
 /// first.
 pub(super) async fn open(url: &str, stop: &CancellationToken) -> Result<Option<Store>, StoreError> {
-    let mut pause = DATABASE_WAIT.0;
+    let mut backoff = DATABASE_CONNECT_BACKOFF.0;
     loop {
         match Store::open(url).await {
             Err(StoreError::NoWritableServer(why)) => warn!(why, "waiting for the database"),
             opened => return opened.map(Some),
         }
-        if stop.run_until_cancelled(tokio::time::sleep(pause)).await.is_none() {
+        if stop.run_until_cancelled(tokio::time::sleep(backoff)).await.is_none() {
             return Ok(None);
         }
-        pause = (2 * pause).min(DATABASE_WAIT.1);
+        backoff = (2 * backoff).min(DATABASE_CONNECT_BACKOFF.1);
     }
 }
 
@@ -28,9 +28,9 @@ pub(super) async fn open(url: &str, stop: &CancellationToken) -> Result<Option<S
 /// that they can't block a password change.
 pub(super) fn url_source(source: ConfigLoader) -> UrlSource {
     UrlSource(Arc::new(move || {
-        let unread = |error: &_| warn!(%error, "the configuration cannot be read again");
-        let LoadedSettings { settings, errors: problems, .. } = read_settings(&source).inspect_err(unread).ok()?;
-        problems.iter().for_each(unread);
+        let log_error = |error: &_| warn!(%error, "the configuration cannot be read again");
+        let LoadedSettings { settings, errors, .. } = read_settings(&source).inspect_err(log_error).ok()?;
+        errors.iter().for_each(log_error);
         Some(settings.database.url.expose().to_owned())
     }))
 }

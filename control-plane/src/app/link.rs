@@ -14,14 +14,14 @@ use std::sync::Arc;
 
 /// Builds the WebSocket route. `acceptor` is `None` if this process doesn't have the `gateway`
 /// role.
-pub(super) fn router(shared: Arc<Shared>, entrance: Option<WebSocketAcceptor>) -> Router {
-    let answer = async move |ConnectInfo(peer): ConnectInfo<SocketAddr>, request: Request| {
-        let Some(entrance) = entrance else {
+pub(super) fn router(shared: Arc<Shared>, acceptor: Option<WebSocketAcceptor>) -> Router {
+    let handler = async move |ConnectInfo(peer): ConnectInfo<SocketAddr>, request: Request| {
+        let Some(acceptor) = acceptor else {
             let text = "Send this path to a process with the role gateway.\n";
             return (StatusCode::MISDIRECTED_REQUEST, text).into_response();
         };
         let client = resolve_client_ip(peer.ip(), request.headers(), &shared.settings().server);
-        entrance.handle_request(request, client)
+        acceptor.handle_request(request, client)
     };
-    Router::new().route(LINK_PATH, get(answer))
+    Router::new().route(LINK_PATH, get(handler))
 }

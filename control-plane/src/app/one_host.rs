@@ -1,7 +1,7 @@
 //! Sets up a single-host installation by inviting the owner and then issuing a token to the local
 //! agent.
 
-use crate::limits::OWNER_LOOK;
+use crate::limits::OWNER_POLL_INTERVAL;
 use anyhow::Context;
 use hyperverge_control_api::issue_local_agent_token;
 use hyperverge_control_base::one_host::SingleHostSetup;
@@ -24,19 +24,19 @@ pub(super) async fn invite_owner(shared: &Shared, host: &SingleHostSetup) -> any
 /// Issues a token to the local agent once an owner exists. This polls the database, because the
 /// owner can also be created by `organisation create`.
 pub(super) async fn enrol_agent(shared: Arc<Shared>, host: SingleHostSetup, stop: CancellationToken) {
-    let enrolling = async {
+    let enrolment = async {
         while !host.is_complete() {
             match issue_local_agent_token(&shared).await {
                 Ok(Some(token)) => return host.complete(&token),
                 Ok(None) => {}
                 Err(error) => error!(error = error_chain(&error), "this host's agent has no token yet"),
             }
-            tokio::time::sleep(OWNER_LOOK).await;
+            tokio::time::sleep(OWNER_POLL_INTERVAL).await;
         }
         Ok(())
     };
 
-    if let Some(Err(error)) = stop.run_until_cancelled(enrolling).await {
+    if let Some(Err(error)) = stop.run_until_cancelled(enrolment).await {
         error!(%error, "the token for this host's agent cannot be written; a restart tries again");
     }
     stop.cancelled().await;

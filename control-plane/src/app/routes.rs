@@ -10,20 +10,20 @@ use hyperverge_control_services::shared::Shared;
 use std::sync::Arc;
 
 /// The console's static files, embedded by `build.rs`.
-pub const CONSOLE: ConsoleFiles = include!(concat!(env!("OUT_DIR"), "/console.rs"));
+pub const CONSOLE_FILES: ConsoleFiles = include!(concat!(env!("OUT_DIR"), "/console.rs"));
 
 /// Builds the router for all HTTP endpoints served by this process.
 pub(super) fn router(
     shared: &Arc<Shared>,
     roles: &Roles,
     readiness: Arc<Readiness>,
-    entrance: Option<WebSocketAcceptor>,
+    websocket_acceptor: Option<WebSocketAcceptor>,
 ) -> Router {
     let bulk_writes = readiness.bulk_writes.clone();
     let operations =
-        server::operations(shared, readiness).merge(super::link::router(shared.clone(), entrance));
+        server::health_routes(shared, readiness).merge(super::link::router(shared.clone(), websocket_acceptor));
     let router = match roles.contains(Role::Api) {
-        true => operations.merge(api::routes(shared.clone(), bulk_writes, CONSOLE)),
+        true => operations.merge(api::routes(shared.clone(), bulk_writes, CONSOLE_FILES)),
         false => operations,
     };
     api::with_outer_middleware(router, shared)

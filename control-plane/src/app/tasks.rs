@@ -27,9 +27,9 @@ impl Tasks {
     ) {
         let stop = self.stop.clone();
         self.set.spawn(async move {
-            let ended = AssertUnwindSafe(task).catch_unwind().await;
-            if ended.is_err() || !stop.is_cancelled() {
-                error!(task = name, panicked = ended.is_err(), "a task stopped unexpectedly");
+            let result = AssertUnwindSafe(task).catch_unwind().await;
+            if result.is_err() || !stop.is_cancelled() {
+                error!(task = name, panicked = result.is_err(), "a task stopped unexpectedly");
             }
             name
         });
@@ -42,7 +42,7 @@ impl Tasks {
     }
 
     /// Returns the name of the first task to exit unexpectedly, or `None` once `stop` is cancelled.
-    pub(super) async fn first_to_end(&mut self) -> Option<&'static str> {
+    pub(super) async fn wait_for_failure_or_stop(&mut self) -> Option<&'static str> {
         tokio::select! {
             biased;
             () = self.stop.cancelled() => None,
@@ -50,7 +50,7 @@ impl Tasks {
         }
     }
 
-    pub(super) async fn all_end(&mut self) {
+    pub(super) async fn join_all(&mut self) {
         while self.set.join_next().await.is_some() {}
     }
 }

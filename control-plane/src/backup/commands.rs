@@ -24,7 +24,7 @@ pub struct BackupArgs {
 impl BackupArgs {
     /// Returns `true` if the backup is written to standard output, in which case messages must go
     /// to standard error.
-    pub fn is_to_stdout(&self) -> bool {
+    pub fn writes_to_stdout(&self) -> bool {
         self.file.as_os_str() == "-"
     }
 }
@@ -53,26 +53,26 @@ struct PassphraseArgs {
 
 /// Writes a backup. Returns the text to print.
 pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
-    if args.is_to_stdout() && std::io::stdout().is_terminal() {
+    if args.writes_to_stdout() && std::io::stdout().is_terminal() {
         anyhow::bail!("standard output is a terminal; redirect it to a file or a program");
     }
 
     let settings = load_settings(&args.source)?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), true)?;
-    let made = match args.is_to_stdout() {
+    let created = match args.writes_to_stdout() {
         true => super::stream(&settings, &passphrase, &mut std::io::stdout()).await?,
         false => super::create(&settings, &args.file, args.overwrite, &passphrase).await?,
     };
 
-    let holds = match made.dump {
-        None => format!("database and keys, {}", size(made.bytes)),
+    let contents = match created.dump_command {
+        None => format!("database and keys, {}", format_size(created.size_bytes)),
         Some(dump) => {
             format!("keys. They are of no use without the database; dump it now:\n  {dump}")
         }
     };
     Ok(format!(
-        "{}: {holds}\nOnly the passphrase opens the keys. Keep it in another place than the backup.\n",
-        if args.is_to_stdout() { "standard output".into() } else { args.file.to_string_lossy() }
+        "{}: {contents}\nOnly the passphrase opens the keys. Keep it in another place than the backup.\n",
+        if args.writes_to_stdout() { "standard output".into() } else { args.file.to_string_lossy() }
     ))
 }
 
@@ -86,35 +86,35 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), false)?;
     let restored = super::restore(&settings, &args.file, args.replace, &passphrase).await?;
 
-    let mut text = vec![format!("Restored the backup of {}.", restored.made_at)];
-    let kept = |file: &PathBuf| format!("Kept what was there before: {}", file.display());
-    text.extend(restored.kept.iter().map(kept));
-    let settled = &restored.settled;
-    if settled.count > 0 {
-        text.push(format!("Not sent, because it waited in the backup ({}):", settled.count));
-        text.extend(settled.unsent.iter().map(|one| format!("  {}", line(one))));
-        let more = settled.count - settled.unsent.len() as i64;
-        if more > 0 {
-            text.push(format!("  and {more} more"));
+    let mut lines = vec![format!("Restored the backup of {}.", restored.created_at)];
+    let describe_kept = |file: &PathBuf| format!("Kept what was there before: {}", file.display());
+    lines.extend(restored.archived_paths.iter().map(describe_kept));
+    let summary = &restored.cleanup;
+    if summary.unsent_count > 0 {
+        lines.push(format!("Not sent, because it waited in the backup ({}):", summary.unsent_count));
+        lines.extend(summary.unsent.iter().map(|notification| format!("  {}", format_unsent(notification))));
+        let omitted = summary.unsent_count - summary.unsent.len() as i64;
+        if omitted > 0 {
+            lines.push(format!("  and {omitted} more"));
         }
-        text.push("Those with a channel are dead letters: resend what is still true.".into());
+        lines.push("Those with a channel are dead letters: resend what is still true.".into());
     }
 
-    if settled.has_old_link_key {
+    if summary.has_old_link_key {
         let advice = "The backup has an old link key. If you have retired it since, agents refuse it: \
             run `keys retire link --force` again.";
-        text.push(advice.into());
+        lines.push(advice.into());
     }
-    text.push("Start the control plane now. Everybody has to sign in again.\n".into());
-    Ok(text.join("\n"))
+    lines.push("Start the control plane now. Everybody has to sign in again.\n".into());
+    Ok(lines.join("\n"))
 }
 
 /// Replaces the wrapping key. Returns the text to print.
 pub async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<String> {
     let settings = load_settings(source)?;
     let rotated = super::rotate_wrapping_key(&settings).await?;
-    let mut text = rotated.secrets.lines();
-    text.push(match &rotated.to_change {
+    let mut lines = rotated.secrets.to_lines();
+    lines.push(match &rotated.pending_key_file {
         Some(file) => format!(
             "The new key is in {}. Put it in the place of keys.wrapping (or where \
              HYPERVERGE_KEYS__WRAPPING_FILE points) for every control plane, then delete the file.\n",
@@ -125,12 +125,12 @@ pub async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<String
             settings.keys_dir().join("wrapping.key").display()
         ),
     });
-    Ok(text.join("\n"))
+    Ok(lines.join("\n"))
 }
 
-fn line(unsent: &UnsentMessage) -> String {
-    let UnsentMessage { kind, subject, destination: to, .. } = unsent;
-    match to {
+fn format_unsent(unsent: &UnsentMessage) -> String {
+    let UnsentMessage { kind, subject, destination, .. } = unsent;
+    match destination {
         None => format!("{subject} {kind}: for no channel yet"),
         Some((channel, recipient)) if recipient.is_empty() => {
             format!("{subject} {kind}: for channel {channel}")
@@ -139,6 +139,6 @@ fn line(unsent: &UnsentMessage) -> String {
     }
 }
 
-fn size(bytes: u64) -> String {
+fn format_size(bytes: u64) -> String {
     format!("{:.1} MiB", bytes as f64 / (1024.0 * 1024.0))
 }

@@ -4,11 +4,11 @@
 //! named `FILE.incomplete` until it has been written and synced, so a file with the final name is
 //! always complete. An incomplete file is removed by the next backup to the same path.
 
-use super::facts::{self, Facts, Holds};
+use super::facts::{self, BackupManifest, BackupContents};
 use super::fingerprints::{self, StoredKey};
-use super::keys::SealedKeys;
+use super::keys::EncryptedKeys;
 use super::{BackupError, Passphrase, database_error, io_error, place, postgres};
-use crate::limits::BACKUP_SPARE_BYTES;
+use crate::limits::BACKUP_HEADROOM_BYTES;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{self, OnMissingKey, KeyKind, Keys};
 use hyperverge_control_base::settings::Settings;
@@ -21,10 +21,10 @@ use uuid::Uuid;
 
 /// Describes the backup written by [`create`].
 #[derive(Debug)]
-pub struct Created {
-    pub bytes: u64,
+pub struct CreatedBackup {
+    pub size_bytes: u64,
     /// The `pg_dump` command that backs up the database, if the installation uses PostgreSQL.
-    pub dump: Option<String>,
+    pub dump_command: Option<String>,
 }
 
 /// Writes a backup of the installation to `file`.
@@ -33,36 +33,36 @@ pub async fn create(
     file: &Path,
     overwrite: bool,
     passphrase: &Passphrase,
-) -> Result<Created, BackupError> {
-    let keys = keys::load(settings, true, OnMissingKey::Fail).map_err(BackupError::KeysToSave)?;
+) -> Result<CreatedBackup, BackupError> {
+    let keys = keys::load(settings, true, OnMissingKey::Fail).map_err(BackupError::LoadKeys)?;
     if !overwrite && file.exists() {
-        return Err(BackupError::Exists(file.to_owned()));
+        return Err(BackupError::AlreadyExists(file.to_owned()));
     }
 
-    let draft = Draft::begin(file)?;
-    let dump = match place::sqlite_file(settings.database.url.expose()) {
+    let pending = PendingBackup::create(file)?;
+    let dump_command = match place::sqlite_file(settings.database.url.expose()) {
         Some(database) => {
-            copy(&database, &draft.path).await?;
-            require_same(&keys, &fingerprints::of_sqlite(&draft.path).await?)?;
+            snapshot_database(&database, &pending.temp_path).await?;
+            ensure_keys_match(&keys, &fingerprints::load_from_sqlite(&pending.temp_path).await?)?;
             None
         }
         None => {
-            require_same(&keys, &fingerprints::of_postgres(settings.database.url.expose()).await?)?;
+            ensure_keys_match(&keys, &fingerprints::load_from_postgres(settings.database.url.expose()).await?)?;
             Some(postgres::dump_command(settings.database.url.expose(), file))
         }
     };
 
-    let texts = keys.encode().ok_or(BackupError::OtherKey("assignment"))?;
-    let facts = Facts {
+    let encoded_keys = keys.encode().ok_or(BackupError::KeyMismatch("assignment"))?;
+    let manifest = BackupManifest {
         program_version: env!("CARGO_PKG_VERSION").into(),
         created_at: clock::wall(),
-        holds: if dump.is_some() { Holds::Keys } else { Holds::Database },
-        keys: SealedKeys::seal(&texts, passphrase),
+        contents: if dump_command.is_some() { BackupContents::Keys } else { BackupContents::Database },
+        keys: EncryptedKeys::encrypt(&encoded_keys, passphrase),
     };
-    facts.write(&draft.path).await?;
+    manifest.write(&pending.temp_path).await?;
 
-    let bytes = draft.finish(overwrite)?;
-    Ok(Created { bytes, dump })
+    let size_bytes = pending.finish(overwrite)?;
+    Ok(CreatedBackup { size_bytes, dump_command })
 }
 
 /// Writes a backup to `out`, staging it next to the SQLite database or, for PostgreSQL, in the
@@ -71,9 +71,9 @@ pub async fn stream(
     settings: &Settings,
     passphrase: &Passphrase,
     out: &mut impl Write,
-) -> Result<Created, BackupError> {
+) -> Result<CreatedBackup, BackupError> {
     let file = match place::sqlite_file(settings.database.url.expose()) {
-        Some(database) => place::beside(&database, ".backup-stream"),
+        Some(database) => place::with_suffix(&database, ".backup-stream"),
         None => std::env::temp_dir().join(format!("hyperverge-backup-{}", clock::new_id::<Uuid>())),
     };
     let mut created = create(settings, &file, true, passphrase).await?;
@@ -86,94 +86,94 @@ pub async fn stream(
     copied.map_err(io_error(Path::new("standard output")))?;
 
     let dump = |_| postgres::dump_command(settings.database.url.expose(), Path::new("hyperverge"));
-    created.dump = created.dump.map(dump);
+    created.dump_command = created.dump_command.map(dump);
     Ok(created)
 }
 
 /// Writes a snapshot of `database` to `destination`.
-async fn copy(database: &Path, draft: &Path) -> Result<(), BackupError> {
+async fn snapshot_database(database: &Path, destination: &Path) -> Result<(), BackupError> {
     let name = || database.display().to_string();
     File::open(database).map_err(io_error(database))?;
-    let mut open = facts::open(database).await.map_err(database_error(name()))?;
+    let mut connection = facts::open_read_only(database).await.map_err(database_error(name()))?;
 
-    let size = "SELECT (SELECT * FROM pragma_page_size)
+    let size_sql = "SELECT (SELECT * FROM pragma_page_size)
         * ((SELECT * FROM pragma_page_count) - (SELECT * FROM pragma_freelist_count))";
     let size: i64 =
-        sqlx::query_scalar(size).fetch_one(&mut open).await.map_err(database_error(name()))?;
-    place::require_space(draft, size.unsigned_abs() + BACKUP_SPARE_BYTES)?;
+        sqlx::query_scalar(size_sql).fetch_one(&mut connection).await.map_err(database_error(name()))?;
+    place::ensure_free_space(destination, size.unsigned_abs() + BACKUP_HEADROOM_BYTES)?;
 
-    let to = draft.to_str().ok_or_else(|| BackupError::Unusable {
-        path: draft.to_owned(),
-        why: "the name must be UTF-8".into(),
+    let target = destination.to_str().ok_or_else(|| BackupError::InvalidFile {
+        path: destination.to_owned(),
+        reason: "the name must be UTF-8".into(),
     })?;
-    let copied = sqlx::query("VACUUM INTO $1").bind(to).execute(&mut open).await;
-    copied.map_err(database_error(format!("writing {to}")))?;
-    open.close().await.map_err(database_error(name()))
+    let copied = sqlx::query("VACUUM INTO $1").bind(target).execute(&mut connection).await;
+    copied.map_err(database_error(format!("writing {target}")))?;
+    connection.close().await.map_err(database_error(name()))
 }
 
 /// Fails if `keys` don't belong to the database, because they couldn't decrypt anything after a
 /// restore.
-fn require_same(keys: &Keys, known: &[StoredKey]) -> Result<(), BackupError> {
-    let is_unknown = |kind: &KeyKind| known.iter().all(|key| key.kind != *kind);
-    let other = fingerprints::missing(keys, known).or(KeyKind::ALL.into_iter().find(is_unknown));
-    other.map_or(Ok(()), |kind| Err(BackupError::OtherKey(kind.name())))
+fn ensure_keys_match(keys: &Keys, stored_keys: &[StoredKey]) -> Result<(), BackupError> {
+    let is_unknown = |kind: &KeyKind| stored_keys.iter().all(|key| key.kind != *kind);
+    let mismatched = fingerprints::find_missing(keys, stored_keys).or(KeyKind::ALL.into_iter().find(is_unknown));
+    mismatched.map_or(Ok(()), |kind| Err(BackupError::KeyMismatch(kind.name())))
 }
 
 /// A backup file that is still being written. Dropping it deletes the file, which is only left
 /// behind if the process is killed.
-struct Draft {
-    path: PathBuf,
-    file: PathBuf,
+struct PendingBackup {
+    temp_path: PathBuf,
+    final_path: PathBuf,
     /// Holds a file lock, so that two backups can't write to the same file.
     handle: File,
     finished: bool,
 }
 
-impl Draft {
-    fn begin(file: &Path) -> Result<Self, BackupError> {
-        let path = place::beside(file, ".incomplete");
+impl PendingBackup {
+    fn create(final_path: &Path) -> Result<Self, BackupError> {
+        let temp_path = place::with_suffix(final_path, ".incomplete");
         let mut options = OpenOptions::new();
         let options = options.write(true).create(true).truncate(false).mode(0o600);
-        let handle = options.open(&path).map_err(io_error(&path))?;
+        let handle = options.open(&temp_path).map_err(io_error(&temp_path))?;
         handle.try_lock().map_err(|error| match error {
-            TryLockError::WouldBlock => BackupError::Twice(file.to_owned()),
-            TryLockError::Error(source) => BackupError::Io { path: path.clone(), source },
+            TryLockError::WouldBlock => BackupError::ConcurrentBackup(final_path.to_owned()),
+            TryLockError::Error(source) => BackupError::Io { path: temp_path.clone(), source },
         })?;
 
         // Another backup may have finished and renamed the file between `open` and `try_lock`.
-        let same = |there: Metadata, ours: Metadata| there.ino() == ours.ino();
-        let here = fs::metadata(&path).and_then(|there| Ok(same(there, handle.metadata()?)));
-        if !here.unwrap_or(false) {
-            return Err(BackupError::Twice(file.to_owned()));
+        let same_inode = |on_disk: Metadata, opened: Metadata| on_disk.ino() == opened.ino();
+        let is_same_file = fs::metadata(&temp_path).and_then(|on_disk| Ok(same_inode(on_disk, handle.metadata()?)));
+        if !is_same_file.unwrap_or(false) {
+            return Err(BackupError::ConcurrentBackup(final_path.to_owned()));
         }
 
-        let draft = Self { path, file: file.to_owned(), handle, finished: false };
+        let pending = Self { temp_path, final_path: final_path.to_owned(), handle, finished: false };
         // Discard any data left by an interrupted backup.
-        fs::remove_file(place::beside(&draft.path, "-journal")).ok();
-        draft.handle.set_len(0).map_err(io_error(&draft.path))?;
-        Ok(draft)
+        fs::remove_file(place::with_suffix(&pending.temp_path, "-journal")).ok();
+        pending.handle.set_len(0).map_err(io_error(&pending.temp_path))?;
+        Ok(pending)
     }
 
     /// Syncs the file and gives it its final name.
     fn finish(mut self, overwrite: bool) -> Result<u64, BackupError> {
-        self.handle.sync_all().map_err(io_error(&self.path))?;
-        let bytes = self.handle.metadata().map_err(io_error(&self.path))?.len();
-        if !overwrite && self.file.exists() {
-            return Err(BackupError::Exists(self.file.clone()));
+        self.handle.sync_all().map_err(io_error(&self.temp_path))?;
+        let bytes = self.handle.metadata().map_err(io_error(&self.temp_path))?.len();
+        if !overwrite && self.final_path.exists() {
+            return Err(BackupError::AlreadyExists(self.final_path.clone()));
         }
-        fs::rename(&self.path, &self.file).map_err(io_error(&self.file))?;
+        fs::rename(&self.temp_path, &self.final_path).map_err(io_error(&self.final_path))?;
         self.finished = true;
-        place::sync_parent(&self.file)?;
+        place::sync_parent(&self.final_path)?;
         Ok(bytes)
     }
 }
 
-impl Drop for Draft {
+impl Drop for PendingBackup {
     fn drop(&mut self) {
         if !self.finished {
             // Errors can be ignored, because the file name marks any leftover as incomplete.
-            fs::remove_file(&self.path).ok();
-            fs::remove_file(place::beside(&self.path, "-journal")).ok();
+            fs::remove_file(&self.temp_path).ok();
+            fs::remove_file(place::with_suffix(&self.temp_path, "-journal")).ok();
         }
     }
 }

@@ -10,41 +10,41 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{EncodedKeys, DecryptError, seal};
 use rand::RngExt;
 
-const MEMORY_KIB: u32 = 64 * 1_024;
-const PASSES: u32 = 3;
-const LANES: u32 = 1;
-const PURPOSE: &[u8] = b"hyperverge backup keys";
+const ARGON2_MEMORY_KIB: u32 = 64 * 1_024;
+const ARGON2_PASSES: u32 = 3;
+const ARGON2_LANES: u32 = 1;
+const ENCRYPTION_CONTEXT: &[u8] = b"hyperverge backup keys";
 
 /// The encrypted keys stored in a backup.
 #[derive(Debug, Clone)]
-pub(super) struct SealedKeys {
+pub(super) struct EncryptedKeys {
     /// 16 random bytes.
     pub(super) salt: Vec<u8>,
-    pub(super) sealed: Vec<u8>,
+    pub(super) ciphertext: Vec<u8>,
 }
 
-impl SealedKeys {
-    pub(super) fn seal(keys: &EncodedKeys, passphrase: &Passphrase) -> Self {
+impl EncryptedKeys {
+    pub(super) fn encrypt(keys: &EncodedKeys, passphrase: &Passphrase) -> Self {
         let salt = clock::rng().random::<[u8; 16]>().to_vec();
-        let plain = serde_json::to_vec(keys).expect("texts become JSON");
-        let sealed = seal::encrypt(&key(passphrase, &salt), PURPOSE, &plain, &mut clock::rng());
-        Self { salt, sealed }
+        let plaintext = serde_json::to_vec(keys).expect("texts become JSON");
+        let ciphertext = seal::encrypt(&derive_key(passphrase, &salt), ENCRYPTION_CONTEXT, &plaintext, &mut clock::rng());
+        Self { salt, ciphertext }
     }
 
     /// Decrypts the keys. Returns [`DecryptError::AuthenticationFailed`] if the passphrase is wrong or the data is
     /// corrupt.
-    pub(super) fn open(&self, passphrase: &Passphrase) -> Result<EncodedKeys, DecryptError> {
+    pub(super) fn decrypt(&self, passphrase: &Passphrase) -> Result<EncodedKeys, DecryptError> {
         if self.salt.len() < argon2::MIN_SALT_LEN {
             return Err(DecryptError::AuthenticationFailed);
         }
-        let plain = seal::decrypt(&key(passphrase, &self.salt), PURPOSE, &self.sealed)?;
-        serde_json::from_slice(&plain).map_err(|_| DecryptError::AuthenticationFailed)
+        let plaintext = seal::decrypt(&derive_key(passphrase, &self.salt), ENCRYPTION_CONTEXT, &self.ciphertext)?;
+        serde_json::from_slice(&plaintext).map_err(|_| DecryptError::AuthenticationFailed)
     }
 }
 
-fn key(passphrase: &Passphrase, salt: &[u8]) -> [u8; 32] {
+fn derive_key(passphrase: &Passphrase, salt: &[u8]) -> [u8; 32] {
     let mut key = [0; 32];
-    let params = Params::new(MEMORY_KIB, PASSES, LANES, Some(key.len())).expect("good parameters");
+    let params = Params::new(ARGON2_MEMORY_KIB, ARGON2_PASSES, ARGON2_LANES, Some(key.len())).expect("good parameters");
     Argon2::new(Algorithm::Argon2id, Version::V0x13, params)
         .hash_password_into(passphrase.as_bytes(), salt, &mut key)
         .expect("the salt and the passphrase have a length that Argon2 takes");
@@ -57,12 +57,12 @@ mod tests {
     use hyperverge_control_base::keys::Keys;
 
     #[test]
-    fn the_keys_open_only_with_their_passphrase() {
+    fn decryption_requires_correct_passphrase() {
         let keys = Keys::generate(&mut clock::rng()).encode().unwrap();
         let passphrase = Passphrase::new("correct horse battery").unwrap();
-        let sealed = SealedKeys::seal(&keys, &passphrase);
-        assert_eq!(sealed.open(&passphrase), Ok(keys));
+        let encrypted = EncryptedKeys::encrypt(&keys, &passphrase);
+        assert_eq!(encrypted.decrypt(&passphrase), Ok(keys));
         let wrong = Passphrase::new("correct horse batterz").unwrap();
-        assert_eq!(sealed.open(&wrong), Err(DecryptError::AuthenticationFailed));
+        assert_eq!(encrypted.decrypt(&wrong), Err(DecryptError::AuthenticationFailed));
     }
 }

@@ -4,8 +4,8 @@
 //! No progress is stored. Instead, each run compares every table with its source and copies the
 //! tables that differ, so the result is correct even if the control plane ran between attempts.
 
-use super::other_sessions::{Watch, labelled, require_alone_at};
-use crate::limits::COPY_PROGRESS;
+use super::other_sessions::{SqliteLockProbe, with_application_name, ensure_url_not_in_use};
+use crate::limits::COPY_PROGRESS_INTERVAL;
 use anyhow::{Context, Result, ensure};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::SettingsArgs;
@@ -32,8 +32,8 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
     let settings = load_settings(&args.source)?;
     let file = settings.sqlite_file();
     let file = file.context("database.url must name the SQLite file; change it after the copy")?;
-    let watch = Watch::sqlite(&file).context("database.url")?;
-    watch.require_nobody()?;
+    let lock_probe = SqliteLockProbe::open(&file).context("database.url")?;
+    lock_probe.ensure_not_in_use()?;
 
     let mut source = Source::open(&file).await.context("database.url")?;
     ensure!(
@@ -42,28 +42,28 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
         file.display()
     );
 
-    let keys = settings.keys_dir();
+    let keys_dir = settings.keys_dir();
     let next_step = format!(
         "Set database.url to the new database and keys.dir to {}. Then start the control plane.",
-        keys.display()
+        keys_dir.display()
     );
 
     let version = source.data_version().await?;
-    let mut target = Target::connect(&labelled(url)).await.context("the new database")?;
+    let mut target = Target::connect(&with_application_name(url)).await.context("the new database")?;
     if target.is_installed().await? {
         ensure!(
-            is_same(&mut source, &mut target).await.unwrap_or(false),
+            databases_match(&mut source, &mut target).await.unwrap_or(false),
             "the new database already has an installation; name an empty database"
         );
         return Ok(format!("The copy is already complete.\n{next_step}\n"));
     }
 
-    require_usable(&mut target).await?;
-    require_alone_at(url).await?;
+    validate_target(&mut target).await?;
+    ensure_url_not_in_use(url).await?;
     target.start_copy().await.context("the new database")?;
-    let rows = copy_all(&mut source, &mut target).await?;
+    let rows = copy_tables(&mut source, &mut target).await?;
 
-    watch.require_nobody()?;
+    lock_probe.ensure_not_in_use()?;
     ensure!(
         source.data_version().await? == version,
         "{} changed during the copy; keep the control plane stopped, and run this again",
@@ -73,64 +73,64 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
     Ok(format!("Copied and verified {rows} rows. {} is unchanged.\n{next_step}\n", file.display()))
 }
 
-async fn require_usable(target: &mut Target) -> Result<()> {
+async fn validate_target(target: &mut Target) -> Result<()> {
     let (encoding, may_create) = target.properties().await?;
     // `SQL_ASCII` is acceptable because it stores arbitrary bytes.
-    let holds_any_text = ["UTF8", "SQL_ASCII"].contains(&encoding.as_str());
-    ensure!(holds_any_text, "the new database has the encoding {encoding}; create it with UTF8");
+    let supports_utf8 = ["UTF8", "SQL_ASCII"].contains(&encoding.as_str());
+    ensure!(supports_utf8, "the new database has the encoding {encoding}; create it with UTF8");
     ensure!(may_create, "this user cannot create tables in the new database; make it the owner");
     Ok(())
 }
 
 /// Copies and verifies all tables, and returns the total number of rows.
-async fn copy_all(source: &mut Source, target: &mut Target) -> Result<u64> {
+async fn copy_tables(source: &mut Source, target: &mut Target) -> Result<u64> {
     let names = source.table_names().await?;
     let tables = target.tables(&names).await?;
     for name in names.iter().filter(|name| tables.iter().all(|table| table.name != **name)) {
-        report(&format!("{name}: left out, because it belongs to another program"));
+        report_progress(&format!("{name}: left out, because it belongs to another program"));
     }
 
     let mut checksums = Vec::new();
     for (index, table) in tables.iter().enumerate() {
         let label = format!("[{}/{}] {}", index + 1, tables.len(), table.name);
-        let copied = copy(source, target, table, &label).await;
+        let copied = copy_table(source, target, table, &label).await;
         checksums.push(copied.with_context(|| format!("copying {}", table.name))?);
     }
 
-    report("verifying the copy");
+    report_progress("verifying the copy");
     for (table, checksum) in tables.iter().zip(&checksums) {
-        let is_same = target.checksum(table).await? == *checksum;
-        ensure!(is_same, "the copy of {} differs from its source; run this again", table.name);
+        let checksums_match = target.checksum(table).await? == *checksum;
+        ensure!(checksums_match, "the copy of {} differs from its source; run this again", table.name);
         target.finalise_table(table).await?;
     }
     Ok(checksums.iter().map(|checksum| checksum.rows).sum())
 }
 
-async fn copy(
+async fn copy_table(
     source: &mut Source,
     target: &mut Target,
     table: &TableSchema,
     label: &str,
 ) -> Result<Checksum> {
-    let (rows, present) = (source.count(table).await?, target.checksum(table).await?);
-    if present.rows == rows && present == source.checksum(table).await? {
-        report(&format!("{label}: {}", if rows == 0 { "empty" } else { "already copied" }));
-        return Ok(present);
+    let (rows, existing) = (source.count(table).await?, target.checksum(table).await?);
+    if existing.rows == rows && existing == source.checksum(table).await? {
+        report_progress(&format!("{label}: {}", if rows == 0 { "empty" } else { "already copied" }));
+        return Ok(existing);
     }
 
-    let mut reported = clock::monotonic();
-    let progress = |done| {
-        if reported.elapsed() >= COPY_PROGRESS {
-            reported = clock::monotonic();
-            report(&format!("{label}: {done} of {rows} rows"));
+    let mut last_report = clock::monotonic();
+    let progress = |copied| {
+        if last_report.elapsed() >= COPY_PROGRESS_INTERVAL {
+            last_report = clock::monotonic();
+            report_progress(&format!("{label}: {copied} of {rows} rows"));
         }
     };
     let checksum = target.copy_table(source, table, progress).await?;
-    report(&format!("{label}: {rows} of {rows} rows"));
+    report_progress(&format!("{label}: {rows} of {rows} rows"));
     Ok(checksum)
 }
 
-async fn is_same(source: &mut Source, target: &mut Target) -> Result<bool> {
+async fn databases_match(source: &mut Source, target: &mut Target) -> Result<bool> {
     for table in target.tables(&source.table_names().await?).await? {
         if source.checksum(&table).await? != target.checksum(&table).await? {
             return Ok(false);
@@ -139,7 +139,7 @@ async fn is_same(source: &mut Source, target: &mut Target) -> Result<bool> {
     Ok(true)
 }
 
-fn report(line: &str) {
+fn report_progress(line: &str) {
     // Ignore write errors, so that the copy continues if standard error is closed.
     writeln!(std::io::stderr(), "{line}").ok();
 }

@@ -37,14 +37,14 @@ mod rotate;
 pub(crate) mod sealed;
 mod settle;
 
-pub use create::{Created, create, stream};
+pub use create::{CreatedBackup, create, stream};
 pub use migrate::{MigrateArgs, migrate_to};
-pub use other_sessions::InUse;
+pub use other_sessions::InUseError;
 pub use passphrase::{Passphrase, PassphraseError};
-pub use resealed::{Resealed, SecretKind, Unreadable};
-pub use restore::{Restored, restore};
-pub use rotate::{Rotated, rotate_wrapping_key};
-pub use settle::{Settled, UnsentMessage, settle};
+pub use resealed::{ReencryptReport, SecretKind, UnreadableSecret};
+pub use restore::{RestoreOutcome, restore};
+pub use rotate::{RotationOutcome, rotate_wrapping_key};
+pub use settle::{CleanupSummary, UnsentMessage, clean_up_after_restore};
 
 use hyperverge_control_base::keys::KeyFileError;
 use hyperverge_control_store::StoreError;
@@ -64,33 +64,33 @@ pub enum BackupError {
         "{} exists; choose another name, or add --overwrite to replace it once the new backup is complete",
         .0.display()
     )]
-    Exists(PathBuf),
+    AlreadyExists(PathBuf),
     #[error("another backup is writing {}", .0.display())]
-    Twice(PathBuf),
+    ConcurrentBackup(PathBuf),
     #[error(
         "the backup needs about {} MiB and {} has {} MiB free", .needed >> 20, .dir.display(), .free >> 20
     )]
-    Space { dir: PathBuf, needed: u64, free: u64 },
+    InsufficientSpace { dir: PathBuf, needed: u64, free: u64 },
     #[error("{context}")]
     Database {
-        what: String,
+        context: String,
         #[source]
         source: sqlx::Error,
     },
     #[error("the keys cannot be saved, and stored credentials open only with wrapping.key")]
-    KeysToSave(#[source] KeyFileError),
+    LoadKeys(#[source] KeyFileError),
     #[error(
         "the {0} key of this configuration is not the key of the database; check [keys] and database.url"
     )]
-    OtherKey(&'static str),
+    KeyMismatch(&'static str),
     #[error(transparent)]
     Passphrase(#[from] PassphraseError),
     #[error("{}: {reason}", .path.display())]
-    Unusable { path: PathBuf, why: String },
+    InvalidFile { path: PathBuf, reason: String },
     #[error(transparent)]
-    InUse(#[from] InUse),
+    InUse(#[from] InUseError),
     #[error("{0}")]
-    Refused(String),
+    Rejected(String),
     #[error("the restored database cannot be prepared")]
     Store(#[from] StoreError),
 }
@@ -99,6 +99,6 @@ fn io_error(path: &Path) -> impl FnOnce(io::Error) -> BackupError + '_ {
     |source| BackupError::Io { path: path.to_owned(), source }
 }
 
-fn database_error(what: impl Into<String>) -> impl FnOnce(sqlx::Error) -> BackupError {
-    |source| BackupError::Database { what: what.into(), source }
+fn database_error(context: impl Into<String>) -> impl FnOnce(sqlx::Error) -> BackupError {
+    |source| BackupError::Database { context: context.into(), source }
 }

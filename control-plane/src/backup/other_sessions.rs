@@ -5,7 +5,7 @@
 
 use super::place::sqlite_file;
 use super::{BackupError, io_error, postgres};
-use crate::limits::SESSIONS_END;
+use crate::limits::SESSION_CLOSE_TIMEOUT;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{Settings, postgres_urls};
 use hyperverge_control_store::{Tx, params, sqlite_user};
@@ -16,11 +16,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use url::Url;
 
-const LOOK_AGAIN: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Selects the current user's sessions in this database, excluding our own, which are tagged by
 /// [`with_application_name`].
-const SESSIONS: &str = "SELECT COALESCE(host(client_addr), 'this host') AS address,
+const OTHER_SESSIONS_SQL: &str = "SELECT COALESCE(host(client_addr), 'this host') AS address,
         CAST(pid AS BIGINT) AS pid
     FROM pg_stat_activity
     WHERE datname = current_database() AND usename = current_user
@@ -30,9 +30,9 @@ const SESSIONS: &str = "SELECT COALESCE(host(client_addr), 'this host') AS addre
 
 /// The error returned when another process is using the database.
 #[derive(Debug, thiserror::Error)]
-pub enum InUse {
+pub enum InUseError {
     #[error("{process} uses the database {database}; stop the control plane first")]
-    Sqlite { who: String, database: String },
+    Sqlite { process: String, database: String },
     #[error(
         "the database has other sessions ({0}); stop every control plane first, and close the connections of a pooler"
     )]
@@ -40,45 +40,45 @@ pub enum InUse {
 }
 
 /// Fails if a control plane or any other process has the database open.
-pub(crate) async fn require_alone(settings: &Settings) -> Result<(), BackupError> {
-    require_alone_at(settings.database.url.expose()).await
+pub(crate) async fn ensure_not_in_use(settings: &Settings) -> Result<(), BackupError> {
+    ensure_url_not_in_use(settings.database.url.expose()).await
 }
 
-pub(super) async fn require_alone_at(url: &str) -> Result<(), BackupError> {
+pub(super) async fn ensure_url_not_in_use(url: &str) -> Result<(), BackupError> {
     if let Some(file) = sqlite_file(url) {
-        return if file.exists() { Watch::sqlite(&file)?.require_nobody() } else { Ok(()) };
+        return if file.exists() { SqliteLockProbe::open(&file)?.ensure_not_in_use() } else { Ok(()) };
     }
 
-    let mut server = postgres::connect(&labelled(url)).await?;
-    let began = clock::monotonic();
+    let mut connection = postgres::connect(&with_application_name(url)).await?;
+    let start = clock::monotonic();
     loop {
-        let others = sessions(&mut server).await.map_err(super::database_error("database.url"))?;
+        let others = describe_other_sessions(&mut connection).await.map_err(super::database_error("database.url"))?;
         match others {
-            None => return server.close().await.map_err(super::database_error("database.url")),
+            None => return connection.close().await.map_err(super::database_error("database.url")),
             // Retry briefly, because the server takes a moment to notice that a process has exited.
-            Some(_) if began.elapsed() < SESSIONS_END => tokio::time::sleep(LOOK_AGAIN).await,
-            Some(others) => return Err(InUse::Postgres(others).into()),
+            Some(_) if start.elapsed() < SESSION_CLOSE_TIMEOUT => tokio::time::sleep(POLL_INTERVAL).await,
+            Some(others) => return Err(InUseError::Postgres(others).into()),
         }
     }
 }
 
 /// Adds an application name to PostgreSQL URLs, so that this process can identify its own sessions.
-pub(super) fn labelled(urls: &str) -> String {
+pub(super) fn with_application_name(urls: &str) -> String {
     if !urls.starts_with("postgres") {
         return urls.to_owned();
     }
 
     let name = format!("hyperverge-maintenance-{}", std::process::id());
-    let label = |text: String| {
+    let add_name = |text: String| {
         let Ok(mut url) = Url::parse(&text) else { return text };
         url.query_pairs_mut().append_pair("application_name", &name);
         url.into()
     };
-    postgres_urls::server_urls(urls).into_iter().map(label).collect::<Vec<String>>().join(",")
+    postgres_urls::server_urls(urls).into_iter().map(add_name).collect::<Vec<String>>().join(",")
 }
 
-async fn sessions(server: &mut PgConnection) -> Result<Option<String>, sqlx::Error> {
-    let rows = sqlx::query(SESSIONS).persistent(false).fetch_all(server).await?;
+async fn describe_other_sessions(connection: &mut PgConnection) -> Result<Option<String>, sqlx::Error> {
+    let rows = sqlx::query(OTHER_SESSIONS_SQL).persistent(false).fetch_all(connection).await?;
     let others: Vec<String> = rows
         .iter()
         .map(|row| format!("{} with pid {}", row.get::<&str, _>(0), row.get::<i64, _>(1)))
@@ -88,19 +88,19 @@ async fn sessions(server: &mut PgConnection) -> Result<Option<String>, sqlx::Err
 
 /// Like [`ensure_not_in_use`], but runs in a transaction. The store's URL must come from
 /// [`with_application_name`].
-pub(super) async fn require_no_sessions(tx: &mut Tx) -> Result<(), BackupError> {
-    let began = clock::monotonic();
+pub(super) async fn ensure_no_other_sessions(tx: &mut Tx) -> Result<(), BackupError> {
+    let start = clock::monotonic();
     loop {
         // Clear the statistics snapshot, or the transaction would keep seeing the sessions from its
         // first query.
         tx.fetch_all("SELECT 1 AS n FROM pg_stat_clear_snapshot()", params![]).await?;
-        let rows = tx.fetch_all(SESSIONS, params![]).await?;
+        let rows = tx.fetch_all(OTHER_SESSIONS_SQL, params![]).await?;
         let Some(row) = rows.first() else { return Ok(()) };
-        if began.elapsed() > SESSIONS_END {
+        if start.elapsed() > SESSION_CLOSE_TIMEOUT {
             let (address, pid): (String, i64) = (row.get("address")?, row.get("pid")?);
-            return Err(InUse::Postgres(format!("{address} with pid {pid}")).into());
+            return Err(InUseError::Postgres(format!("{address} with pid {pid}")).into());
         }
-        tokio::time::sleep(LOOK_AGAIN).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -108,25 +108,25 @@ pub(super) async fn require_no_sessions(tx: &mut Tx) -> Result<(), BackupError> 
 ///
 /// Closing any handle to a file releases all of the process's locks on that file. Create the probe
 /// before opening the database, and drop it only after closing the database.
-pub(super) struct Watch {
+pub(super) struct SqliteLockProbe {
     path: PathBuf,
     handle: File,
 }
 
-impl Watch {
-    pub(super) fn sqlite(path: &Path) -> Result<Self, BackupError> {
+impl SqliteLockProbe {
+    pub(super) fn open(path: &Path) -> Result<Self, BackupError> {
         // Write access is needed to query which process would block a writer.
         let handle = File::options().read(true).write(true).open(path).map_err(io_error(path))?;
         Ok(Self { path: path.to_owned(), handle })
     }
 
     /// Fails if another process has the file open.
-    pub(super) fn require_nobody(&self) -> Result<(), BackupError> {
+    pub(super) fn ensure_not_in_use(&self) -> Result<(), BackupError> {
         match sqlite_user(&self.handle).map_err(io_error(&self.path))? {
             None => Ok(()),
-            Some(who) => {
+            Some(process) => {
                 let database = self.path.display().to_string();
-                Err(BackupError::InUse(InUse::Sqlite { who, database }))
+                Err(BackupError::InUse(InUseError::Sqlite { process, database }))
             }
         }
     }
@@ -137,9 +137,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_server_of_a_url_gets_the_name_and_keeps_its_database() {
-        let labelled = labelled("postgres://hv:pa,ss@a,b/monitoring?sslmode=require");
-        let servers = postgres_urls::parse_servers(&labelled).expect("usable URLs");
+    fn application_name_is_added_to_every_host() {
+        let urls = with_application_name("postgres://hv:pa,ss@a,b/monitoring?sslmode=require");
+        let servers = postgres_urls::parse_servers(&urls).expect("usable URLs");
         let names: Vec<_> = servers
             .iter()
             .map(|server| (server.get_host(), server.get_database(), server.get_application_name()))

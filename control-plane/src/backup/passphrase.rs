@@ -11,7 +11,7 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 const VARIABLE: &str = "HYPERVERGE_BACKUP_PASSPHRASE";
-const FILE_VARIABLE: &str = "HYPERVERGE_BACKUP_PASSPHRASE_FILE";
+const PASSPHRASE_FILE_ENV: &str = "HYPERVERGE_BACKUP_PASSPHRASE_FILE";
 
 /// An error that occurred while reading or validating a passphrase.
 #[derive(Debug, thiserror::Error)]
@@ -21,19 +21,19 @@ pub enum PassphraseError {
     )]
     Missing,
     #[error("the passphrase must be at least {PASSPHRASE_MIN_CHARS} characters")]
-    Short,
+    TooShort,
     #[error("the passphrase must be at most {PASSPHRASE_MAX_BYTES} bytes")]
-    Long,
+    TooLong,
     #[error("the two passphrases differ")]
-    Differ,
+    Mismatch,
     #[error("passphrase file {}", .path.display())]
-    File {
+    ReadFile {
         path: PathBuf,
         #[source]
         source: io::Error,
     },
     #[error("the passphrase cannot be read")]
-    Input(#[source] io::Error),
+    ReadStdin(#[source] io::Error),
 }
 
 /// The passphrase used to encrypt the keys in a backup.
@@ -47,40 +47,40 @@ impl Passphrase {
         let text = text.strip_suffix('\r').unwrap_or(text);
         match text {
             "" => Err(PassphraseError::Missing),
-            _ if text.len() > PASSPHRASE_MAX_BYTES => Err(PassphraseError::Long),
-            _ if text.chars().count() < PASSPHRASE_MIN_CHARS => Err(PassphraseError::Short),
+            _ if text.len() > PASSPHRASE_MAX_BYTES => Err(PassphraseError::TooLong),
+            _ if text.chars().count() < PASSPHRASE_MIN_CHARS => Err(PassphraseError::TooShort),
             _ => Ok(Self(text.to_owned())),
         }
     }
 
     /// Reads the passphrase from the first available source. If `confirm` is set, an interactive
     /// prompt asks for it twice.
-    pub fn read(file: Option<&Path>, is_new: bool) -> Result<Self, PassphraseError> {
+    pub fn read(file: Option<&Path>, confirm: bool) -> Result<Self, PassphraseError> {
         if let Some(path) = file {
             return Self::from_file(path);
         }
         if let Ok(text) = std::env::var(VARIABLE) {
             return Self::new(&text);
         }
-        if let Some(path) = std::env::var_os(FILE_VARIABLE) {
+        if let Some(path) = std::env::var_os(PASSPHRASE_FILE_ENV) {
             return Self::from_file(Path::new(&path));
         }
 
         let input = io::stdin();
         if !input.is_terminal() {
-            return Self::new(&line(input.lock()).map_err(PassphraseError::Input)?);
+            return Self::new(&read_first_line(input.lock()).map_err(PassphraseError::ReadStdin)?);
         }
 
-        let typed = Self::new(&ask("Passphrase of the backup: ").map_err(PassphraseError::Input)?)?;
-        if is_new && ask("Once more: ").map_err(PassphraseError::Input)? != typed.0 {
-            return Err(PassphraseError::Differ);
+        let passphrase = Self::new(&prompt_hidden("Passphrase of the backup: ").map_err(PassphraseError::ReadStdin)?)?;
+        if confirm && prompt_hidden("Once more: ").map_err(PassphraseError::ReadStdin)? != passphrase.0 {
+            return Err(PassphraseError::Mismatch);
         }
-        Ok(typed)
+        Ok(passphrase)
     }
 
     fn from_file(path: &Path) -> Result<Self, PassphraseError> {
-        let read = File::open(path).and_then(|file| line(io::BufReader::new(file)));
-        Self::new(&read.map_err(|source| PassphraseError::File { path: path.to_owned(), source })?)
+        let result = File::open(path).and_then(|file| read_first_line(io::BufReader::new(file)));
+        Self::new(&result.map_err(|source| PassphraseError::ReadFile { path: path.to_owned(), source })?)
     }
 
     pub(super) fn as_bytes(&self) -> &[u8] {
@@ -95,27 +95,27 @@ impl std::fmt::Debug for Passphrase {
 }
 
 /// Reads the first line of `input`, bounded by the maximum passphrase length.
-fn line(input: impl BufRead) -> io::Result<String> {
+fn read_first_line(input: impl BufRead) -> io::Result<String> {
     let mut text = String::new();
     input.take(PASSPHRASE_MAX_BYTES as u64 + 3).read_line(&mut text)?;
     Ok(text)
 }
 
 /// Prompts for a line of input on the terminal, with echo disabled.
-fn ask(question: &str) -> io::Result<String> {
+fn prompt_hidden(prompt: &str) -> io::Result<String> {
     let mut out = io::stderr();
     let input = io::stdin();
-    let shown = tcgetattr(&input)?;
-    let mut hidden = shown.clone();
-    hidden.local_modes.remove(LocalModes::ECHO);
-    tcsetattr(&input, OptionalActions::Flush, &hidden)?;
+    let original_mode = tcgetattr(&input)?;
+    let mut no_echo_mode = original_mode.clone();
+    no_echo_mode.local_modes.remove(LocalModes::ECHO);
+    tcsetattr(&input, OptionalActions::Flush, &no_echo_mode)?;
 
     // Print the prompt after `tcsetattr`, which discards any pending input.
-    write!(out, "{question}").and_then(|()| out.flush()).ok();
-    let typed = line(input.lock());
-    tcsetattr(&input, OptionalActions::Flush, &shown)?;
+    write!(out, "{prompt}").and_then(|()| out.flush()).ok();
+    let entered = read_first_line(input.lock());
+    tcsetattr(&input, OptionalActions::Flush, &original_mode)?;
     writeln!(out)?;
-    Ok(typed?.trim_end_matches(['\r', '\n']).to_owned())
+    Ok(entered?.trim_end_matches(['\r', '\n']).to_owned())
 }
 
 #[cfg(test)]
@@ -123,8 +123,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_passphrase_has_a_length() {
-        let text = |text: &str| Passphrase::new(text).map(|it| it.0).map_err(|e| e.to_string());
+    fn passphrase_length_is_validated() {
+        let text = |text: &str| Passphrase::new(text).map(|passphrase| passphrase.0).map_err(|e| e.to_string());
         assert_eq!(text("correct horse\r\n").as_deref(), Ok("correct horse"));
         assert_eq!(text(" twelve chars ").as_deref(), Ok(" twelve chars "));
         assert!(text("eleven char").unwrap_err().contains("at least 12 characters"));

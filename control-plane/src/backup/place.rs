@@ -22,30 +22,30 @@ pub(super) fn sqlite_file(url: &str) -> Option<PathBuf> {
 }
 
 /// Returns `path` with `suffix` appended to the file name.
-pub(super) fn beside(path: &Path, ending: &str) -> PathBuf {
+pub(super) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
-    name.push(ending);
+    name.push(suffix);
     PathBuf::from(name)
 }
 
 /// Returns the directory containing `path`, or `.` for a bare file name.
-fn parent(path: &Path) -> &Path {
+fn parent_dir(path: &Path) -> &Path {
     path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 pub(super) fn sync_parent(path: &Path) -> Result<(), BackupError> {
-    let dir = parent(path);
+    let dir = parent_dir(path);
     File::open(dir).and_then(|dir| dir.sync_all()).map_err(io_error(dir))
 }
 
 /// Locks the parent directory until the returned handle is dropped. Fails if another restore holds
 /// the lock.
 pub(super) fn lock_parent(path: &Path) -> Result<File, BackupError> {
-    let dir = parent(path);
+    let dir = parent_dir(path);
     let handle = File::open(dir).map_err(io_error(dir))?;
     match handle.try_lock() {
         Ok(()) => Ok(handle),
-        Err(TryLockError::WouldBlock) => Err(BackupError::Refused(format!(
+        Err(TryLockError::WouldBlock) => Err(BackupError::Rejected(format!(
             "another restore is running in {} at this moment",
             dir.display()
         ))),
@@ -54,44 +54,44 @@ pub(super) fn lock_parent(path: &Path) -> Result<File, BackupError> {
 }
 
 /// Fails if the filesystem containing `path` has fewer than `needed` bytes free.
-pub(super) fn require_space(path: &Path, needed: u64) -> Result<(), BackupError> {
-    let dir = parent(path);
+pub(super) fn ensure_free_space(path: &Path, needed: u64) -> Result<(), BackupError> {
+    let dir = parent_dir(path);
     let disk = statvfs(dir).map_err(|error| io_error(dir)(error.into()))?;
     let free = disk.f_bavail.saturating_mul(disk.f_frsize);
     if free < needed {
-        return Err(BackupError::Space { dir: dir.to_owned(), needed, free });
+        return Err(BackupError::InsufficientSpace { dir: dir.to_owned(), needed, free });
     }
     Ok(())
 }
 
 /// Creates the parent directories of `path`, accessible only to their owner.
-pub(super) fn make_parent(path: &Path) -> Result<(), BackupError> {
-    let dir = parent(path);
+pub(super) fn create_parent_dirs(path: &Path) -> Result<(), BackupError> {
+    let dir = parent_dir(path);
     if dir.exists() {
         return Ok(());
     }
-    make_parent(dir)?;
+    create_parent_dirs(dir)?;
     DirBuilder::new().mode(0o700).create(dir).map_err(io_error(dir))?;
-    give(dir)
+    inherit_owner(dir)
 }
 
 /// When running as root, transfers ownership of `path` to the owner of its directory, which is the
 /// user that the service runs as.
-pub(super) fn give(path: &Path) -> Result<(), BackupError> {
-    give_as(path, parent(path))
+pub(super) fn inherit_owner(path: &Path) -> Result<(), BackupError> {
+    copy_owner(path, parent_dir(path))
 }
 
 /// When running as root, transfers ownership of `path` to the owner of `reference`.
-pub(super) fn give_as(path: &Path, like: &Path) -> Result<(), BackupError> {
+pub(super) fn copy_owner(path: &Path, reference: &Path) -> Result<(), BackupError> {
     if !rustix::process::geteuid().is_root() {
         return Ok(());
     }
-    let owner = fs::metadata(like).map_err(io_error(like))?;
+    let owner = fs::metadata(reference).map_err(io_error(reference))?;
     chown(path, Some(owner.uid()), Some(owner.gid())).map_err(io_error(path))
 }
 
 /// Returns the key files that already exist in `dir` with different contents.
-pub(super) fn different<'a>(dir: &Path, files: &'a [KeyFile]) -> Vec<&'a KeyFile> {
+pub(super) fn conflicting_keys<'a>(dir: &Path, files: &'a [KeyFile]) -> Vec<&'a KeyFile> {
     let differs = |file: &&KeyFile| match fs::read_to_string(dir.join(file.name)) {
         Ok(text) => text.trim() != file.text.trim(),
         Err(_) => dir.join(file.name).exists(),
@@ -101,15 +101,15 @@ pub(super) fn different<'a>(dir: &Path, files: &'a [KeyFile]) -> Vec<&'a KeyFile
 
 /// Writes the key files to `dir`, first saving any conflicting files in the `archive_name`
 /// subdirectory.
-pub(super) fn put_keys(dir: &Path, files: &[KeyFile], aside: &str) -> Result<(), BackupError> {
-    for file in different(dir, files) {
+pub(super) fn install_keys(dir: &Path, files: &[KeyFile], archive_name: &str) -> Result<(), BackupError> {
+    for file in conflicting_keys(dir, files) {
         let old = dir.join(file.name);
-        let kept = dir.join(aside).join(file.name);
-        make_parent(&kept)?;
-        if !kept.exists() {
-            fs::hard_link(&old, &kept)
-                .or_else(|_| fs::copy(&old, &kept).map(drop))
-                .map_err(io_error(&kept))?;
+        let archived = dir.join(archive_name).join(file.name);
+        create_parent_dirs(&archived)?;
+        if !archived.exists() {
+            fs::hard_link(&old, &archived)
+                .or_else(|_| fs::copy(&old, &archived).map(drop))
+                .map_err(io_error(&archived))?;
         }
     }
     write_keys(dir, files)
@@ -117,44 +117,44 @@ pub(super) fn put_keys(dir: &Path, files: &[KeyFile], aside: &str) -> Result<(),
 
 /// Writes the key files to `dir`, replacing each one with an atomic rename.
 pub(crate) fn write_keys(dir: &Path, files: &[KeyFile]) -> Result<(), BackupError> {
-    make_parent(&dir.join("key"))?;
+    create_parent_dirs(&dir.join("key"))?;
     for file in files {
         let path = dir.join(file.name);
-        let draft = beside(&path, ".draft");
-        fs::remove_file(&draft).ok();
+        let temp_path = with_suffix(&path, ".draft");
+        fs::remove_file(&temp_path).ok();
         let write = || {
             let mut options = OpenOptions::new();
-            let mut new = options.write(true).create_new(true).mode(file.mode).open(&draft)?;
-            new.write_all(file.text.as_bytes())?;
-            new.set_permissions(fs::Permissions::from_mode(file.mode))?;
-            new.sync_all()
+            let mut temp_file = options.write(true).create_new(true).mode(file.mode).open(&temp_path)?;
+            temp_file.write_all(file.text.as_bytes())?;
+            temp_file.set_permissions(fs::Permissions::from_mode(file.mode))?;
+            temp_file.sync_all()
         };
 
-        write().map_err(io_error(&draft))?;
-        give(&draft)?;
-        fs::rename(&draft, &path).map_err(io_error(&path))?;
+        write().map_err(io_error(&temp_path))?;
+        inherit_owner(&temp_path)?;
+        fs::rename(&temp_path, &path).map_err(io_error(&path))?;
     }
     sync_parent(&dir.join("key"))
 }
 
 /// Replaces the SQLite file `old` with `new`, keeping the old file at `archive_path`. One of the
 /// two databases is in place at all times.
-pub(super) fn put_database(new: &Path, old: &Path, aside: &Path) -> Result<(), BackupError> {
+pub(super) fn install_database(new: &Path, old: &Path, archive_path: &Path) -> Result<(), BackupError> {
     if old.exists() {
-        let linked = fs::hard_link(old, aside).or_else(|error| match error.kind() {
+        let linked = fs::hard_link(old, archive_path).or_else(|error| match error.kind() {
             io::ErrorKind::AlreadyExists => Err(error),
             // Fall back to a rename, because not all filesystems support hard links.
-            _ => fs::rename(old, aside),
+            _ => fs::rename(old, archive_path),
         });
-        linked.map_err(io_error(aside))?;
+        linked.map_err(io_error(archive_path))?;
     }
 
     // Move any journal files left by a damaged database, so that SQLite doesn't apply them to the
     // new one.
-    for ending in ["-wal", "-shm", "-journal"] {
-        let left = beside(old, ending);
-        if left.exists() {
-            fs::rename(&left, beside(aside, ending)).map_err(io_error(&left))?;
+    for suffix in ["-wal", "-shm", "-journal"] {
+        let leftover = with_suffix(old, suffix);
+        if leftover.exists() {
+            fs::rename(&leftover, with_suffix(archive_path, suffix)).map_err(io_error(&leftover))?;
         }
     }
 

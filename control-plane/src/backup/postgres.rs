@@ -12,17 +12,17 @@ use url::Url;
 /// Returns the `pg_dump` command line for the database. The password is omitted, so `pg_dump`
 /// prompts for it.
 pub(super) fn dump_command(urls: &str, file: &Path) -> String {
-    let dump = quoted(&dump_name(file));
-    format!("pg_dump --format=custom --file={dump} {}", quoted(&without_password(urls)))
+    let dump = shell_quote(&dump_file_name(file));
+    format!("pg_dump --format=custom --file={dump} {}", shell_quote(&without_password(urls)))
 }
 
 /// Returns the `pg_restore` command line that loads the dump into an empty database.
-pub(super) fn load_command(urls: &str, file: &Path) -> String {
-    let (dump, url) = (quoted(&dump_name(file)), quoted(&without_password(urls)));
+pub(super) fn restore_command(urls: &str, file: &Path) -> String {
+    let (dump, url) = (shell_quote(&dump_file_name(file)), shell_quote(&without_password(urls)));
     format!("pg_restore --no-owner --exit-on-error --single-transaction --dbname={url} {dump}")
 }
 
-fn dump_name(file: &Path) -> String {
+fn dump_file_name(file: &Path) -> String {
     format!("{}.pgdump", file.display())
 }
 
@@ -33,20 +33,20 @@ fn without_password(urls: &str) -> String {
     // Ignore the error, which only occurs for URLs that can't have a password.
     url.set_password(None).ok();
 
-    let kept: Vec<(String, String)> = url
+    let params: Vec<(String, String)> = url
         .query_pairs()
-        .filter_map(|(key, value)| Some((for_libpq(&key)?.to_owned(), value.into())))
+        .filter_map(|(key, value)| Some((libpq_param_name(&key)?.to_owned(), value.into())))
         .collect();
     url.set_query(None);
-    if !kept.is_empty() {
-        url.query_pairs_mut().extend_pairs(kept);
+    if !params.is_empty() {
+        url.query_pairs_mut().extend_pairs(params);
     }
     url.into()
 }
 
 /// Translates a URL parameter name for `pg_dump` and `pg_restore`. Returns `None` if the parameter
 /// must be omitted.
-fn for_libpq(key: &str) -> Option<&str> {
+fn libpq_param_name(key: &str) -> Option<&str> {
     match key {
         "password" | "statement-cache-capacity" => None,
         "ssl-mode" => Some("sslmode"),
@@ -58,17 +58,17 @@ fn for_libpq(key: &str) -> Option<&str> {
 }
 
 /// Quotes `word` for a POSIX shell.
-fn quoted(word: &str) -> String {
+fn shell_quote(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
 /// Connects to the primary server, because a standby doesn't list the control planes' sessions.
 pub(super) async fn connect(urls: &str) -> Result<PgConnection, BackupError> {
-    let failed = || database_error("database.url");
-    let servers = postgres_urls::parse_servers(urls).map_err(failed())?;
+    let to_error = || database_error("database.url");
+    let servers = postgres_urls::parse_servers(urls).map_err(to_error())?;
     let server = writable_postgres(&servers).await;
-    let server = server.map_err(|why| BackupError::Refused(format!("database.url: {why}")))?;
-    PgConnection::connect_with(&server).await.map_err(failed())
+    let server = server.map_err(|reason| BackupError::Rejected(format!("database.url: {reason}")))?;
+    PgConnection::connect_with(&server).await.map_err(to_error())
 }
 
 #[cfg(test)]
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_hold_no_password_and_survive_a_shell() {
+    fn commands_omit_password_and_are_shell_quoted() {
         let urls =
             "postgres://hv:hunter2@db.example/hv?ssl-mode=require&password=x,postgres://b/hv";
         let dump = dump_command(urls, Path::new("/srv/it's.backup"));
@@ -84,6 +84,6 @@ mod tests {
             dump,
             r"pg_dump --format=custom --file='/srv/it'\''s.backup.pgdump' 'postgres://hv@db.example/hv?sslmode=require'"
         );
-        assert!(!load_command(urls, Path::new("b")).contains("hunter2"));
+        assert!(!restore_command(urls, Path::new("b")).contains("hunter2"));
     }
 }

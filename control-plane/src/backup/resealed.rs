@@ -5,15 +5,15 @@ use uuid::Uuid;
 
 /// The number of secrets that were re-encrypted, and the secrets that couldn't be.
 #[derive(Debug, Default)]
-pub struct Resealed {
+pub struct ReencryptReport {
     pub count: u64,
     /// Secrets that no old key could decrypt, and that were left unchanged.
-    pub unreadable: Vec<Unreadable>,
+    pub unreadable: Vec<UnreadableSecret>,
 }
 
 /// A secret that cannot be decrypted.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Unreadable {
+pub struct UnreadableSecret {
     pub kind: SecretKind,
     /// Name of the resource that owns the secret.
     pub name: String,
@@ -28,28 +28,28 @@ pub enum SecretKind {
     SigningSecret,
     Monitor,
     NamedSecret,
-    Job,
+    HeartbeatKey,
     SecondFactor,
     RefreshToken,
     Subscriber,
 }
 
-impl Resealed {
+impl ReencryptReport {
     /// Formats the report as lines of output for the operator.
-    pub fn lines(&self) -> Vec<String> {
+    pub fn to_lines(&self) -> Vec<String> {
         let mut lines =
             vec![format!("Stored credentials encrypted with a new key: {}", self.count)];
-        for Unreadable { kind, name, .. } in &self.unreadable {
-            let what = match kind {
+        for UnreadableSecret { kind, name, .. } in &self.unreadable {
+            let label = match kind {
                 SecretKind::Channel | SecretKind::SigningSecret => "channel",
                 SecretKind::Monitor => "monitor",
                 SecretKind::NamedSecret => "secret",
-                SecretKind::Job => "key of the job",
+                SecretKind::HeartbeatKey => "key of the job",
                 SecretKind::SecondFactor => "second factor of",
                 SecretKind::RefreshToken => "refresh token of",
                 SecretKind::Subscriber => "subscriber",
             };
-            lines.push(format!("Not readable with the old key, and left as it is: {what} {name}"));
+            lines.push(format!("Not readable with the old key, and left as it is: {label} {name}"));
         }
         lines
     }

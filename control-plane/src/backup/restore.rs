@@ -4,12 +4,12 @@
 //! replaced, followed by the database in a single rename. A control plane that starts between those
 //! two steps rejects the keys. If the process is killed, run `restore` again.
 
-use super::facts::{self, Facts, Holds};
-use super::other_sessions::{Watch, require_alone};
-use super::place::{self, beside, sqlite_file};
-use super::settle::{Settled, settle};
+use super::facts::{self, BackupManifest, BackupContents};
+use super::other_sessions::{SqliteLockProbe, ensure_not_in_use};
+use super::place::{self, with_suffix, sqlite_file};
+use super::settle::{CleanupSummary, clean_up_after_restore};
 use super::{BackupError, Passphrase, database_error, fingerprints, io_error, postgres};
-use crate::limits::BACKUP_SPARE_BYTES;
+use crate::limits::BACKUP_HEADROOM_BYTES;
 use hyperverge_control_base::keys::{self, KeyFile, KeyKind, Keys};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::{clock, telemetry};
@@ -24,12 +24,12 @@ use std::path::{Path, PathBuf};
 
 /// The result of a successful [`restore`].
 #[derive(Debug)]
-pub struct Restored {
+pub struct RestoreOutcome {
     /// When the backup was created, in RFC 3339 format.
-    pub made_at: String,
-    pub settled: Settled,
+    pub created_at: String,
+    pub cleanup: CleanupSummary,
     /// Paths at which the replaced files were preserved.
-    pub kept: Vec<PathBuf>,
+    pub archived_paths: Vec<PathBuf>,
 }
 
 /// Restores the backup `file` to the locations in `settings`. If `replace` is set, existing files
@@ -39,36 +39,36 @@ pub async fn restore(
     file: &Path,
     replace: bool,
     passphrase: &Passphrase,
-) -> Result<Restored, BackupError> {
-    let unusable = |why: &str| BackupError::Unusable { path: file.to_owned(), why: why.into() };
-    let facts = Facts::read(file).await?;
-    let keys = facts.keys.open(passphrase).ok().and_then(|texts| texts.decode());
-    let keys = keys.ok_or_else(|| unusable("the passphrase is wrong, or the file is damaged"))?;
+) -> Result<RestoreOutcome, BackupError> {
+    let invalid_file = |reason: &str| BackupError::InvalidFile { path: file.to_owned(), reason: reason.into() };
+    let manifest = BackupManifest::read(file).await?;
+    let keys = manifest.keys.decrypt(passphrase).ok().and_then(|encoded| encoded.decode());
+    let keys = keys.ok_or_else(|| invalid_file("the passphrase is wrong, or the file is damaged"))?;
 
-    let made_at = utc(facts.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
-    let aside =
+    let created_at = utc(manifest.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
+    let archive_name =
         utc(clock::wall().as_millis()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
-    let files = key_files(settings, &keys)?;
-    let place = Place { settings, file, files, replace, aside };
+    let key_files = key_files_to_write(settings, &keys)?;
+    let restorer = Restorer { settings, file, key_files, replace, archive_name };
 
-    let (settled, kept) = match (facts.holds, sqlite_file(settings.database.url.expose())) {
-        (Holds::Database, Some(database)) => place.sqlite(&facts, &database).await?,
-        (Holds::Keys, None) => place.postgres(&keys).await?,
-        (Holds::Database, None) => {
-            return Err(unusable("holds a SQLite database, but database.url names PostgreSQL"));
+    let (cleanup, archived_paths) = match (manifest.contents, sqlite_file(settings.database.url.expose())) {
+        (BackupContents::Database, Some(database)) => restorer.restore_sqlite(&manifest, &database).await?,
+        (BackupContents::Keys, None) => restorer.restore_postgres(&keys).await?,
+        (BackupContents::Database, None) => {
+            return Err(invalid_file("holds a SQLite database, but database.url names PostgreSQL"));
         }
-        (Holds::Keys, Some(_)) => {
-            return Err(unusable(
+        (BackupContents::Keys, Some(_)) => {
+            return Err(invalid_file(
                 "belongs to a PostgreSQL database, but database.url names SQLite",
             ));
         }
     };
-    Ok(Restored { made_at, settled, kept })
+    Ok(RestoreOutcome { created_at, cleanup, archived_paths })
 }
 
 /// Returns the key files to write. Fails if a key set inline in the configuration doesn't match the
 /// backup.
-fn key_files(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, BackupError> {
+fn key_files_to_write(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, BackupError> {
     let mut files = Vec::new();
     for kind in KeyKind::ALL {
         let seeds = keys.seeds(kind);
@@ -77,12 +77,12 @@ fn key_files(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, BackupErr
             continue;
         }
 
-        let given = keys::read_seeds(settings, kind);
-        let given = given.map_err(|error| BackupError::Refused(telemetry::error_chain(&error)))?;
+        let configured = keys::read_seeds(settings, kind);
+        let configured = configured.map_err(|error| BackupError::Rejected(telemetry::error_chain(&error)))?;
         // One match is enough, because the backup may contain keys that have since been retired and
         // removed from the configuration.
-        if !seeds.iter().any(|seed| given.contains(seed)) {
-            return Err(BackupError::Refused(format!(
+        if !seeds.iter().any(|seed| configured.contains(seed)) {
+            return Err(BackupError::Rejected(format!(
                 "keys.{kind} of this configuration is not the backup's {kind} key; remove it, and \
                  the key comes from the backup"
             )));
@@ -92,130 +92,130 @@ fn key_files(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, BackupErr
 }
 
 /// The source, destination and options of a restore.
-struct Place<'a> {
+struct Restorer<'a> {
     settings: &'a Settings,
     file: &'a Path,
-    files: Vec<KeyFile>,
+    key_files: Vec<KeyFile>,
     replace: bool,
     /// The suffix or directory name under which replaced files are preserved.
-    aside: String,
+    archive_name: String,
 }
 
-impl Place<'_> {
-    async fn sqlite(
+impl Restorer<'_> {
+    async fn restore_sqlite(
         &self,
-        facts: &Facts,
+        manifest: &BackupManifest,
         database: &Path,
-    ) -> Result<(Settled, Vec<PathBuf>), BackupError> {
-        require_alone(self.settings).await?;
-        let mut kept = self.refuse_to_replace(database.exists().then_some(database))?;
-        place::make_parent(database)?;
-        let _alone = place::lock_parent(database)?;
+    ) -> Result<(CleanupSummary, Vec<PathBuf>), BackupError> {
+        ensure_not_in_use(self.settings).await?;
+        let mut archived_paths = self.check_conflicts(database.exists().then_some(database))?;
+        place::create_parent_dirs(database)?;
+        let _dir_lock = place::lock_parent(database)?;
 
-        let draft = beside(database, ".restoring");
-        let settled = self.prepare(facts, &draft).await?;
+        let staging_path = with_suffix(database, ".restoring");
+        let cleanup = self.stage_database(manifest, &staging_path).await?;
         if database.exists() {
-            fold_journal(database).await;
-            Watch::sqlite(database)?.require_nobody()?;
-            place::give_as(&draft, database)?;
+            checkpoint(database).await;
+            SqliteLockProbe::open(database)?.ensure_not_in_use()?;
+            place::copy_owner(&staging_path, database)?;
         }
 
-        place::put_keys(&self.settings.keys_dir(), &self.files, &self.aside)?;
-        let aside = beside(database, &format!(".{}", self.aside));
+        place::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
+        let archive_path = with_suffix(database, &format!(".{}", self.archive_name));
         if database.exists() {
-            kept.push(aside.clone());
+            archived_paths.push(archive_path.clone());
         }
-        place::put_database(&draft, database, &aside)?;
-        Ok((settled, kept))
+        place::install_database(&staging_path, database, &archive_path)?;
+        Ok((cleanup, archived_paths))
     }
 
     /// Copies the backup to `staging_path`, verifies the copy and prepares it for use.
-    async fn prepare(&self, facts: &Facts, draft: &Path) -> Result<Settled, BackupError> {
+    async fn stage_database(&self, manifest: &BackupManifest, staging_path: &Path) -> Result<CleanupSummary, BackupError> {
         // Remove any files left by an interrupted restore.
-        remove(draft);
+        remove_database(staging_path);
         let size = fs::metadata(self.file).map_err(io_error(self.file))?.len();
-        place::require_space(draft, size + BACKUP_SPARE_BYTES)?;
-        let prepared = self.prepared(facts, draft).await;
-        if prepared.is_err() {
-            remove(draft);
+        place::ensure_free_space(staging_path, size + BACKUP_HEADROOM_BYTES)?;
+        let result = self.copy_and_prepare(manifest, staging_path).await;
+        if result.is_err() {
+            remove_database(staging_path);
         }
-        prepared
+        result
     }
 
-    async fn prepared(&self, facts: &Facts, draft: &Path) -> Result<Settled, BackupError> {
-        let unusable = |why: String| BackupError::Unusable { path: self.file.to_owned(), why };
-        fs::copy(self.file, draft).map_err(io_error(draft))?;
-        let private = fs::Permissions::from_mode(0o600);
-        fs::set_permissions(draft, private).map_err(io_error(draft))?;
+    async fn copy_and_prepare(&self, manifest: &BackupManifest, staging_path: &Path) -> Result<CleanupSummary, BackupError> {
+        let invalid_file = |reason: String| BackupError::InvalidFile { path: self.file.to_owned(), reason };
+        fs::copy(self.file, staging_path).map_err(io_error(staging_path))?;
+        let owner_only = fs::Permissions::from_mode(0o600);
+        fs::set_permissions(staging_path, owner_only).map_err(io_error(staging_path))?;
 
-        let checked =
-            check(draft).await.map_err(database_error(self.file.display().to_string()))?;
-        if checked != "ok" {
-            return Err(unusable(format!("is damaged: {checked}")));
+        let integrity =
+            quick_check(staging_path).await.map_err(database_error(self.file.display().to_string()))?;
+        if integrity != "ok" {
+            return Err(invalid_file(format!("is damaged: {integrity}")));
         }
 
-        let store = match Store::open(&format!("sqlite://{}", draft.display())).await {
+        let store = match Store::open(&format!("sqlite://{}", staging_path.display())).await {
             Err(StoreError::Migrate(MigrateError::VersionMissing(_))) => {
-                return Err(unusable(facts::newer(&facts.program_version)));
+                return Err(invalid_file(facts::newer_version_message(&manifest.program_version)));
             }
             opened => opened?,
         };
-        let settled = settle(&store).await;
+        let cleanup = clean_up_after_restore(&store).await;
         store.close().await;
-        let settled = settled?;
+        let cleanup = cleanup?;
 
-        place::give(draft)?;
-        File::open(draft).and_then(|file| file.sync_all()).map_err(io_error(draft))?;
-        Ok(settled)
+        place::inherit_owner(staging_path)?;
+        File::open(staging_path).and_then(|file| file.sync_all()).map_err(io_error(staging_path))?;
+        Ok(cleanup)
     }
 
-    async fn postgres(&self, keys: &Keys) -> Result<(Settled, Vec<PathBuf>), BackupError> {
+    async fn restore_postgres(&self, keys: &Keys) -> Result<(CleanupSummary, Vec<PathBuf>), BackupError> {
         let url = self.settings.database.url.expose();
-        let known = fingerprints::of_postgres(url).await?;
-        if known.is_empty() {
-            let load = postgres::load_command(url, self.file);
-            return Err(BackupError::Refused(format!(
-                "the database is empty; load its dump first, then run this command again:\n  {load}"
+        let stored_keys = fingerprints::load_from_postgres(url).await?;
+        if stored_keys.is_empty() {
+            let command = postgres::restore_command(url, self.file);
+            return Err(BackupError::Rejected(format!(
+                "the database is empty; load its dump first, then run this command again:\n  {command}"
             )));
         }
-        if let Some(name) = fingerprints::missing(keys, &known) {
-            return Err(BackupError::Refused(format!(
+        if let Some(name) = fingerprints::find_missing(keys, &stored_keys) {
+            return Err(BackupError::Rejected(format!(
                 "the {name} key of the backup is not the key of the database; \
                  load the dump that was made with this backup"
             )));
         }
 
-        require_alone(self.settings).await?;
-        let kept = self.refuse_to_replace(None)?;
+        ensure_not_in_use(self.settings).await?;
+        let archived_paths = self.check_conflicts(None)?;
         let store = Store::open(url).await?;
-        let settled = settle(&store).await;
+        let cleanup = clean_up_after_restore(&store).await;
         store.close().await;
-        let settled = settled?;
-        place::put_keys(&self.settings.keys_dir(), &self.files, &self.aside)?;
-        Ok((settled, kept))
+        let cleanup = cleanup?;
+        place::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
+        Ok((cleanup, archived_paths))
     }
 
     /// Fails if the restore would overwrite existing data and `replace` isn't set. Returns the
     /// directory in which any replaced keys will be preserved.
-    fn refuse_to_replace(&self, database: Option<&Path>) -> Result<Vec<PathBuf>, BackupError> {
+    fn check_conflicts(&self, database: Option<&Path>) -> Result<Vec<PathBuf>, BackupError> {
         let dir = self.settings.keys_dir();
-        let others = place::different(&dir, &self.files);
-        let there = database.map(Path::to_owned).or(others.first().map(|key| dir.join(key.name)));
-        match there {
-            Some(there) if !self.replace => Err(BackupError::Refused(format!(
+        let conflicts = place::conflicting_keys(&dir, &self.key_files);
+        let existing = database.map(Path::to_owned).or(conflicts.first().map(|key| dir.join(key.name)));
+        match existing {
+            Some(existing) if !self.replace => Err(BackupError::Rejected(format!(
                 "{} exists; add --replace to keep it aside and put the backup in its place",
-                there.display()
+                existing.display()
             ))),
-            _ if others.is_empty() => Ok(Vec::new()),
-            _ => Ok(vec![dir.join(&self.aside)]),
+            _ if conflicts.is_empty() => Ok(Vec::new()),
+            _ => Ok(vec![dir.join(&self.archive_name)]),
         }
     }
 }
 
 /// Deletes an unused SQLite database and its journal files.
-fn remove(database: &Path) {
-    for ending in ["", "-wal", "-shm", "-journal"] {
-        fs::remove_file(beside(database, ending)).ok();
+fn remove_database(database: &Path) {
+    for suffix in ["", "-wal", "-shm", "-journal"] {
+        fs::remove_file(with_suffix(database, suffix)).ok();
     }
 }
 
@@ -223,20 +223,20 @@ fn remove(database: &Path) {
 ///
 /// A full check would also compare indexes with their tables, which can take hours. That is
 /// unnecessary because creating the backup rewrote both.
-async fn check(file: &Path) -> Result<String, sqlx::Error> {
-    let mut file = facts::open(file).await?;
-    let found: Vec<String> =
-        sqlx::query_scalar("PRAGMA quick_check(5)").fetch_all(&mut file).await?;
-    file.close().await?;
-    Ok(found.join("; "))
+async fn quick_check(file: &Path) -> Result<String, sqlx::Error> {
+    let mut connection = facts::open_read_only(file).await?;
+    let messages: Vec<String> =
+        sqlx::query_scalar("PRAGMA quick_check(5)").fetch_all(&mut connection).await?;
+    connection.close().await?;
+    Ok(messages.join("; "))
 }
 
 /// Checkpoints the existing database, so that all its data is in one file. A damaged database is
 /// left unchanged, and is preserved along with its journal.
-async fn fold_journal(database: &Path) {
+async fn checkpoint(database: &Path) {
     let options =
         SqliteConnectOptions::new().filename(database).journal_mode(SqliteJournalMode::Delete);
-    if let Ok(file) = SqliteConnection::connect_with(&options).await {
-        file.close().await.ok();
+    if let Ok(connection) = SqliteConnection::connect_with(&options).await {
+        connection.close().await.ok();
     }
 }

@@ -15,7 +15,7 @@
 //!
 //! The cleanup is idempotent.
 
-use crate::limits::UNSENT_PRINTED;
+use crate::limits::MAX_UNSENT_LISTED;
 use hyperverge_control_base::keys::{KeyKind, KeyState};
 use hyperverge_control_core::incident::fleet::is_offline_cause;
 use hyperverge_control_core::incident::{Resolution, ClosureReason};
@@ -31,56 +31,56 @@ use hyperverge_control_store::{
 pub use hyperverge_control_store::outboxes::UnsentMessage;
 
 /// The error recorded on pending notifications that a restore turns into dead letters.
-const WHY: &str =
+const DEAD_LETTER_REASON: &str =
     "not sent: it waited in a backup that was restored; resend it if it is still true";
 
 /// The result of cleaning up a restored database.
 #[derive(Debug, Clone, Default)]
-pub struct Settled {
+pub struct CleanupSummary {
     /// The oldest unsent notifications, up to [`MAX_UNSENT_LISTED`].
     pub unsent: Vec<UnsentMessage>,
     /// Total number of unsent notifications.
-    pub count: i64,
+    pub unsent_count: i64,
     /// Whether the control plane still presents an old link key, because some agents trust no other
     /// key.
     pub has_old_link_key: bool,
 }
 
 /// Clears stale state from a restored database, as described in the module documentation.
-pub async fn settle(store: &Store) -> Result<Settled, StoreError> {
+pub async fn clean_up_after_restore(store: &Store) -> Result<CleanupSummary, StoreError> {
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     while report_mails::enqueue_next_due(&mut tx, now).await? {}
     let mut unsent = outboxes::list_pending(&mut tx).await?;
-    let count = unsent.len() as i64;
-    unsent.truncate(UNSENT_PRINTED as usize);
+    let unsent_count = unsent.len() as i64;
+    unsent.truncate(MAX_UNSENT_LISTED as usize);
 
     let unnotified = restored::list_unnotified(&mut tx).await?;
-    for one in &unnotified {
-        restored::reset_notification_state(&mut tx, one, now).await?;
-        end(&mut tx, one, now).await?;
+    for incident in &unnotified {
+        restored::reset_notification_state(&mut tx, incident, now).await?;
+        resolve_silently(&mut tx, incident, now).await?;
     }
 
-    outboxes::cancel_all(&mut tx, WHY, now).await?;
+    outboxes::cancel_all(&mut tx, DEAD_LETTER_REASON, now).await?;
     restored::invalidate_stale_state(&mut tx, now).await?;
-    let has_old_link_key = keep_old_link_key(&mut tx).await?;
+    let has_old_link_key = retire_unused_link_keys(&mut tx).await?;
     tx.commit().await?;
-    Ok(Settled { unsent, count, has_old_link_key })
+    Ok(CleanupSummary { unsent, unsent_count, has_old_link_key })
 }
 
 /// Retires the old link keys, unless an agent trusts no other key. Returns `true` if an old key
 /// remains.
-async fn keep_old_link_key(tx: &mut Tx) -> Result<bool, StoreError> {
-    let (known, agents) = (key_fingerprints::list(tx).await?, agents::list_all_enrolled(tx).await?);
-    let mut lacked = agents.iter().flat_map(|agent| agent.trusted_keys.missing_kinds(&known));
-    if lacked.any(|kind| kind == KeyKind::Link) {
-        return Ok(known.iter().any(|it| it.kind == KeyKind::Link && it.state == KeyState::Old));
+async fn retire_unused_link_keys(tx: &mut Tx) -> Result<bool, StoreError> {
+    let (known_keys, agents) = (key_fingerprints::list(tx).await?, agents::list_all_enrolled(tx).await?);
+    let mut missing_kinds = agents.iter().flat_map(|agent| agent.trusted_keys.missing_kinds(&known_keys));
+    if missing_kinds.any(|kind| kind == KeyKind::Link) {
+        return Ok(known_keys.iter().any(|key| key.kind == KeyKind::Link && key.state == KeyState::Old));
     }
     key_fingerprints::delete(tx, KeyKind::Link, KeyState::Old).await.map(|()| false)
 }
 
 /// Resolves an unnotified incident without sending a notification.
-async fn end(
+async fn resolve_silently(
     tx: &mut Tx,
     unnotified: &UnnotifiedIncident,
     now: Timestamp,

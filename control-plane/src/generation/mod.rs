@@ -16,7 +16,7 @@ mod subject;
 mod verdicts;
 mod writing;
 
-use crate::limits::PAST_PLAN_BYTES;
+use crate::limits::MAX_HISTORY_PLAN_BYTES;
 use anyhow::{Context, Result, ensure};
 use futures_util::StreamExt;
 use hyperverge_control_core::generated::HistoryPlan;
@@ -24,7 +24,7 @@ use hyperverge_control_store::{Store, generated, organisations};
 use std::fs::File;
 use std::io::{Read, Write};
 use std::path::Path;
-use subject::Subject;
+use subject::PlannedMonitor;
 
 /// Generates the history described by the `plan` file, and returns the number of checks. If `log`
 /// is set, each check and its exact response time are also written there as CSV.
@@ -38,32 +38,32 @@ pub async fn generate(store: &Store, plan: &Path, log: Option<&Path>) -> Result<
 
     let organisation_id = organisations::primary_id(&mut tx).await?.context("nobody has registered")?;
     let end = tx.now().await?;
-    let subjects = Subject::find_all(&mut tx, organisation_id, &plan, end).await?;
+    let planned_monitors = PlannedMonitor::load_all(&mut tx, organisation_id, &plan, end).await?;
     let create = |path| File::create_new(path).with_context(|| Path::display(path).to_string());
     let mut log = log.map(create).transpose()?;
     generated::backdate_regions(&mut tx, organisation_id, plan.start(end)).await?;
     tx.commit().await?;
 
-    let (cores, is_logged) = (std::thread::available_parallelism()?.get(), log.is_some());
-    let pack = |subject| tokio::task::spawn_blocking(move || packing::pack(subject, is_logged));
-    let mut packed = futures_util::stream::iter(subjects).map(pack).buffered(cores);
-    let mut checks = 0;
+    let (cores, log_checks) = (std::thread::available_parallelism()?.get(), log.is_some());
+    let pack = |planned| tokio::task::spawn_blocking(move || packing::pack(planned, log_checks));
+    let mut packed = futures_util::stream::iter(planned_monitors).map(pack).buffered(cores);
+    let mut check_count = 0;
     while let Some(monitor) = packed.next().await {
         let monitor = monitor?;
-        checks += monitor.checks;
+        check_count += monitor.check_count;
         if let Some(log) = &mut log {
-            log.write_all(monitor.log.as_bytes()).context("writing the log")?;
+            log.write_all(monitor.csv_log.as_bytes()).context("writing the log")?;
         }
-        let name = monitor.subject.plan.name.clone();
+        let name = monitor.monitor.plan.name.clone();
         writing::write(store, monitor).await.with_context(|| format!("monitor {name}"))?;
     }
-    Ok(checks)
+    Ok(check_count)
 }
 
 fn read_plan(path: &Path) -> Result<HistoryPlan> {
     let mut text = Vec::new();
-    File::open(path)?.take(PAST_PLAN_BYTES + 1).read_to_end(&mut text)?;
-    ensure!(text.len() as u64 <= PAST_PLAN_BYTES, "must have at most {PAST_PLAN_BYTES} bytes");
+    File::open(path)?.take(MAX_HISTORY_PLAN_BYTES + 1).read_to_end(&mut text)?;
+    ensure!(text.len() as u64 <= MAX_HISTORY_PLAN_BYTES, "must have at most {MAX_HISTORY_PLAN_BYTES} bytes");
     let plan: HistoryPlan = serde_json::from_slice(&text)?;
     plan.validate()?;
     Ok(plan)

@@ -16,7 +16,7 @@ use std::ops::Range;
 
 /// A monitor for which history will be generated.
 #[derive(Debug)]
-pub(super) struct Subject {
+pub(super) struct PlannedMonitor {
     pub(super) organisation_id: OrganisationId,
     pub(super) monitor_id: MonitorId,
     pub(super) plan: MonitorPlan,
@@ -30,12 +30,12 @@ pub(super) struct Subject {
     pub(super) series: Vec<(RegionId, SeriesGenerator)>,
 }
 
-impl Subject {
+impl PlannedMonitor {
     /// Loads the monitors in `history_plan`, for a history that finishes at `end`.
-    pub(super) async fn find_all(
+    pub(super) async fn load_all(
         tx: &mut Tx,
         organisation_id: OrganisationId,
-        past: &HistoryPlan,
+        history_plan: &HistoryPlan,
         end: Timestamp,
     ) -> Result<Vec<Self>> {
         let mut agents = BTreeMap::new();
@@ -45,37 +45,37 @@ impl Subject {
             agents.extend(filter.region.zip(first));
         }
 
-        let mut subjects = Vec::new();
-        for plan in &past.monitors {
-            let found = monitors::find_by_name(tx, organisation_id, &plan.name).await?;
+        let mut planned_monitors = Vec::new();
+        for plan in &history_plan.monitors {
+            let stored = monitors::find_by_name(tx, organisation_id, &plan.name).await?;
             let monitor_id =
-                found.with_context(|| format!("there is no monitor {}", plan.name))?.id;
-            let mut subject = Self {
+                stored.with_context(|| format!("there is no monitor {}", plan.name))?.id;
+            let mut planned = Self {
                 organisation_id,
                 monitor_id,
                 plan: plan.clone(),
-                range: past.start(end)..end,
-                recent_start: past.recent_start(end),
+                range: history_plan.start(end)..end,
+                recent_start: history_plan.recent_start(end),
                 revisions: history::load_revisions(tx, organisation_id, monitor_id, end).await?,
                 series: Vec::new(),
             };
-            let added = subject.date_revisions().and_then(|()| subject.add_series(&agents));
-            added.with_context(|| format!("monitor {}", plan.name))?;
-            subjects.push(subject);
+            let result = planned.backdate_revisions().and_then(|()| planned.add_series(&agents));
+            result.with_context(|| format!("monitor {}", plan.name))?;
+            planned_monitors.push(planned);
         }
-        Ok(subjects)
+        Ok(planned_monitors)
     }
 
-    fn date_revisions(&mut self) -> Result<()> {
+    fn backdate_revisions(&mut self) -> Result<()> {
         let edits = self.revisions.len().checked_sub(1).context("it cannot be read")?;
         ensure!(
             edits == self.plan.edits.len(),
             "`edits` must have {edits} times, one for each edit"
         );
-        let edited = |ago: &Span| self.range.end.saturating_sub(TimeDelta::from_std(ago.0));
-        let times = std::iter::once(self.range.start).chain(self.plan.edits.iter().map(edited));
-        for (revision, at) in self.revisions.iter_mut().zip(times) {
-            revision.created_at = at;
+        let edit_time = |ago: &Span| self.range.end.saturating_sub(TimeDelta::from_std(ago.0));
+        let times = std::iter::once(self.range.start).chain(self.plan.edits.iter().map(edit_time));
+        for (revision, created_at) in self.revisions.iter_mut().zip(times) {
+            revision.created_at = created_at;
         }
         Ok(())
     }
@@ -85,32 +85,32 @@ impl Subject {
             self.validate(&revision.spec, agents)?;
         }
 
-        let newest = &self.revisions.last().context("it cannot be read")?.spec;
+        let latest_spec = &self.revisions.last().context("it cannot be read")?.spec;
         // The recent period must be long enough for the latest check to stay unpacked, and for an
         // outage to recover.
-        let checks = (self.range.end - self.recent_start) / interval_ms(newest);
+        let recent_checks = (self.range.end - self.recent_start) / interval(latest_spec);
         ensure!(
-            checks > i64::from(newest.policy.recover_after),
+            recent_checks > i64::from(latest_spec.policy.recover_after),
             "`recent` must last more intervals than its `recover_after`"
         );
 
         // Leave the current slot empty, so that the agent runs its first check immediately.
-        let until = self.range.end - interval_ms(newest);
-        let ends = self.revisions.iter().skip(1).map(|next| next.created_at).chain([until]);
-        let revisions: Vec<_> = self.revisions.iter().zip(ends).collect();
-        let count = u32::try_from(self.plan.regions.len())?;
+        let until = self.range.end - interval(latest_spec);
+        let end_times = self.revisions.iter().skip(1).map(|next| next.created_at).chain([until]);
+        let revisions: Vec<_> = self.revisions.iter().zip(end_times).collect();
+        let region_count = u32::try_from(self.plan.regions.len())?;
         for (region, rank) in self.plan.regions.keys().zip(0..) {
             let agent = agents.get(region).with_context(|| format!("{region} has no agent"))?;
             let periods = revisions.iter().map(|(revision, end)| Period {
                 revision: revision.number,
-                slots: Slots::staggered(self.monitor_id, interval_ms(&revision.spec), rank, count),
+                slots: Slots::staggered(self.monitor_id, interval(&revision.spec), rank, region_count),
                 range: revision.created_at..*end,
             });
             let generator = SeriesGenerator {
                 monitor_id: self.monitor_id,
                 region: region.clone(),
                 agent_id: agent.id.clone(),
-                address: address(newest),
+                address: target_address(latest_spec),
                 periods: periods.collect(),
                 end: self.range.end,
             };
@@ -121,24 +121,24 @@ impl Subject {
 
     fn validate(&self, spec: &MonitorSpec, agents: &BTreeMap<String, Agent>) -> Result<()> {
         let (name, value) = LABEL;
-        let is_labelled = spec.labels.get(name).is_some_and(|it| it == value);
+        let is_labelled = spec.labels.get(name).is_some_and(|actual| actual == value);
         ensure!(is_labelled, "it must have the label `{name}: {value}` since its creation");
         ensure!(spec.kind == Kind::Http && spec.enabled, "it must be an enabled `http` monitor");
 
-        let named = spec.regions.iter().map(String::as_str);
-        let regions = Vec::from_iter(voting_region_names(named, agents.keys().map(String::as_str)));
-        let is_same = regions.iter().eq(self.plan.regions.keys());
-        ensure!(is_same, "`regions` must list exactly its regions: {}", regions.join(", "));
+        let configured = spec.regions.iter().map(String::as_str);
+        let regions = Vec::from_iter(voting_region_names(configured, agents.keys().map(String::as_str)));
+        let regions_match = regions.iter().eq(self.plan.regions.keys());
+        ensure!(regions_match, "`regions` must list exactly its regions: {}", regions.join(", "));
         Ok(())
     }
 }
 
-pub(super) fn interval_ms(spec: &MonitorSpec) -> TimeDelta {
+pub(super) fn interval(spec: &MonitorSpec) -> TimeDelta {
     TimeDelta::from_std(spec.interval.0).max(TimeDelta::from_millis(1))
 }
 
 /// Returns the target's socket address, if its URL contains an IP address and a port.
-fn address(spec: &MonitorSpec) -> Option<String> {
+fn target_address(spec: &MonitorSpec) -> Option<String> {
     let authority = spec.target.split('/').nth(2)?;
     authority.parse::<SocketAddr>().ok().map(|address| address.to_string())
 }

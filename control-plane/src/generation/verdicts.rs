@@ -1,7 +1,7 @@
 //! Stores the verdicts and incidents for generated history. Outages are computed from the stored
 //! checks, so that checks, verdicts and incidents are consistent.
 
-use super::subject::{Subject, interval_ms};
+use super::subject::{PlannedMonitor, interval};
 use anyhow::{Context, Result};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::{MissedOutage, Track, backfill_incident};
@@ -15,19 +15,19 @@ use serde_json::json;
 use std::ops::Range;
 
 /// Appended to the summary of each generated incident.
-const NOTE: &str = " (generated)";
+const SUMMARY_SUFFIX: &str = " (generated)";
 /// Simulated delay between the start of a check and the resulting incident update.
-const DELIVERY_MS: TimeDelta = TimeDelta::from_secs(1);
+const RESULT_DELAY: TimeDelta = TimeDelta::from_secs(1);
 
-pub(super) async fn write(tx: &mut Tx, subject: &Subject) -> Result<()> {
-    let Subject { organisation_id, monitor_id, ref range, .. } = *subject;
+pub(super) async fn write(tx: &mut Tx, monitor: &PlannedMonitor) -> Result<()> {
+    let PlannedMonitor { organisation_id, monitor_id, ref range, .. } = *monitor;
     let mut changes = vec![(range.start, Some(Verdict::Up))];
-    if let Some(outage) = subject.plan.outage {
-        let (spec, record) = compute(tx, subject, outage.range(range.end)).await?;
+    if let Some(outage) = monitor.plan.outage {
+        let (spec, record) = compute_verdicts(tx, monitor, outage.range(range.end)).await?;
         // Skip the first change, which only repeats the verdict from before the outage.
         changes.extend(record.changes.into_iter().skip(1));
         for outage in &record.outages {
-            add_incident(tx, subject, &spec, outage).await?;
+            add_incident(tx, monitor, &spec, outage).await?;
         }
     }
 
@@ -40,55 +40,55 @@ pub(super) async fn write(tx: &mut Tx, subject: &Subject) -> Result<()> {
 
 /// Computes the verdict history around `outage_range`, and returns it with the monitor spec in
 /// effect at that time.
-async fn compute(
+async fn compute_verdicts(
     tx: &mut Tx,
-    subject: &Subject,
-    failing: Range<Timestamp>,
+    monitor: &PlannedMonitor,
+    outage_range: Range<Timestamp>,
 ) -> Result<(MonitorSpec, VerdictHistory)> {
-    let Subject { organisation_id, monitor_id, range: ref past, .. } = *subject;
-    let revision = subject.revisions.iter().rfind(|it| it.created_at <= failing.start);
+    let PlannedMonitor { organisation_id, monitor_id, range: ref full_range, .. } = *monitor;
+    let revision = monitor.revisions.iter().rfind(|revision| revision.created_at <= outage_range.start);
     let spec = revision.context("its outage is before its creation")?.spec.clone();
 
     let margin = history::lookback_period(&spec);
-    let range = failing.start - TimeDelta::from_millis(1)..(failing.end + margin).min(past.end);
-    let read = (range.start - margin).max(past.start)..range.end;
-    let mut window = Window { range, read_range: read, complete_through: past.end };
-    let mut found = record::load_inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
-    let mut inputs = found.pop().unwrap_or_default();
-    inputs.revisions.clone_from(&subject.revisions);
-    Ok((spec, compute_history(inputs, &[(past.start, Some(Verdict::Up))], &window)))
+    let range = outage_range.start - TimeDelta::from_millis(1)..(outage_range.end + margin).min(full_range.end);
+    let read_range = (range.start - margin).max(full_range.start)..range.end;
+    let mut window = Window { range, read_range, complete_through: full_range.end };
+    let mut loaded = record::load_inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
+    let mut inputs = loaded.pop().unwrap_or_default();
+    inputs.revisions.clone_from(&monitor.revisions);
+    Ok((spec, compute_history(inputs, &[(full_range.start, Some(Verdict::Up))], &window)))
 }
 
 /// Stores a resolved incident without sending notifications.
 async fn add_incident(
     tx: &mut Tx,
-    subject: &Subject,
+    monitor: &PlannedMonitor,
     spec: &MonitorSpec,
     outage: &Outage,
 ) -> Result<()> {
-    let organisation_id = subject.organisation_id;
+    let organisation_id = monitor.organisation_id;
     let (ended_at, end) = outage.ended_at.zip(outage.end).context("its outage is too long")?;
     // Offset the times by one streak, because the live verdict changes on the last check of a
     // streak, whereas the verdict history changes on the first.
-    let streak_ms = |checks: u32| interval_ms(spec) * (i64::from(checks) - 1) + DELIVERY_MS;
+    let streak_ms = |checks: u32| interval(spec) * (i64::from(checks) - 1) + RESULT_DELAY;
     let all_down_at = outage.worst.regions.iter().filter_map(|region| region.since).max();
     let opened_at = all_down_at.unwrap_or(outage.started_at) + streak_ms(spec.policy.fail_after);
     let resolved_at = outage.all_up_at.unwrap_or(ended_at) + streak_ms(spec.policy.recover_after);
 
     let span = outage.started_at..ended_at;
-    let found = MissedOutage { spec, span, worst_evaluation: &outage.worst, delay: None, end };
+    let detected = MissedOutage { spec, span, worst_evaluation: &outage.worst, delay: None, end };
     let (input, mut opened, resolved) =
-        backfill_incident(&found, TimeDelta::ZERO, opened_at).context("its outage opens no incident")?;
+        backfill_incident(&detected, TimeDelta::ZERO, opened_at).context("its outage opens no incident")?;
     opened.reasons = vec![outage.worst.describe_votes()];
 
     let mut incident = None;
-    for (mut change, evidence, at, recovered_at) in [
+    for (mut change, evidence, changed_at, recovered_at) in [
         (opened, json!(input), opened_at, None),
         (resolved, json!({ "recorded": true }), resolved_at, Some(ended_at)),
     ] {
-        let (kind, id) = (SubjectKind::Monitor, subject.monitor_id.to_string());
-        change.summary += NOTE;
-        let new = NewChange {
+        let (kind, id) = (SubjectKind::Monitor, monitor.monitor_id.to_string());
+        change.summary += SUMMARY_SUFFIX;
+        let new_change = NewChange {
             subject: incidents::Subject { kind, id, name: spec.name.clone() },
             track: Track::Verdict,
             incident,
@@ -96,7 +96,7 @@ async fn add_incident(
             evidence,
             recovered_at,
         };
-        let id = incidents::record_one(tx, organisation_id, &new, at).await?;
+        let id = incidents::record_one(tx, organisation_id, &new_change, changed_at).await?;
         incident = incidents::get(tx, organisation_id, id).await?;
     }
     Ok(())

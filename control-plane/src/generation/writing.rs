@@ -1,7 +1,7 @@
 //! Stores the generated history of one monitor.
 
 use super::packing::PackedMonitor;
-use super::subject::Subject;
+use super::subject::PlannedMonitor;
 use super::verdicts;
 use anyhow::{Result, ensure};
 use hyperverge_control_store::latency::{bands, slowdowns};
@@ -9,18 +9,18 @@ use hyperverge_control_store::results::Origin;
 use hyperverge_control_store::{Store, generated, segments, series};
 
 pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
-    let subject = &packed.subject;
-    let Subject { organisation_id, monitor_id, ref range, .. } = *subject;
+    let monitor = &packed.monitor;
+    let PlannedMonitor { organisation_id, monitor_id, ref range, .. } = *monitor;
     let mut tx = store.begin().await?;
-    let known = series::list_for_monitor(&mut tx, organisation_id, monitor_id, None).await?;
-    ensure!(known.is_empty(), "it got real results meanwhile; stop the agents first");
+    let existing_series = series::list_for_monitor(&mut tx, organisation_id, monitor_id, None).await?;
+    ensure!(existing_series.is_empty(), "it got real results meanwhile; stop the agents first");
 
     let ids = (organisation_id, monitor_id);
-    for revision in &subject.revisions {
+    for revision in &monitor.revisions {
         generated::backdate_revision(&mut tx, ids, revision.number, revision.created_at).await?;
     }
 
-    for ((region_id, generator), checks) in subject.series.iter().zip(packed.series) {
+    for ((region_id, generator), checks) in monitor.series.iter().zip(packed.series) {
         let origin = Origin {
             organisation_id,
             region_id: *region_id,
@@ -46,6 +46,6 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
         }
     }
 
-    verdicts::write(&mut tx, subject).await?;
+    verdicts::write(&mut tx, monitor).await?;
     Ok(tx.commit().await?)
 }

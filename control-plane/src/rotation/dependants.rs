@@ -1,6 +1,6 @@
 //! Finds the agents and enrolment tokens that trust only old keys.
 
-use super::short;
+use super::short_fingerprint;
 use hyperverge_control_base::keys::{Fingerprints, KeyKind};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::agents::{self, Agent};
@@ -8,24 +8,24 @@ use hyperverge_control_store::tokens::{self, EnrollmentToken};
 use hyperverge_control_store::{StoreError, Tx, key_fingerprints, organisations};
 
 /// The agents and tokens that would stop working if the old keys were retired.
-pub(super) struct Dependants {
+pub(super) struct OldKeyDependants {
     agents: Vec<Agent>,
     /// Enrolment tokens that are still valid, paired with their organisation IDs.
     tokens: Vec<(OrganisationId, EnrollmentToken)>,
 }
 
-impl Dependants {
+impl OldKeyDependants {
     /// Loads the agents and tokens that lack the current key for any of `kinds`.
-    pub(super) async fn of(tx: &mut Tx, kinds: &[KeyKind]) -> Result<Self, StoreError> {
-        let (known, now) = (key_fingerprints::list(tx).await?, tx.now().await?);
-        let lacks = |trusted: &Fingerprints| trusted.missing_kinds(&known).any(|it| kinds.contains(&it));
+    pub(super) async fn load(tx: &mut Tx, kinds: &[KeyKind]) -> Result<Self, StoreError> {
+        let (known_keys, now) = (key_fingerprints::list(tx).await?, tx.now().await?);
+        let lacks_current_key = |trusted: &Fingerprints| trusted.missing_kinds(&known_keys).any(|kind| kinds.contains(&kind));
         let mut agents = agents::list_all_enrolled(tx).await?;
-        agents.retain(|agent| lacks(&agent.trusted_keys));
+        agents.retain(|agent| lacks_current_key(&agent.trusted_keys));
 
         let mut tokens = Vec::new();
         for organisation in organisations::list_ids(tx).await? {
-            let open = tokens::list_usable(tx, organisation, now).await?.into_iter();
-            tokens.extend(open.filter(|it| lacks(&it.trusted_keys)).map(|it| (organisation, it)));
+            let valid_tokens = tokens::list_usable(tx, organisation, now).await?.into_iter();
+            tokens.extend(valid_tokens.filter(|token| lacks_current_key(&token.trusted_keys)).map(|token| (organisation, token)));
         }
         Ok(Self { agents, tokens })
     }
@@ -45,17 +45,17 @@ impl Dependants {
 
     /// Formats one line per agent and token. Hostnames and versions are escaped because agents
     /// supply them.
-    pub(super) fn lines(&self) -> impl Iterator<Item = String> {
+    pub(super) fn to_lines(&self) -> impl Iterator<Item = String> {
         let agents = self.agents.iter().map(|agent| {
             let (host, version) = (agent.host_name.escape_debug(), agent.version.escape_debug());
             let is_offline = agent.lost_at.is_some() || agent.last_heartbeat_at.is_none();
             let offline = if is_offline { ", offline" } else { "" };
-            let (id, region) = (short(&agent.id), &agent.region);
+            let (id, region) = (short_fingerprint(&agent.id), &agent.region);
             format!("  agent {id} on {host} in {region}, version {version}{offline}")
         });
-        let token = |(_, it): &(OrganisationId, EnrollmentToken)| {
-            format!("  enrolment token {} for {}", it.id, it.region)
+        let format_token = |(_, token): &(OrganisationId, EnrollmentToken)| {
+            format!("  enrolment token {} for {}", token.id, token.region)
         };
-        agents.chain(self.tokens.iter().map(token))
+        agents.chain(self.tokens.iter().map(format_token))
     }
 }

@@ -1,33 +1,33 @@
 //! The `keys list` command, which shows the keys and anything that is blocking a rotation.
 
-use super::dependants::Dependants;
-use super::{in_state, short};
+use super::dependants::OldKeyDependants;
+use super::{keys_in_state, short_fingerprint};
 use hyperverge_control_base::keys::{KeyKind, KeyState};
 use hyperverge_control_store::{Store, key_fingerprints, key_holders};
 use hyperverge_protocol::date::utc;
 
 pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
     let mut tx = store.read().await?;
-    let known = key_fingerprints::list(&mut tx).await?;
+    let known_keys = key_fingerprints::list(&mut tx).await?;
     let holders = key_holders::list_running(&mut tx).await?;
 
     let mut lines = vec!["KEY         FINGERPRINT  STATE    CREATED".to_owned()];
     let mut notes = Vec::new();
     for kind in KeyKind::ALL {
-        for key in known.iter().filter(|key| key.kind == kind) {
-            let (fingerprint, state) = (short(&key.fingerprint), <&str>::from(key.state));
+        for key in known_keys.iter().filter(|key| key.kind == kind) {
+            let (fingerprint, state) = (short_fingerprint(&key.fingerprint), <&str>::from(key.state));
             let created = utc(key.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ");
             lines.push(format!("{kind:<12}{fingerprint:<13}{state:<9}{created}"));
         }
 
-        for next in in_state(&known, kind, KeyState::Next) {
+        for next in keys_in_state(&known_keys, kind, KeyState::Next) {
             notes.push(format!("\nThe next {kind} key is used once every control plane has it."));
-            let lacking = holders.iter().filter(|holder| !holder.held.contains(&next.fingerprint));
-            notes.extend(lacking.map(|holder| format!("  {} lacks it", holder.process)));
+            let without_key = holders.iter().filter(|holder| !holder.held.contains(&next.fingerprint));
+            notes.extend(without_key.map(|holder| format!("  {} lacks it", holder.process)));
         }
 
-        let has_old = in_state(&known, kind, KeyState::Old).next().is_some();
-        let dependants = Dependants::of(&mut tx, &[kind]).await?;
+        let has_old = keys_in_state(&known_keys, kind, KeyState::Old).next().is_some();
+        let dependants = OldKeyDependants::load(&mut tx, &[kind]).await?;
         notes.extend(match (has_old, dependants.is_empty()) {
             (true, true) => {
                 Some(format!("\nYou can retire the old {kind} key: `keys retire {kind}`."))
@@ -40,7 +40,7 @@ pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
             }
             (false, true) => None,
         });
-        notes.extend(dependants.lines());
+        notes.extend(dependants.to_lines());
     }
 
     lines.extend(notes);

@@ -16,9 +16,9 @@ mod reset;
 mod retire;
 mod rotate;
 
-pub use check::check;
+pub use check::check_keys;
 
-use crate::limits::{KEYS_FOLLOWED, KEY_POLL_INTERVAL};
+use crate::limits::{KEY_PROPAGATION_TIMEOUT, KEY_POLL_INTERVAL};
 use anyhow::{Context, ensure};
 use clap::Subcommand;
 use hyperverge_control_base::clock;
@@ -74,10 +74,10 @@ impl KeysCommand {
         let url = settings.database.url.expose();
 
         // Check for keys before opening the store, which would create an empty database.
-        let has_keys = !crate::backup::fingerprints::of(url).await?.is_empty();
+        let has_keys = !crate::backup::fingerprints::load(url).await?.is_empty();
         ensure!(has_keys, "this database has no keys yet; check --config and database.url");
         if matches!(self, Self::Reset { .. }) {
-            crate::backup::other_sessions::require_alone(&settings).await?;
+            crate::backup::other_sessions::ensure_not_in_use(&settings).await?;
         }
 
         let store = Store::open(url).await.context("database.url")?;
@@ -92,17 +92,17 @@ impl KeysCommand {
     }
 }
 
-fn in_state(known: &[KnownKey], kind: KeyKind, state: KeyState) -> impl Iterator<Item = &KnownKey> {
-    known.iter().filter(move |key| (key.kind, key.state) == (kind, state))
+fn keys_in_state(known_keys: &[KnownKey], kind: KeyKind, state: KeyState) -> impl Iterator<Item = &KnownKey> {
+    known_keys.iter().filter(move |key| (key.kind, key.state) == (kind, state))
 }
 
 /// Abbreviates a key or agent fingerprint for display.
-fn short(fingerprint: &str) -> &str {
+fn short_fingerprint(fingerprint: &str) -> &str {
     fingerprint.get(..8).unwrap_or(fingerprint)
 }
 
 /// Describes the key files of the given kind, for use in a message.
-fn file_names(settings: &Settings, kind: KeyKind) -> String {
+fn describe_key_files(settings: &Settings, kind: KeyKind) -> String {
     let public = if kind == KeyKind::Assignment { " and assignment.pub" } else { "" };
     format!("{}{public}", settings.keys_dir().join(kind.file_name()).display())
 }
@@ -110,22 +110,22 @@ fn file_names(settings: &Settings, kind: KeyKind) -> String {
 /// Waits briefly for all running processes to use the latest key of the given kind. Returns the
 /// processes that are still blocking the rotation.
 async fn wait_for_processes(store: &Store, kind: KeyKind) -> Result<Vec<String>, StoreError> {
-    let began = clock::monotonic();
+    let start = clock::monotonic();
     loop {
         let mut tx = store.read().await?;
-        let known = key_fingerprints::list(&mut tx).await?;
-        let Some(newest) = known.iter().rfind(|key| key.kind == kind) else {
+        let known_keys = key_fingerprints::list(&mut tx).await?;
+        let Some(latest) = known_keys.iter().rfind(|key| key.kind == kind) else {
             return Ok(Vec::new());
         };
-        let mut late = key_holders::list_running(&mut tx).await?;
+        let mut lagging = key_holders::list_running(&mut tx).await?;
         drop(tx);
 
-        late.retain(|holder| !holder.in_use.contains(&newest.fingerprint));
-        if late.is_empty() || began.elapsed() > KEYS_FOLLOWED {
-            if late.iter().any(|holder| !holder.held.contains(&newest.fingerprint)) {
-                late.retain(|holder| !holder.held.contains(&newest.fingerprint));
+        lagging.retain(|holder| !holder.in_use.contains(&latest.fingerprint));
+        if lagging.is_empty() || start.elapsed() > KEY_PROPAGATION_TIMEOUT {
+            if lagging.iter().any(|holder| !holder.held.contains(&latest.fingerprint)) {
+                lagging.retain(|holder| !holder.held.contains(&latest.fingerprint));
             }
-            return Ok(late.into_iter().map(|holder| holder.process).collect());
+            return Ok(lagging.into_iter().map(|holder| holder.process).collect());
         }
         tokio::time::sleep(KEY_POLL_INTERVAL / 10).await;
     }

@@ -3,10 +3,10 @@
 //! Keys that still exist are kept. The command is safe to interrupt, because new keys are written
 //! before the commit and reused by the next run.
 
-use super::dependants::Dependants;
+use super::dependants::OldKeyDependants;
 use crate::backup::place::write_keys;
-use crate::backup::sealed::{Rekey, everything};
-use crate::backup::{SecretKind, Unreadable};
+use crate::backup::sealed::{Reencryptor, reencrypt_all};
+use crate::backup::{SecretKind, UnreadableSecret};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{
     self, KeyFile, KeyFileError, KeyKind, KeyState, Keys, KnownKey, StagedWrappingKey, Seed,
@@ -21,45 +21,45 @@ use rand::RngExt;
 pub(super) async fn reset(
     store: &Store,
     settings: &Settings,
-    yes: bool,
+    confirmed: bool,
 ) -> anyhow::Result<Vec<String>> {
     let mut tx = store.begin().await?;
-    let (known, now) = (key_fingerprints::list(&mut tx).await?, tx.now().await?);
-    require_no_rotation(settings, &known)?;
+    let (known_keys, now) = (key_fingerprints::list(&mut tx).await?, tx.now().await?);
+    ensure_no_pending_rotation(settings, &known_keys)?;
 
-    let (mut lost, mut files, mut secrets) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut lost_kinds, mut files, mut unreadable_secrets) = (Vec::new(), Vec::new(), Vec::new());
     for kind in KeyKind::ALL {
-        let held = held(settings, kind)?;
-        let Some(seed) = replacement(kind, &held, &known) else { continue };
+        let local_seeds = read_local_seeds(settings, kind)?;
+        let Some(seed) = choose_replacement(kind, &local_seeds, &known_keys) else { continue };
         if kind == KeyKind::Wrapping {
-            let any = Keys::generate(&mut clock::rng());
-            let (old, new) = (any.with_keys(kind, seed, &held), any.with_keys(kind, seed, &[]));
-            secrets = everything(&mut tx, &Rekey { old: &old, new: &new }).await?.unreadable;
-            remove_useless(&mut tx, &secrets).await?;
+            let base_keys = Keys::generate(&mut clock::rng());
+            let (old, new) = (base_keys.with_keys(kind, seed, &local_seeds), base_keys.with_keys(kind, seed, &[]));
+            unreadable_secrets = reencrypt_all(&mut tx, &Reencryptor { old: &old, new: &new }).await?.unreadable;
+            remove_unrecoverable_secrets(&mut tx, &unreadable_secrets).await?;
         }
         key_fingerprints::replace(&mut tx, kind, &kind.fingerprint(&seed), now).await?;
-        if !kind.is_inline(&settings.keys) && !held.contains(&seed) {
-            files.extend(KeyFile::for_keys(kind, &[&held, [seed].as_slice()].concat()));
+        if !kind.is_inline(&settings.keys) && !local_seeds.contains(&seed) {
+            files.extend(KeyFile::for_keys(kind, &[&local_seeds, [seed].as_slice()].concat()));
         }
-        lost.push(kind);
+        lost_kinds.push(kind);
     }
 
-    if lost.is_empty() {
+    if lost_kinds.is_empty() {
         return Ok(vec!["No key is lost, so nothing has changed.".to_owned()]);
     }
 
-    let agents = Dependants::of(&mut tx, &lost).await?;
-    agents.expire_tokens(&mut tx).await?;
-    let names: Vec<&str> = lost.iter().map(|kind| kind.name()).collect();
+    let dependants = OldKeyDependants::load(&mut tx, &lost_kinds).await?;
+    dependants.expire_tokens(&mut tx).await?;
+    let names: Vec<&str> = lost_kinds.iter().map(|kind| kind.name()).collect();
     let mut lines =
         vec![format!("Lost keys: {}. Monitors, people and history stay.", names.join(", "))];
-    if !agents.is_empty() {
+    if !dependants.is_empty() {
         lines.push("\nRun `hyperverge-agent enroll TOKEN` with a new token for each agent. The old tokens expire:".into());
-        lines.extend(agents.lines());
+        lines.extend(dependants.to_lines());
     }
-    lines.extend(advice(&secrets));
+    lines.extend(recovery_instructions(&unreadable_secrets));
 
-    if yes {
+    if confirmed {
         write_keys(&settings.keys_dir(), &files)?;
         tx.commit().await?;
         lines.push("\nThe keys are replaced. Keep this list, start the control plane, and make a new backup.".into());
@@ -74,18 +74,18 @@ pub(super) async fn reset(
 }
 
 /// Reads this host's keys of the given kind, treating a missing file as empty.
-fn held(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFileError> {
+fn read_local_seeds(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFileError> {
     match keys::read_seeds(settings, kind) {
         Err(KeyFileError::Missing(_)) => Ok(Vec::new()),
-        read => read,
+        result => result,
     }
 }
 
 /// Fails if `rotate-wrapping-key` left the current key in its pending file, in which case the key
 /// isn't lost.
-fn require_no_rotation(settings: &Settings, known: &[KnownKey]) -> anyhow::Result<()> {
+fn ensure_no_pending_rotation(settings: &Settings, known_keys: &[KnownKey]) -> anyhow::Result<()> {
     let next = StagedWrappingKey::find(settings).ok().flatten();
-    match next.filter(|next| known.iter().any(|key| key.fingerprint == next.fingerprint())) {
+    match next.filter(|next| known_keys.iter().any(|key| key.fingerprint == next.fingerprint())) {
         Some(next) => anyhow::bail!(
             "the wrapping key is in {}; put it in its place first",
             next.path().display()
@@ -95,20 +95,20 @@ fn require_no_rotation(settings: &Settings, known: &[KnownKey]) -> anyhow::Resul
 }
 
 /// Chooses the single key that replaces all keys of `kind`, or returns `None` if no key is lost.
-fn replacement(kind: KeyKind, held: &[Seed], known: &[KnownKey]) -> Option<Seed> {
-    let seed = |key: &KnownKey| held.iter().find(|it| kind.fingerprint(it) == key.fingerprint);
-    let needed = || known.iter().filter(|key| key.kind == kind && key.state != KeyState::Next);
-    needed().any(|key| seed(key).is_none()).then(|| {
-        let survivor = needed().filter_map(seed).next_back();
-        survivor.or(held.last()).copied().unwrap_or_else(|| clock::rng().random())
+fn choose_replacement(kind: KeyKind, local_seeds: &[Seed], known_keys: &[KnownKey]) -> Option<Seed> {
+    let find_seed = |key: &KnownKey| local_seeds.iter().find(|candidate| kind.fingerprint(candidate) == key.fingerprint);
+    let needed = || known_keys.iter().filter(|key| key.kind == kind && key.state != KeyState::Next);
+    needed().any(|key| find_seed(key).is_none()).then(|| {
+        let survivor = needed().filter_map(find_seed).next_back();
+        survivor.or(local_seeds.last()).copied().unwrap_or_else(|| clock::rng().random())
     })
 }
 
 /// Removes unreadable secrets that can't be re-entered or that would prevent users from signing in.
-async fn remove_useless(tx: &mut Tx, secrets: &[Unreadable]) -> Result<(), StoreError> {
-    const REFRESH: &str =
+async fn remove_unrecoverable_secrets(tx: &mut Tx, secrets: &[UnreadableSecret]) -> Result<(), StoreError> {
+    const CLEAR_REFRESH_TOKEN_SQL: &str =
         "UPDATE identities SET sealed_refresh = NULL WHERE organisation_id = $1 AND user_id = $2";
-    for &Unreadable { kind, organisation, id, .. } in secrets {
+    for &UnreadableSecret { kind, organisation, id, .. } in secrets {
         match kind {
             SecretKind::SecondFactor => {
                 second_factors::remove(tx, organisation, UserId::from_uuid(id)).await?
@@ -116,17 +116,17 @@ async fn remove_useless(tx: &mut Tx, secrets: &[Unreadable]) -> Result<(), Store
             SecretKind::Subscriber => drop(
                 status_subscribers::remove(tx, organisation, SubscriberId::from_uuid(id)).await?,
             ),
-            SecretKind::RefreshToken => drop(tx.execute(REFRESH, params![organisation, id]).await?),
+            SecretKind::RefreshToken => drop(tx.execute(CLEAR_REFRESH_TOKEN_SQL, params![organisation, id]).await?),
             _ => {}
         }
     }
     Ok(())
 }
 
-fn advice(secrets: &[Unreadable]) -> Vec<String> {
+fn recovery_instructions(secrets: &[UnreadableSecret]) -> Vec<String> {
     let mut lines = Vec::new();
-    for group in secrets.chunk_by(|one, other| one.kind == other.kind) {
-        let text = match group[0].kind {
+    for group in secrets.chunk_by(|a, b| a.kind == b.kind) {
+        let heading = match group[0].kind {
             SecretKind::Channel => {
                 "These channels SEND NOTHING until you enter their addresses and secrets again:"
             }
@@ -139,7 +139,7 @@ fn advice(secrets: &[Unreadable]) -> Vec<String> {
             SecretKind::NamedSecret => {
                 "What uses these secrets DOES NOT WORK until you enter them again, or their manager is read:"
             }
-            SecretKind::Job => {
+            SecretKind::HeartbeatKey => {
                 "These jobs keep their addresses, which cannot be shown until they get a new key:"
             }
             SecretKind::SecondFactor => {
@@ -154,8 +154,8 @@ fn advice(secrets: &[Unreadable]) -> Vec<String> {
                 continue;
             }
         };
-        lines.push(format!("\n{text}"));
-        lines.extend(group.iter().map(|one| format!("  {}", one.name.escape_debug())));
+        lines.push(format!("\n{heading}"));
+        lines.extend(group.iter().map(|secret| format!("  {}", secret.name.escape_debug())));
     }
     lines
 }

@@ -1,6 +1,6 @@
 //! The `keys rotate` command, which adds a new key alongside the current one.
 
-use super::{file_names, short, wait_for_processes};
+use super::{describe_key_files, short_fingerprint, wait_for_processes};
 use crate::backup::place::write_keys;
 use anyhow::{Context, ensure};
 use hyperverge_control_base::clock;
@@ -17,12 +17,12 @@ pub(super) async fn rotate(
 ) -> anyhow::Result<Vec<String>> {
     let mut tx = store.begin().await?;
     key_fingerprints::lock(&mut tx).await?;
-    let (known, held) = (key_fingerprints::list(&mut tx).await?, keys::read_seeds(settings, kind)?);
+    let (known_keys, local_seeds) = (key_fingerprints::list(&mut tx).await?, keys::read_seeds(settings, kind)?);
 
     let mut seeds: Vec<Seed> = Vec::new();
-    for key in known.iter().filter(|key| key.kind == kind && key.state != KeyState::Next) {
-        let seed = held.iter().find(|seed| kind.fingerprint(seed) == key.fingerprint);
-        let missing = || format!("this host lacks the {kind} key {}", short(&key.fingerprint));
+    for key in known_keys.iter().filter(|key| key.kind == kind && key.state != KeyState::Next) {
+        let seed = local_seeds.iter().find(|seed| kind.fingerprint(seed) == key.fingerprint);
+        let missing = || format!("this host lacks the {kind} key {}", short_fingerprint(&key.fingerprint));
         seeds.push(*seed.with_context(missing)?);
     }
     ensure!(
@@ -30,27 +30,27 @@ pub(super) async fn rotate(
         "there are {MAX_KEYS_PER_KIND} {kind} keys; run `keys retire {kind}` first"
     );
 
-    let next: Seed = clock::rng().random();
-    seeds.push(next);
-    let (fingerprint, now) = (kind.fingerprint(&next), tx.now().await?);
+    let next_seed: Seed = clock::rng().random();
+    seeds.push(next_seed);
+    let (fingerprint, now) = (kind.fingerprint(&next_seed), tx.now().await?);
     key_fingerprints::stage_next(&mut tx, kind, &fingerprint, now).await?;
     if kind.is_inline(&settings.keys) {
         tx.commit().await?;
-        return Ok(for_the_configuration(settings, kind, &seeds));
+        return Ok(inline_key_instructions(settings, kind, &seeds));
     }
 
     write_keys(&settings.keys_dir(), &KeyFile::for_keys(kind, &seeds))?;
     key_holders::promote_ready_keys(&mut tx, &[&fingerprint].into_iter().collect()).await?;
     tx.commit().await?;
 
-    let (name, files) = (short(&fingerprint), file_names(settings, kind));
+    let (name, files) = (short_fingerprint(&fingerprint), describe_key_files(settings, kind));
     let mut lines = vec![format!("The new {kind} key {name} is in {files}, beside the old one.")];
-    let late = wait_for_processes(store, kind).await?;
-    if late.is_empty() {
+    let lagging = wait_for_processes(store, kind).await?;
+    if lagging.is_empty() {
         lines.push("Every running control plane has it. Copy it to those that are stopped.".into());
     } else {
         lines.push("It is used once every control plane has it. Copy it to these:".into());
-        lines.extend(late.iter().map(|process| format!("  {process}")));
+        lines.extend(lagging.iter().map(|process| format!("  {process}")));
     }
     lines.push(next_steps(kind));
     Ok(lines)
@@ -58,12 +58,12 @@ pub(super) async fn rotate(
 
 /// Returns instructions for updating a key that is set inline in the configuration. No key file is
 /// written, because a container could lose it while the key is in use.
-fn for_the_configuration(settings: &Settings, kind: KeyKind, seeds: &[Seed]) -> Vec<String> {
+fn inline_key_instructions(settings: &Settings, kind: KeyKind, seeds: &[Seed]) -> Vec<String> {
     let is_derived = kind == KeyKind::Session && !settings.keys.jwt_secret.is_empty();
-    let remove = if is_derived { ", remove keys.jwt_secret (JWT_SECRET)" } else { "" };
+    let removal_hint = if is_derived { ", remove keys.jwt_secret (JWT_SECRET)" } else { "" };
     vec![
         format!(
-            "Set keys.{kind} of every control plane to these lines{remove}, and restart them one by one."
+            "Set keys.{kind} of every control plane to these lines{removal_hint}, and restart them one by one."
         ),
         "The last line is the new key. It is shown only now, and used once all of them have it."
             .into(),

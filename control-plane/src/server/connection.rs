@@ -4,9 +4,9 @@
 //! client that doesn't read its response. The connection's [`ConnectionSlot`] enforces timeouts for
 //! all stages (see `connection_limit.rs`).
 
-use super::connection_limit::{Patience, Place};
-use super::leftover::Whole;
-use crate::limits::{HTTP_BUFFER_BYTES, HTTP_FAREWELL, HTTP_IDLE, HTTP_KEPT_ALIVE};
+use super::connection_limit::{IdleTimeouts, ConnectionSlot};
+use super::leftover::DrainOnDrop;
+use crate::limits::{HTTP_BUFFER_BYTES, HTTP_SHUTDOWN_IDLE_TIMEOUT, HTTP_IDLE_TIMEOUT, HTTP_KEEP_ALIVE_TIMEOUT};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
@@ -27,68 +27,68 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 
-const PATIENCE: Patience =
-    Patience { within_request: HTTP_IDLE, between_requests: HTTP_KEPT_ALIVE };
+const IDLE_TIMEOUTS: IdleTimeouts =
+    IdleTimeouts { within_request: HTTP_IDLE_TIMEOUT, between_requests: HTTP_KEEP_ALIVE_TIMEOUT };
 
 /// Serves a client's requests until `stop` is cancelled or an idle timeout expires.
 pub(super) async fn serve<S>(
     stream: S,
     peer: SocketAddr,
     router: Router,
-    place: Arc<Place>,
+    slot: Arc<ConnectionSlot>,
     stop: CancellationToken,
 ) where
     S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
 {
-    let seat = place.clone();
+    let service_slot = slot.clone();
     let service = tower::service_fn(move |mut request: http::Request<Incoming>| {
-        let working = seat.begin_request(request.version());
+        let request_guard = service_slot.start_request(request.version());
         request.extensions_mut().insert(ConnectInfo(peer));
-        let (router, seat) = (router.clone(), seat.clone());
+        let (router, request_slot) = (router.clone(), service_slot.clone());
         async move {
             let response: Response =
-                router.oneshot(request.map(|body| Body::new(Whole::from(body)))).await?;
-            seat.begin_answer();
-            drop(working);
-            Ok::<_, std::convert::Infallible>(response.map(|body| Answer { body, place: seat }))
+                router.oneshot(request.map(|body| Body::new(DrainOnDrop::from(body)))).await?;
+            request_slot.start_response();
+            drop(request_guard);
+            Ok::<_, std::convert::Infallible>(response.map(|body| TrackedBody { body, slot: request_slot }))
         }
     });
 
     let mut builder = auto::Builder::new(TokioExecutor::new());
     builder.http1().max_buf_size(HTTP_BUFFER_BYTES);
-    let stream = TokioIo::new(Watched { stream, place: Arc::downgrade(&place), blocked: false });
+    let stream = TokioIo::new(TrackedStream { stream, slot: Arc::downgrade(&slot), write_blocked: false });
     let connection =
         builder.serve_connection_with_upgrades(stream, TowerToHyperService::new(service));
     let mut connection = pin!(connection);
 
-    let ended = tokio::select! {
+    let result = tokio::select! {
         ended = connection.as_mut() => ended,
         () = stop.cancelled() => {
             connection.as_mut().graceful_shutdown();
             tokio::select! {
                 ended = connection.as_mut() => ended,
-                () = place.given_up(HTTP_FAREWELL) => Ok(()),
+                () = slot.timed_out_or_evicted(HTTP_SHUTDOWN_IDLE_TIMEOUT) => Ok(()),
             }
         }
-        () = place.given_up(PATIENCE) => {
+        () = slot.timed_out_or_evicted(IDLE_TIMEOUTS) => {
             connection.as_mut().graceful_shutdown();
             // Poll once to notify an HTTP/2 client, which costs one write, but don't wait for a
             // reply.
             connection.now_or_never().unwrap_or(Ok(()))
         }
     };
-    if let Err(error) = ended {
+    if let Err(error) = result {
         debug!(error = %error, "connection ended");
     }
 }
 
 /// A response body that resets the idle timer whenever the client reads from it.
-struct Answer {
+struct TrackedBody {
     body: Body,
-    place: Arc<Place>,
+    slot: Arc<ConnectionSlot>,
 }
 
-impl hyper::body::Body for Answer {
+impl hyper::body::Body for TrackedBody {
     type Data = Bytes;
     type Error = axum::Error;
 
@@ -96,7 +96,7 @@ impl hyper::body::Body for Answer {
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        self.place.client_acted();
+        self.slot.reset_idle_timer();
         Pin::new(&mut self.body).poll_frame(cx)
     }
 
@@ -109,55 +109,55 @@ impl hyper::body::Body for Answer {
     }
 }
 
-impl Drop for Answer {
+impl Drop for TrackedBody {
     fn drop(&mut self) {
-        self.place.end_answer();
+        self.slot.finish_response();
     }
 }
 
 /// A stream that reports client activity, in both directions, to the connection's slot.
-struct Watched<S> {
+struct TrackedStream<S> {
     stream: S,
     /// A weak reference, so that upgrading to a WebSocket releases the slot. The gateway enforces
     /// its own limits.
-    place: Weak<Place>,
+    slot: Weak<ConnectionSlot>,
     /// Whether the last write was blocked waiting for the client.
-    blocked: bool,
+    write_blocked: bool,
 }
 
-impl<S> Watched<S> {
-    fn note<T>(&mut self, written: Poll<T>) -> Poll<T> {
-        if self.blocked && written.is_ready() {
-            self.place.upgrade().inspect(|place| place.client_acted());
+impl<S> TrackedStream<S> {
+    fn track_write<T>(&mut self, result: Poll<T>) -> Poll<T> {
+        if self.write_blocked && result.is_ready() {
+            self.slot.upgrade().inspect(|slot| slot.reset_idle_timer());
         }
-        self.blocked = written.is_pending();
-        written
+        self.write_blocked = result.is_pending();
+        result
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for TrackedStream<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let before = buffer.filled().len();
-        let read = Pin::new(&mut self.stream).poll_read(cx, buffer);
-        if buffer.filled().len() > before {
-            self.place.upgrade().inspect(|place| place.received());
+        let filled_before = buffer.filled().len();
+        let result = Pin::new(&mut self.stream).poll_read(cx, buffer);
+        if buffer.filled().len() > filled_before {
+            self.slot.upgrade().inspect(|slot| slot.on_data_received());
         }
-        read
+        result
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for TrackedStream<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.stream).poll_write(cx, bytes);
-        self.note(written)
+        self.track_write(written)
     }
 
     fn poll_write_vectored(
@@ -166,7 +166,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.stream).poll_write_vectored(cx, slices);
-        self.note(written)
+        self.track_write(written)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -176,9 +176,9 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flushed = Pin::new(&mut self.stream).poll_flush(cx);
         if flushed.is_ready() {
-            self.place.upgrade().inspect(|place| place.flushed());
+            self.slot.upgrade().inspect(|slot| slot.on_flush());
         }
-        self.note(flushed)
+        self.track_write(flushed)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -188,20 +188,20 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::connection_limit::Room;
+    use super::super::connection_limit::ConnectionLimiter;
     use super::*;
     use axum::routing::get;
     use std::time::Duration;
     use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
     use tokio::time::Instant;
 
-    const LONG: Duration = Duration::from_secs(600);
+    const SLOW_HANDLER_DELAY: Duration = Duration::from_secs(600);
 
     /// Connects to a test server that has a large response at `/long` and a slow response at
     /// `/slow`.
-    async fn client() -> DuplexStream {
+    async fn connect() -> DuplexStream {
         let slow = get(async || {
-            tokio::time::sleep(LONG).await;
+            tokio::time::sleep(SLOW_HANDLER_DELAY).await;
             "done"
         });
         let router = Router::new()
@@ -209,104 +209,104 @@ mod tests {
             .route("/slow", slow)
             .route("/", get(async || "hello"));
         let (client, server) = duplex(1_000);
-        let place = Arc::new(Room::new(1).enter().await);
+        let slot = Arc::new(ConnectionLimiter::new(1).acquire().await);
         let peer = SocketAddr::from(([127, 0, 0, 1], 1));
-        tokio::spawn(serve(server, peer, router, place, CancellationToken::new()));
+        tokio::spawn(serve(server, peer, router, slot, CancellationToken::new()));
         client
     }
 
     /// Sends `bytes`, and returns how long the connection stayed open and the data received.
-    async fn open_for(bytes: &[u8]) -> (Duration, Vec<u8>) {
-        let mut client = client().await;
+    async fn send_and_wait_for_close(bytes: &[u8]) -> (Duration, Vec<u8>) {
+        let mut client = connect().await;
         client.write_all(bytes).await.expect("takes it");
-        let (since, mut answer) = (clock(), Vec::new());
-        client.read_to_end(&mut answer).await.expect("an end");
-        (since.elapsed(), answer)
+        let (start, mut response) = (now(), Vec::new());
+        client.read_to_end(&mut response).await.expect("an end");
+        (start.elapsed(), response)
     }
 
-    fn is_about(limit: Duration, open: Duration) -> bool {
-        (limit..limit + Duration::from_secs(1)).contains(&open)
+    fn is_close_to(limit: Duration, elapsed: Duration) -> bool {
+        (limit..limit + Duration::from_secs(1)).contains(&elapsed)
     }
 
     #[expect(clippy::disallowed_methods, reason = "the paused clock of the test")]
-    fn clock() -> Instant {
+    fn now() -> Instant {
         Instant::now()
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_client_that_sends_nothing_more_is_closed_at_every_stage() {
+    async fn stalled_client_times_out_at_every_stage() {
         let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00";
         for bytes in [b"".as_slice(), b"P", b"PRI * HTTP/2", b"GET / HT", preface] {
-            let (open, _) = open_for(bytes).await;
+            let (elapsed, _) = send_and_wait_for_close(bytes).await;
             assert!(
-                is_about(HTTP_IDLE, open),
-                "{open:?} after {:?}",
+                is_close_to(HTTP_IDLE_TIMEOUT, elapsed),
+                "{elapsed:?} after {:?}",
                 String::from_utf8_lossy(bytes)
             );
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn between_requests_a_client_may_be_idle_longer_than_within_one() {
-        let mut client = client().await;
+    async fn keep_alive_timeout_applies_only_between_requests() {
+        let mut client = connect().await;
         let request = b"GET / HTTP/1.1\r\nhost: a\r\n\r\n";
-        let mut answer = [0; 1_000];
+        let mut response = [0; 1_000];
         for _ in 0..2 {
             client.write_all(request).await.expect("takes it");
-            let read = client.read(&mut answer).await.expect("an answer");
-            assert!(answer[..read].ends_with(b"hello"));
-            tokio::time::sleep(HTTP_KEPT_ALIVE - Duration::from_secs(1)).await;
+            let len = client.read(&mut response).await.expect("an answer");
+            assert!(response[..len].ends_with(b"hello"));
+            tokio::time::sleep(HTTP_KEEP_ALIVE_TIMEOUT - Duration::from_secs(1)).await;
         }
 
         client.write_all(b"GET / HT").await.expect("takes it");
-        let since = clock();
-        assert_eq!(client.read(&mut answer).await.expect("an end"), 0);
-        assert!(is_about(HTTP_IDLE, since.elapsed()), "{:?}", since.elapsed());
-        let (open, _) = open_for(request).await;
-        assert!(is_about(HTTP_KEPT_ALIVE, open), "{open:?}");
+        let start = now();
+        assert_eq!(client.read(&mut response).await.expect("an end"), 0);
+        assert!(is_close_to(HTTP_IDLE_TIMEOUT, start.elapsed()), "{:?}", start.elapsed());
+        let (elapsed, _) = send_and_wait_for_close(request).await;
+        assert!(is_close_to(HTTP_KEEP_ALIVE_TIMEOUT, elapsed), "{elapsed:?}");
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_body_that_comes_after_its_refusal_does_not_end_the_connection() {
-        let mut client = client().await;
-        let mut answer = [0; 1_000];
+    async fn late_body_of_rejected_request_keeps_connection_open() {
+        let mut client = connect().await;
+        let mut response = [0; 1_000];
         let head = b"POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 5\r\n\r\n";
         client.write_all(head).await.expect("takes it");
-        let read = client.read(&mut answer).await.expect("an answer");
-        assert!(answer[..read].starts_with(b"HTTP/1.1 405"));
+        let len = client.read(&mut response).await.expect("an answer");
+        assert!(response[..len].starts_with(b"HTTP/1.1 405"));
         client.write_all(b"hello").await.expect("takes the rest");
         client.write_all(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n").await.expect("takes another");
-        let read = client.read(&mut answer).await.expect("an answer");
-        assert!(answer[..read].ends_with(b"hello"));
+        let len = client.read(&mut response).await.expect("an answer");
+        assert!(response[..len].ends_with(b"hello"));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_long_request_is_not_cut() {
-        let (open, answer) = open_for(b"GET /slow HTTP/1.1\r\nhost: a\r\n\r\n").await;
-        assert!(open >= LONG, "{open:?}");
-        assert!(answer.ends_with(b"done"), "{}", String::from_utf8_lossy(&answer));
+    async fn slow_handler_does_not_trigger_idle_timeout() {
+        let (elapsed, response) = send_and_wait_for_close(b"GET /slow HTTP/1.1\r\nhost: a\r\n\r\n").await;
+        assert!(elapsed >= SLOW_HANDLER_DELAY, "{elapsed:?}");
+        assert!(response.ends_with(b"done"), "{}", String::from_utf8_lossy(&response));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_answer_may_be_read_slowly_but_not_left_unread() {
+    async fn slow_reader_is_served_but_stalled_reader_times_out() {
         let request = b"GET /long HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n";
-        let mut slow = client().await;
-        slow.write_all(request).await.expect("takes it");
-        let (mut part, mut read) = ([0; 20_000], 0);
+        let mut slow_client = connect().await;
+        slow_client.write_all(request).await.expect("takes it");
+        let (mut buffer, mut total) = ([0; 20_000], 0);
         loop {
-            tokio::time::sleep(HTTP_IDLE / 2).await;
-            match slow.read(&mut part).await.expect("open") {
+            tokio::time::sleep(HTTP_IDLE_TIMEOUT / 2).await;
+            match slow_client.read(&mut buffer).await.expect("open") {
                 0 => break,
-                more => read += more,
+                len => total += len,
             }
         }
-        assert!(read > 1_000_000, "{read} bytes");
+        assert!(total > 1_000_000, "{total} bytes");
 
-        let mut unread = client().await;
-        unread.write_all(request).await.expect("takes it");
-        tokio::time::sleep(HTTP_IDLE * 2).await;
-        let mut answer = Vec::new();
-        unread.read_to_end(&mut answer).await.expect("an end");
-        assert!(answer.len() < 100_000, "{} bytes", answer.len());
+        let mut stalled_client = connect().await;
+        stalled_client.write_all(request).await.expect("takes it");
+        tokio::time::sleep(HTTP_IDLE_TIMEOUT * 2).await;
+        let mut response = Vec::new();
+        stalled_client.read_to_end(&mut response).await.expect("an end");
+        assert!(response.len() < 100_000, "{} bytes", response.len());
     }
 }

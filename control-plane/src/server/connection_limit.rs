@@ -13,39 +13,39 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
 /// Limits the number of concurrent connections to a listener.
-pub(super) struct Room {
-    places: Arc<Semaphore>,
-    waiting: Mutex<Waiting>,
-    began_to_wait: Notify,
+pub(super) struct ConnectionLimiter {
+    permits: Arc<Semaphore>,
+    idle: Mutex<IdleQueue>,
+    became_idle: Notify,
 }
 
 /// Idle connections, ordered with the longest idle first.
 #[derive(Default)]
-struct Waiting {
-    next: u64,
+struct IdleQueue {
+    last_key: u64,
     connections: BTreeMap<u64, CancellationToken>,
 }
 
-impl Room {
-    pub(super) fn new(places: usize) -> Arc<Self> {
-        let places = Arc::new(Semaphore::new(places));
-        Arc::new(Self { places, waiting: Mutex::default(), began_to_wait: Notify::new() })
+impl ConnectionLimiter {
+    pub(super) fn new(max_connections: usize) -> Arc<Self> {
+        let permits = Arc::new(Semaphore::new(max_connections));
+        Arc::new(Self { permits, idle: Mutex::default(), became_idle: Notify::new() })
     }
 
     /// Acquires a slot for a new connection, evicting an idle connection if necessary.
-    pub(super) async fn enter(self: &Arc<Self>) -> Place {
+    pub(super) async fn acquire(self: &Arc<Self>) -> ConnectionSlot {
         loop {
-            let woken = self.began_to_wait.notified();
+            let woken = self.became_idle.notified();
             tokio::pin!(woken);
             woken.as_mut().enable();
-            if let Ok(permit) = self.places.clone().try_acquire_owned() {
-                return Place::new(self.clone(), permit);
+            if let Ok(permit) = self.permits.clone().try_acquire_owned() {
+                return ConnectionSlot::new(self.clone(), permit);
             }
 
-            self.close_longest_waiting();
+            self.evict_longest_idle();
             tokio::select! {
-                Ok(permit) = self.places.clone().acquire_owned() => {
-                    return Place::new(self.clone(), permit);
+                Ok(permit) = self.permits.clone().acquire_owned() => {
+                    return ConnectionSlot::new(self.clone(), permit);
                 }
                 () = woken => {}
             }
@@ -53,47 +53,47 @@ impl Room {
     }
 
     /// Closes the connection that has been idle longest.
-    pub(super) fn close_longest_waiting(&self) {
-        if let Some((_, connection)) = self.waiting().connections.pop_first() {
+    pub(super) fn evict_longest_idle(&self) {
+        if let Some((_, connection)) = self.lock_idle().connections.pop_first() {
             connection.cancel();
         }
     }
 
-    fn begin_to_wait(&self, connection: CancellationToken) -> u64 {
-        let mut waiting = self.waiting();
-        waiting.next += 1;
-        let number = waiting.next;
-        waiting.connections.insert(number, connection);
-        drop(waiting);
-        self.began_to_wait.notify_waiters();
-        number
+    fn mark_idle(&self, connection: CancellationToken) -> u64 {
+        let mut idle = self.lock_idle();
+        idle.last_key += 1;
+        let key = idle.last_key;
+        idle.connections.insert(key, connection);
+        drop(idle);
+        self.became_idle.notify_waiters();
+        key
     }
 
-    fn waiting(&self) -> MutexGuard<'_, Waiting> {
-        self.waiting.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
+    fn lock_idle(&self) -> MutexGuard<'_, IdleQueue> {
+        self.idle.lock().unwrap_or_else(|poisoned| poisoned.into_inner())
     }
 }
 
 /// Holds a connection's permit and tracks the connection's activity.
-pub(super) struct Place {
-    room: Arc<Room>,
-    needed: CancellationToken,
+pub(super) struct ConnectionSlot {
+    limiter: Arc<ConnectionLimiter>,
+    evicted: CancellationToken,
     activity: watch::Sender<Activity>,
     _permit: OwnedSemaphorePermit,
 }
 
 /// How long the server waits for an idle client.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Patience {
+pub(super) struct IdleTimeouts {
     /// Time allowed to finish sending a request or to read a response.
     pub(super) within_request: Duration,
     /// Time allowed to start the next request.
     pub(super) between_requests: Duration,
 }
 
-impl From<Duration> for Patience {
-    fn from(always: Duration) -> Self {
-        Self { within_request: always, between_requests: always }
+impl From<Duration> for IdleTimeouts {
+    fn from(timeout: Duration) -> Self {
+        Self { within_request: timeout, between_requests: timeout }
     }
 }
 
@@ -102,91 +102,91 @@ struct Activity {
     /// Whether the client has received all responses and hasn't started another request.
     between_requests: bool,
     /// Number of responses being sent.
-    answers: usize,
+    active_responses: usize,
     /// Whether a completed response may still be buffered.
     unflushed: bool,
     /// Whether the connection uses HTTP/2, where incoming bytes don't necessarily start a request.
     multiplexed: bool,
     /// Number of requests being processed.
-    requests: usize,
+    active_requests: usize,
     /// The connection's key in the idle queue, if it is idle.
-    waits_as: Option<u64>,
+    idle_key: Option<u64>,
 }
 
-impl Place {
-    fn new(room: Arc<Room>, permit: OwnedSemaphorePermit) -> Self {
-        let needed = CancellationToken::new();
-        let waits_as = Some(room.begin_to_wait(needed.clone()));
-        let activity = watch::Sender::new(Activity { waits_as, ..Activity::default() });
-        Self { room, needed, activity, _permit: permit }
+impl ConnectionSlot {
+    fn new(limiter: Arc<ConnectionLimiter>, permit: OwnedSemaphorePermit) -> Self {
+        let evicted = CancellationToken::new();
+        let idle_key = Some(limiter.mark_idle(evicted.clone()));
+        let activity = watch::Sender::new(Activity { idle_key, ..Activity::default() });
+        Self { limiter, evicted, activity, _permit: permit }
     }
 
     /// Resets the idle timer after the client sends a request or reads part of a response.
-    pub(super) fn client_acted(&self) {
+    pub(super) fn reset_idle_timer(&self) {
         self.activity.send_modify(|_| {});
     }
 
     /// Records incoming data. Between requests, this starts the timeout for the next request.
-    pub(super) fn received(&self) {
+    pub(super) fn on_data_received(&self) {
         self.activity.send_if_modified(|activity| {
-            let begins = activity.between_requests && !activity.multiplexed;
-            activity.between_requests &= !begins;
-            begins
+            let starts_request = activity.between_requests && !activity.multiplexed;
+            activity.between_requests &= !starts_request;
+            starts_request
         });
     }
 
-    pub(super) fn begin_answer(&self) {
-        self.activity.send_modify(|activity| activity.answers += 1);
+    pub(super) fn start_response(&self) {
+        self.activity.send_modify(|activity| activity.active_responses += 1);
     }
 
-    pub(super) fn end_answer(&self) {
+    pub(super) fn finish_response(&self) {
         self.activity.send_modify(|activity| {
-            activity.answers -= 1;
+            activity.active_responses -= 1;
             activity.unflushed = true;
         });
     }
 
     /// Records that all written data has been flushed to the client.
-    pub(super) fn flushed(&self) {
+    pub(super) fn on_flush(&self) {
         self.activity.send_if_modified(|activity| {
-            let ends = activity.unflushed && activity.answers == 0 && activity.requests == 0;
-            activity.between_requests |= ends;
-            activity.unflushed &= !ends;
-            ends
+            let is_complete = activity.unflushed && activity.active_responses == 0 && activity.active_requests == 0;
+            activity.between_requests |= is_complete;
+            activity.unflushed &= !is_complete;
+            is_complete
         });
     }
 
     /// Marks the connection as busy until the returned guard is dropped.
-    pub(super) fn begin_request(self: &Arc<Self>, version: Version) -> Request {
+    pub(super) fn start_request(self: &Arc<Self>, version: Version) -> RequestGuard {
         self.activity.send_modify(|activity| {
             activity.between_requests = false;
             activity.multiplexed = version == Version::HTTP_2;
-            activity.requests += 1;
-            if let Some(number) = activity.waits_as.take() {
-                self.room.waiting().connections.remove(&number);
+            activity.active_requests += 1;
+            if let Some(key) = activity.idle_key.take() {
+                self.limiter.lock_idle().connections.remove(&key);
             }
         });
-        Request(self.clone())
+        RequestGuard(self.clone())
     }
 
     /// Completes when an idle timeout expires, or when the connection is evicted to make room for a
     /// new one.
-    pub(super) async fn given_up(&self, patience: impl Into<Patience>) {
-        let patience = patience.into();
+    pub(super) async fn timed_out_or_evicted(&self, timeouts: impl Into<IdleTimeouts>) {
+        let timeouts = timeouts.into();
         let mut activity = self.activity.subscribe();
         loop {
-            let (works, between) = {
+            let (is_busy, between_requests) = {
                 let activity = activity.borrow_and_update();
-                (activity.requests > 0, activity.between_requests)
+                (activity.active_requests > 0, activity.between_requests)
             };
-            let patience = match (works, between) {
+            let idle_timeout = match (is_busy, between_requests) {
                 (true, _) => Duration::MAX,
-                (false, true) => patience.between_requests,
-                (false, false) => patience.within_request,
+                (false, true) => timeouts.between_requests,
+                (false, false) => timeouts.within_request,
             };
             tokio::select! {
-                () = self.needed.cancelled(), if !works => return,
-                changed = tokio::time::timeout(patience, activity.changed()) => {
+                () = self.evicted.cancelled(), if !is_busy => return,
+                changed = tokio::time::timeout(idle_timeout, activity.changed()) => {
                     if changed.is_err() {
                         return;
                     }
@@ -196,24 +196,24 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for ConnectionSlot {
     fn drop(&mut self) {
-        if let Some(number) = self.activity.borrow().waits_as {
-            self.room.waiting().connections.remove(&number);
+        if let Some(key) = self.activity.borrow().idle_key {
+            self.limiter.lock_idle().connections.remove(&key);
         }
     }
 }
 
 /// Keeps a connection marked as busy while a request is being processed.
-pub(super) struct Request(Arc<Place>);
+pub(super) struct RequestGuard(Arc<ConnectionSlot>);
 
-impl Drop for Request {
+impl Drop for RequestGuard {
     fn drop(&mut self) {
-        let place = &self.0;
-        place.activity.send_modify(|activity| {
-            activity.requests -= 1;
-            if activity.requests == 0 {
-                activity.waits_as = Some(place.room.begin_to_wait(place.needed.clone()));
+        let slot = &self.0;
+        slot.activity.send_modify(|activity| {
+            activity.active_requests -= 1;
+            if activity.active_requests == 0 {
+                activity.idle_key = Some(slot.limiter.mark_idle(slot.evicted.clone()));
             }
         });
     }

@@ -9,8 +9,8 @@
 //! The readiness check performs a real write, because reads still succeed on a full disk or a
 //! standby. The result is cached for one second, so that frequent requests don't load the database.
 
-use super::stuck::Stuck;
-use crate::limits::{READY_BEHIND_BULK, READY_PROBE};
+use super::stuck::StuckDetector;
+use crate::limits::{READY_BULK_WRITE_TIMEOUT, READY_PROBE_TIMEOUT};
 use axum::Json;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
@@ -26,109 +26,109 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 
-const PROBE_KEPT: Duration = Duration::from_secs(1);
+const PROBE_CACHE_TTL: Duration = Duration::from_secs(1);
 
 /// Tracks whether this process is ready to serve requests.
 #[derive(Debug)]
 pub struct Readiness {
     roles: Vec<&'static str>,
     stopping: AtomicBool,
-    last: Mutex<Option<(Instant, bool)>>,
+    last_probe: Mutex<Option<(Instant, bool)>>,
     pub(crate) bulk_writes: Arc<BulkWrites>,
     /// Detects failures that only a restart can fix.
-    pub stuck: Stuck,
+    pub stuck_detector: StuckDetector,
 }
 
 impl Readiness {
     /// Creates a tracker that reports ready whenever the database is writable.
     pub fn new(roles: &Roles) -> Self {
-        let (stopping, last, stuck) = (AtomicBool::new(false), Mutex::new(None), Stuck::default());
-        Self { roles: roles.names(), stopping, last, bulk_writes: Arc::default(), stuck }
+        let (stopping, last_probe, stuck_detector) = (AtomicBool::new(false), Mutex::new(None), StuckDetector::default());
+        Self { roles: roles.names(), stopping, last_probe, bulk_writes: Arc::default(), stuck_detector }
     }
 
     /// Makes `/ready` fail from now on, so that load balancers route traffic elsewhere.
-    pub fn stop(&self) {
+    pub fn mark_stopping(&self) {
         self.stopping.store(true, Ordering::Relaxed);
     }
 
-    async fn database(&self, store: &Store) -> bool {
-        let mut last = self.last.lock().await;
-        if let Some((at, writable)) = *last
-            && at.elapsed() < PROBE_KEPT
+    async fn is_database_writable(&self, store: &Store) -> bool {
+        let mut last_probe = self.last_probe.lock().await;
+        if let Some((probed_at, writable)) = *last_probe
+            && probed_at.elapsed() < PROBE_CACHE_TTL
         {
             return writable;
         }
 
-        let behind_bulk = async {
-            tokio::time::sleep(READY_BEHIND_BULK).await;
+        let blocked_by_bulk_write = async {
+            tokio::time::sleep(READY_BULK_WRITE_TIMEOUT).await;
             self.bulk_writes.wait_for_bulk_writer().await;
         };
-        let written = tokio::select! {
+        let result = tokio::select! {
             biased;
             written = leases::check_writable(store) => Some(Ok(written)),
-            () = behind_bulk => None,
-            () = patience() => Some(Err(())),
+            () = blocked_by_bulk_write => None,
+            () = probe_timeout() => Some(Err(())),
         };
 
-        let writable = match written {
-            None => last.is_none_or(|(_, writable)| writable),
+        let writable = match result {
+            None => last_probe.is_none_or(|(_, writable)| writable),
             Some(Ok(Ok(()))) => true,
             Some(Ok(Err(error))) => {
                 warn!(error = telemetry::error_chain(&error), "the database does not accept writes");
                 false
             }
             Some(Err(())) => {
-                warn!(waited = ?READY_PROBE, "the database does not answer");
+                warn!(waited = ?READY_PROBE_TIMEOUT, "the database does not answer");
                 false
             }
         };
-        *last = Some((clock::monotonic(), writable));
+        *last_probe = Some((clock::monotonic(), writable));
         writable
     }
 }
 
 /// Sleeps for [`READY_PROBE_TIMEOUT`] in small steps. The steps stretch when the process is
 /// overloaded, so that a busy process isn't mistaken for a slow database.
-async fn patience() {
+async fn probe_timeout() {
     const STEPS: u32 = 20;
     for _ in 0..STEPS {
-        tokio::time::sleep(READY_PROBE / STEPS).await;
+        tokio::time::sleep(READY_PROBE_TIMEOUT / STEPS).await;
     }
 }
 
 #[derive(Clone)]
-pub(super) struct Health {
+pub(super) struct HealthState {
     pub(super) shared: Arc<Shared>,
     pub(super) readiness: Arc<Readiness>,
 }
 
-pub(super) async fn alive(State(health): State<Health>) -> Response {
-    let (code, status) = match health.readiness.stuck.is_stuck() {
+pub(super) async fn live(State(health): State<HealthState>) -> Response {
+    let (code, status) = match health.readiness.stuck_detector.is_stuck() {
         false => (StatusCode::OK, "ok"),
         true => (StatusCode::SERVICE_UNAVAILABLE, "needs a restart"),
     };
     (code, Json(json!({ "status": status, "version": env!("CARGO_PKG_VERSION") }))).into_response()
 }
 
-pub(super) async fn ready(State(health): State<Health>) -> Response {
+pub(super) async fn ready(State(health): State<HealthState>) -> Response {
     let readiness = &health.readiness;
     let stopping = readiness.stopping.load(Ordering::Relaxed);
-    let database = readiness.database(&health.shared.store).await;
-    let (code, status) = match (stopping, database) {
+    let is_writable = readiness.is_database_writable(&health.shared.store).await;
+    let (code, status) = match (stopping, is_writable) {
         (false, true) => (StatusCode::OK, "ready"),
         (true, _) => (StatusCode::SERVICE_UNAVAILABLE, "stopping"),
         (false, false) => (StatusCode::SERVICE_UNAVAILABLE, "not ready"),
     };
-    let database = if database { "ok" } else { "takes no write" };
+    let database = if is_writable { "ok" } else { "takes no write" };
     let body = json!({ "status": status, "database": database, "roles": readiness.roles });
     (code, Json(body)).into_response()
 }
 
-pub(super) async fn metrics(State(health): State<Health>) -> Response {
+pub(super) async fn metrics(State(health): State<HealthState>) -> Response {
     match health.shared.metrics.render() {
         Ok(text) => {
-            let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
-            (kind, text).into_response()
+            let content_type = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
+            (content_type, text).into_response()
         }
         Err(error) => {
             error!(error = telemetry::error_chain(&error), "metrics cannot be written");

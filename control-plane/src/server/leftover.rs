@@ -4,7 +4,7 @@
 //! expired. Unless the body is drained, hyper closes the connection, and a client that is still
 //! sending never sees the response.
 
-use crate::limits::{BODY_REST, BODY_REST_BYTES};
+use crate::limits::{BODY_DRAIN_TIMEOUT, MAX_BODY_DRAIN_BYTES};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::{Body, Frame, Incoming, SizeHint};
@@ -12,15 +12,15 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 /// A request body that drains its remaining data when dropped.
-pub(super) struct Whole(Option<Incoming>);
+pub(super) struct DrainOnDrop(Option<Incoming>);
 
-impl From<Incoming> for Whole {
+impl From<Incoming> for DrainOnDrop {
     fn from(body: Incoming) -> Self {
         Self(Some(body))
     }
 }
 
-impl Body for Whole {
+impl Body for DrainOnDrop {
     type Data = Bytes;
     type Error = hyper::Error;
 
@@ -47,13 +47,13 @@ impl Body for Whole {
     }
 }
 
-impl Drop for Whole {
+impl Drop for DrainOnDrop {
     fn drop(&mut self) {
         let Some(body) = self.0.take() else { return };
-        if !body.is_end_stream() && body.size_hint().lower() <= BODY_REST_BYTES as u64 {
-            let mut rest = Limited::new(body, BODY_REST_BYTES);
+        if !body.is_end_stream() && body.size_hint().lower() <= MAX_BODY_DRAIN_BYTES as u64 {
+            let mut rest = Limited::new(body, MAX_BODY_DRAIN_BYTES);
             let drain = async move { while let Some(Ok(_)) = rest.frame().await {} };
-            tokio::spawn(tokio::time::timeout(BODY_REST, drain));
+            tokio::spawn(tokio::time::timeout(BODY_DRAIN_TIMEOUT, drain));
         }
     }
 }

@@ -4,8 +4,8 @@
 //! needs (see `connection_limit.rs`).
 
 use super::connection;
-use super::connection_limit::{Place, Room};
-use crate::limits::{HTTP_CONNECTIONS, HTTP_IDLE};
+use super::connection_limit::{ConnectionSlot, ConnectionLimiter};
+use crate::limits::{MAX_HTTP_CONNECTIONS, HTTP_IDLE_TIMEOUT};
 use axum::Router;
 use hyperverge_logging::{debug, warn};
 use rustix::process::{Resource, getrlimit};
@@ -20,7 +20,7 @@ use tokio_util::task::TaskTracker;
 
 /// Delay after a failed `accept`, which avoids a busy loop when, for example, file descriptors run
 /// out.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_ERROR_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Serves `router` until `stop` is cancelled, then waits for in-flight requests. Each new
 /// connection uses the current certificate in `tls`.
@@ -30,7 +30,7 @@ pub async fn serve(
     router: Router,
     stop: CancellationToken,
 ) {
-    let room = Room::new(places());
+    let limiter = ConnectionLimiter::new(max_connections());
     let tasks = TaskTracker::new();
     loop {
         let accepted = tokio::select! {
@@ -41,18 +41,18 @@ pub async fn serve(
             Ok(accepted) => accepted,
             Err(error) => {
                 warn!(%error, "a connection could not be accepted");
-                room.close_longest_waiting();
-                tokio::time::sleep(ACCEPT_PAUSE).await;
+                limiter.evict_longest_idle();
+                tokio::time::sleep(ACCEPT_ERROR_BACKOFF).await;
                 continue;
             }
         };
 
-        let place = tokio::select! {
+        let slot = tokio::select! {
             () = stop.cancelled() => break,
-            place = room.enter() => Arc::new(place),
+            slot = limiter.acquire() => Arc::new(slot),
         };
         let (router, tls, stop) = (router.clone(), tls.borrow().clone(), stop.clone());
-        tasks.spawn(begin(stream, peer, tls, router, place, stop));
+        tasks.spawn(handle_connection(stream, peer, tls, router, slot, stop));
     }
 
     drop(listener);
@@ -62,17 +62,17 @@ pub async fn serve(
 
 /// Returns the connection limit, reserving half of the file descriptors for the database, agents
 /// and notifications.
-fn places() -> usize {
-    let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
-    usize::try_from(files / 2).unwrap_or(usize::MAX).clamp(1, HTTP_CONNECTIONS)
+fn max_connections() -> usize {
+    let fd_limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
+    usize::try_from(fd_limit / 2).unwrap_or(usize::MAX).clamp(1, MAX_HTTP_CONNECTIONS)
 }
 
-async fn begin(
+async fn handle_connection(
     stream: TcpStream,
     peer: SocketAddr,
     tls: Option<TlsAcceptor>,
     router: Router,
-    place: Arc<Place>,
+    slot: Arc<ConnectionSlot>,
     stop: CancellationToken,
 ) {
     if let Err(error) = stream.set_nodelay(true) {
@@ -80,15 +80,15 @@ async fn begin(
     }
 
     let Some(tls) = tls else {
-        return connection::serve(stream, peer, router, place, stop).await;
+        return connection::serve(stream, peer, router, slot, stop).await;
     };
     let handshake = tokio::select! {
         () = stop.cancelled() => return,
-        () = place.given_up(HTTP_IDLE) => return debug!("TLS handshake took too long"),
+        () = slot.timed_out_or_evicted(HTTP_IDLE_TIMEOUT) => return debug!("TLS handshake took too long"),
         handshake = tls.accept(stream) => handshake,
     };
     match handshake {
-        Ok(stream) => connection::serve(stream, peer, router, place, stop).await,
+        Ok(stream) => connection::serve(stream, peer, router, slot, stop).await,
         Err(error) => debug!(%error, "TLS handshake failed"),
     }
 }

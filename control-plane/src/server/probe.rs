@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The reason that a readiness probe failed.
 #[derive(Debug, thiserror::Error)]
@@ -35,8 +35,8 @@ pub enum ProbeError {
 
 /// Requests `/ready` from the process that listens on `listen`, with or without TLS.
 pub async fn probe(listen: SocketAddr, tls: bool) -> Result<(), ProbeError> {
-    let address = reachable(listen);
-    match tokio::time::timeout(PATIENCE, connect(address, tls)).await {
+    let address = connect_address(listen);
+    match tokio::time::timeout(PROBE_TIMEOUT, fetch_ready_status(address, tls)).await {
         Ok(Ok(StatusCode::OK)) => Ok(()),
         Ok(Ok(status)) => Err(ProbeError::NotReady(status)),
         Ok(Err(error)) => Err(error),
@@ -44,18 +44,18 @@ pub async fn probe(listen: SocketAddr, tls: bool) -> Result<(), ProbeError> {
     }
 }
 
-async fn connect(address: SocketAddr, tls: bool) -> Result<StatusCode, ProbeError> {
+async fn fetch_ready_status(address: SocketAddr, tls: bool) -> Result<StatusCode, ProbeError> {
     let stream =
         TcpStream::connect(address).await.map_err(|error| ProbeError::Connect(address, error))?;
     if !tls {
-        return ask(address, TokioIo::new(stream)).await;
+        return send_ready_request(address, TokioIo::new(stream)).await;
     }
     let name = ServerName::IpAddress(address.ip().into());
     let stream = connector()?.connect(name, stream).await;
-    ask(address, TokioIo::new(stream.map_err(|error| ProbeError::Tls(address, error))?)).await
+    send_ready_request(address, TokioIo::new(stream.map_err(|error| ProbeError::Tls(address, error))?)).await
 }
 
-async fn ask<S>(address: SocketAddr, stream: S) -> Result<StatusCode, ProbeError>
+async fn send_ready_request<S>(address: SocketAddr, stream: S) -> Result<StatusCode, ProbeError>
 where
     S: Read + Write + Unpin + Send + 'static,
 {
@@ -70,7 +70,7 @@ where
 
 /// Replaces an unspecified listen address, which can't be connected to, with the loopback address
 /// of the same family.
-fn reachable(listen: SocketAddr) -> SocketAddr {
+fn connect_address(listen: SocketAddr) -> SocketAddr {
     let ip = match listen.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
         IpAddr::V6(ip) if ip.is_unspecified() => IpAddr::V6(Ipv6Addr::LOCALHOST),
@@ -84,7 +84,7 @@ fn connector() -> Result<TlsConnector, ProbeError> {
     let config = ClientConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(AnyCertificate { provider }))
+        .with_custom_certificate_verifier(Arc::new(AcceptAnyCertificate { provider }))
         .with_no_client_auth();
     Ok(TlsConnector::from(Arc::new(config)))
 }
@@ -94,11 +94,11 @@ fn connector() -> Result<TlsConnector, ProbeError> {
 /// This is safe because the server is local and the probe sends no secrets. The certificate is
 /// issued for the public hostname, and its expiry doesn't affect readiness.
 #[derive(Debug)]
-struct AnyCertificate {
+struct AcceptAnyCertificate {
     provider: Arc<CryptoProvider>,
 }
 
-impl ServerCertVerifier for AnyCertificate {
+impl ServerCertVerifier for AcceptAnyCertificate {
     fn verify_server_cert(
         &self,
         _end_entity: &CertificateDer<'_>,

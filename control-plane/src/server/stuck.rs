@@ -4,7 +4,7 @@
 //! add downtime. `/live` therefore fails only if all writes have failed for several minutes while
 //! the same write succeeds over a new connection.
 
-use crate::limits::{STUCK_AFTER, STUCK_CHECK};
+use crate::limits::{STUCK_THRESHOLD, STUCK_CHECK_INTERVAL};
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_store::{Store, StoreError, leases};
 use hyperverge_logging::error;
@@ -14,9 +14,9 @@ use tokio_util::sync::CancellationToken;
 
 /// Periodically checks whether the process is stuck, and stores the latest result.
 #[derive(Debug, Default)]
-pub struct Stuck(AtomicBool);
+pub struct StuckDetector(AtomicBool);
 
-impl Stuck {
+impl StuckDetector {
     /// Returns `true` if the process can only recover by restarting.
     pub fn is_stuck(&self) -> bool {
         self.0.load(Ordering::Relaxed)
@@ -24,22 +24,22 @@ impl Stuck {
 
     /// Checks `store` periodically until `stop` is cancelled.
     pub async fn watch(&self, store: &Store, stop: CancellationToken) {
-        let mut failing = None;
+        let mut failing_since = None;
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
-                () = tokio::time::sleep(STUCK_CHECK) => {}
+                () = tokio::time::sleep(STUCK_CHECK_INTERVAL) => {}
             }
-            self.check(store, &mut failing, STUCK_AFTER).await;
+            self.check(store, &mut failing_since, STUCK_THRESHOLD).await;
         }
     }
 
     /// Attempts one write and updates `failing_since`. The process can only be marked as stuck
     /// after writes have failed for `threshold`.
-    pub async fn check(&self, store: &Store, failing: &mut Option<Instant>, after: Duration) {
+    pub async fn check(&self, store: &Store, failing_since: &mut Option<Instant>, threshold: Duration) {
         let error = match leases::check_writable(store).await {
             Ok(()) => {
-                *failing = None;
+                *failing_since = None;
                 return self.0.store(false, Ordering::Relaxed);
             }
             // A transient error means that the database is overloaded, which a restart wouldn't
@@ -48,12 +48,12 @@ impl Stuck {
             Err(error) => error,
         };
 
-        let since = *failing.get_or_insert_with(clock::monotonic);
-        if since.elapsed() < after {
+        let since = *failing_since.get_or_insert_with(clock::monotonic);
+        if since.elapsed() < threshold {
             return;
         }
 
-        let stuck = takes_writes(store).await.is_ok();
+        let stuck = probe_with_new_connection(store).await.is_ok();
         if stuck && !self.0.swap(true, Ordering::Relaxed) {
             let error = telemetry::error_chain(&error);
             error!(error, "the database works, but not for this process; restart it");
@@ -61,9 +61,9 @@ impl Stuck {
     }
 }
 
-async fn takes_writes(store: &Store) -> Result<(), StoreError> {
-    let anew = store.connect_fresh().await?;
-    let written = leases::check_writable(&anew).await;
-    anew.close().await;
-    written
+async fn probe_with_new_connection(store: &Store) -> Result<(), StoreError> {
+    let fresh_store = store.connect_fresh().await?;
+    let result = leases::check_writable(&fresh_store).await;
+    fresh_store.close().await;
+    result
 }

@@ -3,7 +3,7 @@
 //! A [`Certificate`] stores a digest of its files, so that renewals are detected and an invalid key
 //! pair is reported only once.
 
-use crate::limits::CERTIFICATE_BYTES;
+use crate::limits::MAX_CERTIFICATE_FILE_BYTES;
 use hyperverge_control_base::settings::ServerSettings;
 use rustls_pki_types::pem::Error::NoItemsFound;
 use rustls_pki_types::pem::{self, PemObject};
@@ -26,27 +26,27 @@ pub enum TlsError {
         source: pem::Error,
     },
     #[error("{key}: {path}: holds no {expected} in PEM form")]
-    Empty { key: &'static str, path: String, what: &'static str },
+    Empty { key: &'static str, path: String, expected: &'static str },
     #[error("server.tls_key is not the key of the certificate in server.tls_cert")]
-    Mismatch,
+    KeyMismatch,
     #[error("server.tls_cert and server.tls_key: {0}")]
-    Pair(#[source] rustls::Error),
+    InvalidKeyPair(#[source] rustls::Error),
     #[error("{0}; {1}")]
-    Both(Box<Self>, Box<Self>),
+    BothInvalid(Box<Self>, Box<Self>),
 }
 
 /// The certificate and private key loaded from `[server] tls_cert` and `tls_key`.
 #[derive(Clone)]
 pub struct Certificate {
-    certificate: String,
-    key: String,
-    seen: [u8; 32],
+    cert_path: String,
+    key_path: String,
+    digest: [u8; 32],
     acceptor: TlsAcceptor,
 }
 
 impl std::fmt::Debug for Certificate {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Certificate").field("path", &self.certificate).finish_non_exhaustive()
+        f.debug_struct("Certificate").field("path", &self.cert_path).finish_non_exhaustive()
     }
 }
 
@@ -59,10 +59,10 @@ impl Certificate {
         if settings.tls_cert.is_empty() || settings.tls_key.is_empty() {
             return Ok(None);
         }
-        let (certificate, key) = (settings.tls_cert.clone(), settings.tls_key.clone());
-        let seen = contents(&certificate, &key);
-        let acceptor = acceptor(&certificate, &key)?;
-        Ok(Some(Self { certificate, key, seen, acceptor }))
+        let (cert_path, key_path) = (settings.tls_cert.clone(), settings.tls_key.clone());
+        let digest = hash_files(&cert_path, &key_path);
+        let acceptor = build_acceptor(&cert_path, &key_path)?;
+        Ok(Some(Self { cert_path, key_path, digest, acceptor }))
     }
 
     /// Returns a TLS acceptor that uses this certificate.
@@ -72,68 +72,68 @@ impl Certificate {
 
     /// Returns `true` if `other` was loaded from different file contents.
     pub fn differs_from(&self, other: &Self) -> bool {
-        self.seen != other.seen
+        self.digest != other.digest
     }
 
     /// Reloads the files, or returns `None` if they haven't changed.
     ///
     /// # Errors
     /// Fails if the new files are invalid, in which case the old certificate stays in use.
-    pub fn renew(&mut self) -> Option<Result<(), TlsError>> {
-        let found = contents(&self.certificate, &self.key);
-        if found == self.seen {
+    pub fn reload_if_changed(&mut self) -> Option<Result<(), TlsError>> {
+        let digest = hash_files(&self.cert_path, &self.key_path);
+        if digest == self.digest {
             return None;
         }
-        self.seen = found;
-        let renewed = acceptor(&self.certificate, &self.key);
+        self.digest = digest;
+        let renewed = build_acceptor(&self.cert_path, &self.key_path);
         Some(renewed.map(|acceptor| self.acceptor = acceptor))
     }
 }
 
 /// Hashes the certificate and key files, treating an unreadable file as empty.
-fn contents(certificate: &str, key: &str) -> [u8; 32] {
-    let mut both = Sha256::new();
-    for path in [certificate, key] {
+fn hash_files(cert_path: &str, key_path: &str) -> [u8; 32] {
+    let mut hasher = Sha256::new();
+    for path in [cert_path, key_path] {
         let mut bytes = Vec::new();
-        let file = File::open(path).map(|file| file.take(CERTIFICATE_BYTES));
+        let file = File::open(path).map(|file| file.take(MAX_CERTIFICATE_FILE_BYTES));
         if file.and_then(|mut file| file.read_to_end(&mut bytes)).is_err() {
             bytes.clear();
         }
-        both.update(Sha256::digest(&bytes));
+        hasher.update(Sha256::digest(&bytes));
     }
-    both.finalize().into()
+    hasher.finalize().into()
 }
 
-fn unreadable(key: &'static str, path: &str, what: &'static str, error: pem::Error) -> TlsError {
+fn map_pem_error(key: &'static str, path: &str, expected: &'static str, error: pem::Error) -> TlsError {
     let path = path.to_owned();
     match error {
-        NoItemsFound => TlsError::Empty { key, path, what },
+        NoItemsFound => TlsError::Empty { key, path, expected },
         source => TlsError::Unreadable { key, path, source },
     }
 }
 
-fn acceptor(certificate: &str, key: &str) -> Result<TlsAcceptor, TlsError> {
-    let chain = CertificateDer::pem_file_iter(certificate)
+fn build_acceptor(cert_path: &str, key_path: &str) -> Result<TlsAcceptor, TlsError> {
+    let chain = CertificateDer::pem_file_iter(cert_path)
         .and_then(Iterator::collect::<Result<Vec<_>, _>>)
         .and_then(|chain| if chain.is_empty() { Err(NoItemsFound) } else { Ok(chain) })
-        .map_err(|error| unreadable("server.tls_cert", certificate, "certificate", error));
-    let key = PrivateKeyDer::from_pem_file(key)
-        .map_err(|error| unreadable("server.tls_key", key, "private key", error));
+        .map_err(|error| map_pem_error("server.tls_cert", cert_path, "certificate", error));
+    let key = PrivateKeyDer::from_pem_file(key_path)
+        .map_err(|error| map_pem_error("server.tls_key", key_path, "private key", error));
     let (chain, key) = match (chain, key) {
         (Ok(chain), Ok(key)) => (chain, key),
         (Err(error), Ok(_)) | (Ok(_), Err(error)) => return Err(error),
-        (Err(first), Err(second)) => return Err(TlsError::Both(first.into(), second.into())),
+        (Err(first), Err(second)) => return Err(TlsError::BothInvalid(first.into(), second.into())),
     };
 
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = rustls::ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
-        .map_err(TlsError::Pair)?
+        .map_err(TlsError::InvalidKeyPair)?
         .with_no_client_auth()
         .with_single_cert(chain, key)
         .map_err(|error| match error {
-            rustls::Error::InconsistentKeys(_) => TlsError::Mismatch,
-            other => TlsError::Pair(other),
+            rustls::Error::InconsistentKeys(_) => TlsError::KeyMismatch,
+            other => TlsError::InvalidKeyPair(other),
         })?;
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     Ok(TlsAcceptor::from(Arc::new(config)))
@@ -144,11 +144,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_renewed_pair_is_taken_and_a_broken_one_is_reported_once() {
+    fn reload_accepts_renewal_and_reports_errors_once() {
         let dir = tempfile::tempdir().unwrap();
         let path = |name: &str| dir.path().join(name).display().to_string();
-        let made = || rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-        let (old, new) = (made(), made());
+        let generate = || rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+        let (old, new) = (generate(), generate());
         let settings = ServerSettings {
             tls_cert: path("cert.pem"),
             tls_key: path("key.pem"),
@@ -159,19 +159,19 @@ mod tests {
         write_certificate(old.cert.pem());
         write_key(old.signing_key.serialize_pem());
         let mut certificate = Certificate::load(&settings).unwrap().unwrap();
-        assert!(certificate.renew().is_none());
+        assert!(certificate.reload_if_changed().is_none());
 
         write_certificate(new.cert.pem());
-        assert!(matches!(certificate.renew(), Some(Err(TlsError::Mismatch))));
-        assert!(certificate.renew().is_none(), "reported twice");
+        assert!(matches!(certificate.reload_if_changed(), Some(Err(TlsError::KeyMismatch))));
+        assert!(certificate.reload_if_changed().is_none(), "reported twice");
         write_certificate(new.cert.pem()[..100].to_owned());
-        assert!(matches!(certificate.renew(), Some(Err(_))));
+        assert!(matches!(certificate.reload_if_changed(), Some(Err(_))));
         std::fs::remove_file(&settings.tls_cert).unwrap();
-        assert!(matches!(certificate.renew(), Some(Err(TlsError::Unreadable { .. }))));
+        assert!(matches!(certificate.reload_if_changed(), Some(Err(TlsError::Unreadable { .. }))));
 
         write_certificate(new.cert.pem());
         write_key(new.signing_key.serialize_pem());
-        assert!(matches!(certificate.renew(), Some(Ok(()))));
-        assert!(certificate.renew().is_none());
+        assert!(matches!(certificate.reload_if_changed(), Some(Ok(()))));
+        assert!(certificate.reload_if_changed().is_none());
     }
 }

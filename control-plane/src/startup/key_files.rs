@@ -7,10 +7,10 @@ use hyperverge_control_base::settings::Settings;
 
 /// Reads each key as `serve` does, and returns the errors. If `signs_assignments` is false, only
 /// the public assignment key is needed.
-pub(super) fn judge(settings: &Settings, with_assignment: bool) -> Vec<StartupError> {
-    let wrong = KeyKind::ALL.into_iter();
-    let wrong = wrong.filter_map(|kind| keys::load_fingerprints(settings, kind, with_assignment).err());
-    wrong
+pub(super) fn validate(settings: &Settings, signs_assignments: bool) -> Vec<StartupError> {
+    let kinds = KeyKind::ALL.into_iter();
+    let errors = kinds.filter_map(|kind| keys::load_fingerprints(settings, kind, signs_assignments).err());
+    errors
         .filter(|error| !matches!(error, KeyFileError::Missing(_)))
         .map(StartupError::from)
         .collect()

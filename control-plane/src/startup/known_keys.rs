@@ -10,21 +10,21 @@ use hyperverge_control_store::{Store, StoreError};
 use hyperverge_logging::{info, warn};
 
 /// Returns `true` if the database has any key fingerprints.
-pub async fn are_known(store: &Store) -> Result<bool, StoreError> {
+pub async fn has_registered_keys(store: &Store) -> Result<bool, StoreError> {
     let mut tx = store.read().await?;
     Ok(!key_fingerprints::list(&mut tx).await?.is_empty())
 }
 
 /// Records the key fingerprints on first startup. On later startups, verifies that `keys` contains
 /// the keys recorded in the database, and activates the current ones.
-pub async fn require_known(store: &Store, keys: &Keys) -> Result<(), KeyMismatch> {
+pub async fn register_or_verify(store: &Store, keys: &Keys) -> Result<(), KeyMismatch> {
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     for kind in KeyKind::ALL {
         key_fingerprints::insert_if_absent(&mut tx, kind, &keys.current_fingerprint(kind), now).await?;
     }
-    let known = key_fingerprints::list(&mut tx).await?;
-    keys.reconcile(None, &known).map_err(|missing| KeyMismatch::for_missing_key(missing, keys))?;
+    let registered = key_fingerprints::list(&mut tx).await?;
+    keys.reconcile(None, &registered).map_err(|missing| KeyMismatch::for_missing_key(missing, keys))?;
     tx.commit().await?;
     Ok(())
 }
@@ -39,24 +39,24 @@ pub enum RotationError {
 }
 
 /// Switches to the pending wrapping key if the database is already encrypted with it.
-pub async fn after_rotation(
+pub async fn finish_pending_rotation(
     store: &Store,
     settings: &Settings,
     keys: Keys,
 ) -> Result<Keys, RotationError> {
     let mut tx = store.read().await?;
-    let mut known = key_fingerprints::list(&mut tx).await?.into_iter();
-    let known = known.find(|key| (key.kind, key.state) == (KeyKind::Wrapping, KeyState::Current));
-    let known = known.map(|key| key.fingerprint);
+    let mut registered = key_fingerprints::list(&mut tx).await?.into_iter();
+    let current_key = registered.find(|key| (key.kind, key.state) == (KeyKind::Wrapping, KeyState::Current));
+    let current_fingerprint = current_key.map(|key| key.fingerprint);
     drop(tx);
 
     // Avoid touching the key directory unless necessary, as it may be unreadable when all keys come
     // from the environment.
-    if known.as_ref().is_none_or(|known| keys.all_fingerprints().contains(known)) {
+    if current_fingerprint.as_ref().is_none_or(|fingerprint| keys.all_fingerprints().contains(fingerprint)) {
         return Ok(keys);
     }
 
-    let next = StagedWrappingKey::find(settings)?.filter(|next| known == Some(next.fingerprint()));
+    let next = StagedWrappingKey::find(settings)?.filter(|next| current_fingerprint == Some(next.fingerprint()));
     let Some(next) = next else { return Ok(keys) };
     if next.install(settings)? {
         info!("the rotation of the wrapping key is finished");

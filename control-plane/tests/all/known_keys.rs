@@ -4,33 +4,33 @@ use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_plane::startup::known_keys;
 use hyperverge_control_store::key_fingerprints::KeyMismatch;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
-async fn replica_with_other_keys_names_the_differing_key() {
-    on_both(async |store| {
-        let ours = Keys::generate(&mut clock::rng());
-        known_keys::require_known(&store, &ours).await.unwrap();
-        known_keys::require_known(&store, &ours).await.unwrap();
-        let others = Keys::generate(&mut clock::rng());
-        let refused = known_keys::require_known(&store, &others).await.unwrap_err();
-        assert!(matches!(refused, KeyMismatch::WrongKey { name: "link", .. }), "{refused}");
-        known_keys::require_known(&store, &ours).await.unwrap();
+async fn key_mismatch_error_identifies_key() {
+    on_both_databases(async |store| {
+        let keys = Keys::generate(&mut clock::rng());
+        known_keys::register_or_verify(&store, &keys).await.unwrap();
+        known_keys::register_or_verify(&store, &keys).await.unwrap();
+        let other_keys = Keys::generate(&mut clock::rng());
+        let error = known_keys::register_or_verify(&store, &other_keys).await.unwrap_err();
+        assert!(matches!(error, KeyMismatch::WrongKey { name: "link", .. }), "{error}");
+        known_keys::register_or_verify(&store, &keys).await.unwrap();
     })
     .await;
 }
 
 #[tokio::test]
-async fn of_two_that_start_at_once_with_different_keys_one_is_refused() {
-    on_both(async |store| {
+async fn concurrent_startup_with_different_keys_rejects_one() {
+    on_both_databases(async |store| {
         let [a, b] = [(); 2].map(|()| Keys::generate(&mut clock::rng()));
         let (first, second) = tokio::join!(
-            known_keys::require_known(&store, &a),
-            known_keys::require_known(&store, &b)
+            known_keys::register_or_verify(&store, &a),
+            known_keys::register_or_verify(&store, &b)
         );
         assert_ne!(first.is_ok(), second.is_ok(), "{first:?} {second:?}");
         let winner = if first.is_ok() { &a } else { &b };
-        known_keys::require_known(&store, winner).await.unwrap();
+        known_keys::register_or_verify(&store, winner).await.unwrap();
     })
     .await;
 }

@@ -3,118 +3,118 @@
 
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved};
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_plane::backup::{Settled, settle};
+use hyperverge_control_plane::backup::{CleanupSummary, clean_up_after_restore};
 use hyperverge_control_store::{deliveries, params};
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 /// Returns the kind and subject of each pending notification, excluding dead letters.
-async fn pending(scene: &Scene) -> Vec<(NoticeKind, String)> {
-    let mut tx = scene.fixture.shared.store.read().await.unwrap();
+async fn pending_notifications(fixture: &MultiRegionFixture) -> Vec<(NoticeKind, String)> {
+    let mut tx = fixture.base.shared.store.read().await.unwrap();
     let sql = "SELECT notice FROM deliveries WHERE state = 'pending' ORDER BY id";
     let rows = tx.fetch_all(sql, params![]).await.unwrap();
     let notices = rows.iter().map(|row| row.json("notice").unwrap());
-    let said =
+    let summarise =
         |notice: hyperverge_control_core::notification::Notice| (notice.kind, notice.subject.name);
-    notices.map(said).collect()
+    notices.map(summarise).collect()
 }
 
-async fn go_on(scene: &mut Scene) {
+async fn run_correlator_rounds(fixture: &mut MultiRegionFixture) {
     for _ in 0..3 {
-        scene.everything_is_due().await;
-        scene.round().await;
+        fixture.make_all_due().await;
+        fixture.run_correlator().await;
     }
 }
 
-async fn restored(scene: &Scene) -> Settled {
-    let settled = settle(&scene.fixture.shared.store).await.unwrap();
-    let again = settle(&scene.fixture.shared.store).await.unwrap();
-    assert_eq!(again.count, 0, "once is enough");
-    settled
+async fn simulate_restore(fixture: &MultiRegionFixture) -> CleanupSummary {
+    let cleanup = clean_up_after_restore(&fixture.base.shared.store).await.unwrap();
+    let second_cleanup = clean_up_after_restore(&fixture.base.shared.store).await.unwrap();
+    assert_eq!(second_cleanup.unsent_count, 0, "once is enough");
+    cleanup
 }
 
 #[tokio::test]
-async fn waiting_alert_is_withheld_and_sent_anew_only_if_still_true() {
-    on_both(async |store| {
-        let mut scene = Scene::new(store, 3).await;
+async fn pending_alert_is_resent_only_if_still_failing() {
+    on_both_databases(async |store| {
+        let mut fixture = MultiRegionFixture::new(store, 3).await;
         // One alert is already in the outbox, while the other hasn't been queued yet.
-        let sent = scene.monitor("sent", "a.example", json!({})).await;
-        scene.see(&[sent], &[0, 1]).await;
-        scene.everything_is_due().await;
-        scene.round().await;
-        let soon = scene.monitor("soon", "b.example", json!({})).await;
-        scene.see(&[soon], &[0, 1]).await;
+        let queued = fixture.create_monitor("sent", "a.example", json!({})).await;
+        fixture.set_failing_regions(&[queued], &[0, 1]).await;
+        fixture.make_all_due().await;
+        fixture.run_correlator().await;
+        let unqueued = fixture.create_monitor("soon", "b.example", json!({})).await;
+        fixture.set_failing_regions(&[unqueued], &[0, 1]).await;
 
-        let settled = restored(&scene).await;
-        let held: Vec<_> = settled.unsent.iter().map(|one| one.subject.as_str()).collect();
-        assert_eq!((settled.count, held), (2, vec!["sent", "soon"]));
-        assert_eq!(settled.unsent[0].destination, Some(("hook".into(), String::new())));
-        assert_eq!(settled.unsent[1].destination, None);
-        assert!(scene.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
-        go_on(&mut scene).await;
-        assert_eq!(pending(&scene).await, []);
+        let cleanup = simulate_restore(&fixture).await;
+        let unsent_subjects: Vec<_> = cleanup.unsent.iter().map(|notification| notification.subject.as_str()).collect();
+        assert_eq!((cleanup.unsent_count, unsent_subjects), (2, vec!["sent", "soon"]));
+        assert_eq!(cleanup.unsent[0].destination, Some(("hook".into(), String::new())));
+        assert_eq!(cleanup.unsent[1].destination, None);
+        assert!(fixture.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
+        run_correlator_rounds(&mut fixture).await;
+        assert_eq!(pending_notifications(&fixture).await, []);
 
-        scene.see(&[sent], &[]).await;
-        scene.see(&[soon], &[0, 1]).await;
-        go_on(&mut scene).await;
-        assert_eq!(pending(&scene).await, [(Opened, "soon".to_owned())]);
-        let mut tx = scene.begin().await;
-        let dead = deliveries::list_dead_letters(&mut tx, scene.organisation(), None, 9).await.unwrap();
+        fixture.set_failing_regions(&[queued], &[]).await;
+        fixture.set_failing_regions(&[unqueued], &[0, 1]).await;
+        run_correlator_rounds(&mut fixture).await;
+        assert_eq!(pending_notifications(&fixture).await, [(Opened, "soon".to_owned())]);
+        let mut tx = fixture.begin().await;
+        let dead = deliveries::list_dead_letters(&mut tx, fixture.organisation(), None, 9).await.unwrap();
         assert_eq!(dead.len(), 1);
-        let why = dead[0].last_error.as_deref().unwrap();
-        assert!(why.starts_with("not sent: it waited in a backup"), "{why}");
+        let error = dead[0].last_error.as_deref().unwrap();
+        assert!(error.starts_with("not sent: it waited in a backup"), "{error}");
     })
     .await;
 }
 
 #[tokio::test]
-async fn an_alert_that_people_know_of_ends_with_one_notification() {
-    on_both(async |store| {
-        let mut scene = Scene::new(store, 3).await;
-        let shop = scene.monitor("shop", "a.example", json!({})).await;
-        scene.see(&[shop], &[0, 1]).await;
-        go_on(&mut scene).await;
-        let mut tx = scene.begin().await;
+async fn notified_incident_resolves_with_one_notification() {
+    on_both_databases(async |store| {
+        let mut fixture = MultiRegionFixture::new(store, 3).await;
+        let shop = fixture.create_monitor("shop", "a.example", json!({})).await;
+        fixture.set_failing_regions(&[shop], &[0, 1]).await;
+        run_correlator_rounds(&mut fixture).await;
+        let mut tx = fixture.begin().await;
         tx.execute("UPDATE deliveries SET state = 'delivered'", params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        assert_eq!(restored(&scene).await.count, 0);
-        scene.see(&[shop], &[0, 1]).await;
-        go_on(&mut scene).await;
-        assert_eq!(pending(&scene).await, [], "people know that it is down");
-        scene.see(&[shop], &[]).await;
-        go_on(&mut scene).await;
-        assert_eq!(pending(&scene).await, [(Resolved, "shop".to_owned())]);
+        assert_eq!(simulate_restore(&fixture).await.unsent_count, 0);
+        fixture.set_failing_regions(&[shop], &[0, 1]).await;
+        run_correlator_rounds(&mut fixture).await;
+        assert_eq!(pending_notifications(&fixture).await, [], "people know that it is down");
+        fixture.set_failing_regions(&[shop], &[]).await;
+        run_correlator_rounds(&mut fixture).await;
+        assert_eq!(pending_notifications(&fixture).await, [(Resolved, "shop".to_owned())]);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_group_that_nobody_was_notified_of_ends_with_its_members() {
-    on_both(async |store| {
-        let mut scene = Scene::new(store, 3).await;
-        let one = scene.monitor("one", "edge.example", json!({})).await;
-        let two = scene.monitor("two", "edge.example", json!({})).await;
-        scene.see(&[one, two], &[0, 1]).await;
-        go_on(&mut scene).await;
-        assert_eq!(pending(&scene).await.len(), 1, "one for both");
+async fn unnotified_group_resolves_silently() {
+    on_both_databases(async |store| {
+        let mut fixture = MultiRegionFixture::new(store, 3).await;
+        let first = fixture.create_monitor("one", "edge.example", json!({})).await;
+        let second = fixture.create_monitor("two", "edge.example", json!({})).await;
+        fixture.set_failing_regions(&[first, second], &[0, 1]).await;
+        run_correlator_rounds(&mut fixture).await;
+        assert_eq!(pending_notifications(&fixture).await.len(), 1, "one for both");
 
-        assert_eq!(restored(&scene).await.count, 1);
-        assert!(scene.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
-        scene.see(&[one, two], &[]).await;
-        go_on(&mut scene).await;
-        assert_eq!(pending(&scene).await, []);
+        assert_eq!(simulate_restore(&fixture).await.unsent_count, 1);
+        assert!(fixture.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
+        fixture.set_failing_regions(&[first, second], &[]).await;
+        run_correlator_rounds(&mut fixture).await;
+        assert_eq!(pending_notifications(&fixture).await, []);
     })
     .await;
 }
 
 #[tokio::test]
-async fn sign_ins_and_enrolment_tokens_of_the_backup_end() {
-    on_both(async |store| {
-        let scene = Scene::new(store, 1).await;
-        let id = scene.organisation();
-        let mut tx = scene.begin().await;
+async fn restore_invalidates_sessions_and_enrolment_tokens() {
+    on_both_databases(async |store| {
+        let fixture = MultiRegionFixture::new(store, 1).await;
+        let id = fixture.organisation();
+        let mut tx = fixture.begin().await;
         let rows = [
             "INSERT INTO sessions (organisation_id, id, family_id, user_id, token_hash, generation,
                 created_at, expires_at) VALUES ($1, $1, $1, $1, $2, 1, 1, 9000000000000)",
@@ -126,19 +126,19 @@ async fn sign_ins_and_enrolment_tokens_of_the_backup_end() {
         }
         tx.commit().await.unwrap();
 
-        restored(&scene).await;
-        let mut tx = scene.begin().await;
-        let usable = "SELECT (SELECT COUNT(*) FROM sessions WHERE revoked_at IS NULL)
+        simulate_restore(&fixture).await;
+        let mut tx = fixture.begin().await;
+        let count_valid_sql = "SELECT (SELECT COUNT(*) FROM sessions WHERE revoked_at IS NULL)
             + (SELECT COUNT(*) FROM enrollment_tokens WHERE expires_at > 8000000000000) AS n";
-        let row = tx.fetch_optional(usable, params![]).await.unwrap().unwrap();
+        let row = tx.fetch_optional(count_valid_sql, params![]).await.unwrap().unwrap();
         assert_eq!(row.get::<i64>("n").unwrap(), 0);
     })
     .await;
 }
 
 #[tokio::test]
-async fn updates_and_reports_that_waited_are_listed_and_not_sent() {
-    const ROWS: [&str; 5] = [
+async fn pending_updates_and_reports_are_listed_but_not_sent() {
+    const SETUP_SQL: [&str; 5] = [
         "INSERT INTO status_pages (organisation_id, id, name, title, published, parts, revision, created_at, updated_at)
             VALUES ($1, $1, 'store', '', TRUE, '[]', 1, 1, 1)",
         "INSERT INTO status_posts (organisation_id, id, page_id, kind, title, parts, starts_at, updates, revision, created_at, updated_at)
@@ -149,23 +149,23 @@ async fn updates_and_reports_that_waited_are_listed_and_not_sent() {
         r#"INSERT INTO report_schedules (organisation_id, id, name, spec, revision, created_at, updated_at, due_at)
             VALUES ($1, $1, 'acme', '{"name":"acme","to":["a@example.com"],"every":"month"}', 1, 1, 1, 1)"#,
     ];
-    const WAITING: &str = "SELECT next_at FROM status_letters
+    const PENDING_SQL: &str = "SELECT next_at FROM status_letters
         UNION ALL SELECT next_at FROM report_mails WHERE next_at IS NOT NULL";
-    on_both(async |store| {
-        let scene = Scene::new(store, 1).await;
-        let mut tx = scene.begin().await;
-        for sql in ROWS {
-            tx.execute(sql, params![scene.organisation()]).await.unwrap();
+    on_both_databases(async |store| {
+        let fixture = MultiRegionFixture::new(store, 1).await;
+        let mut tx = fixture.begin().await;
+        for sql in SETUP_SQL {
+            tx.execute(sql, params![fixture.organisation()]).await.unwrap();
         }
         let due_at = tx.now().await.unwrap() - TimeDelta::from_days(32);
         tx.execute("UPDATE report_schedules SET due_at = $1", params![due_at]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let mut listed = restored(&scene).await.unsent;
-        listed.dedup_by_key(|it| it.kind.clone());
-        let listed: Vec<_> = listed.iter().map(|it| (&*it.kind, &*it.subject)).collect();
+        let mut listed = simulate_restore(&fixture).await.unsent;
+        listed.dedup_by_key(|entry| entry.kind.clone());
+        let listed: Vec<_> = listed.iter().map(|entry| (&*entry.kind, &*entry.subject)).collect();
         assert_eq!(listed, [("update", "Cards fail"), ("report", "acme")]);
-        assert!(scene.begin().await.fetch_all(WAITING, params![]).await.unwrap().is_empty());
+        assert!(fixture.begin().await.fetch_all(PENDING_SQL, params![]).await.unwrap().is_empty());
     })
     .await;
 }

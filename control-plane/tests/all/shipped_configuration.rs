@@ -5,10 +5,10 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
-const SHIPPED: &str = include_str!("../../../packaging/config/control-plane.toml");
+const PACKAGED_CONFIG: &str = include_str!("../../../packaging/config/control-plane.toml");
 /// The configuration files released for formats 1 to 4, which installations still use with local
 /// changes.
-const RELEASED: [&str; 4] = [
+const RELEASED_CONFIGS: [&str; 4] = [
     include_str!("../../../testing/scenarios/released/control-plane.toml"),
     include_str!("../../../testing/scenarios/released/format-2/control-plane.toml"),
     include_str!("../../../testing/scenarios/released/format-3/control-plane.toml"),
@@ -17,31 +17,31 @@ const RELEASED: [&str; 4] = [
 
 /// Uncomments every `#key = value` line. Prose comments are unaffected, because they have a space
 /// after the `#`.
-fn with_every_key_set(file: &str) -> String {
-    file.lines().map(|line| uncommented(line).unwrap_or(line)).collect::<Vec<_>>().join("\n")
+fn uncomment_all_settings(file: &str) -> String {
+    file.lines().map(|line| uncomment_setting(line).unwrap_or(line)).collect::<Vec<_>>().join("\n")
 }
 
-fn uncommented(line: &str) -> Option<&str> {
+fn uncomment_setting(line: &str) -> Option<&str> {
     line.strip_prefix('#').filter(|rest| rest.starts_with(|c: char| c.is_ascii_lowercase()))
 }
 
 #[test]
-fn as_shipped_it_changes_nothing() {
-    assert_eq!(layered::<Settings>(Some(SHIPPED), &[]), Ok(Settings::default()));
+fn packaged_config_equals_defaults() {
+    assert_eq!(layered::<Settings>(Some(PACKAGED_CONFIG), &[]), Ok(Settings::default()));
 }
 
 #[test]
-fn each_commented_key_is_known_and_shows_its_default() {
+fn commented_settings_match_defaults() {
     assert_eq!(
-        layered::<Settings>(Some(&with_every_key_set(SHIPPED)), &[]),
+        layered::<Settings>(Some(&uncomment_all_settings(PACKAGED_CONFIG)), &[]),
         Ok(Settings::default())
     );
 }
 
 #[test]
-fn each_released_key_is_known_and_has_the_same_default() {
+fn released_configs_match_current_defaults() {
     let mut released =
-        RELEASED.map(|file| layered::<Settings>(Some(&with_every_key_set(file)), &[]).unwrap());
+        RELEASED_CONFIGS.map(|file| layered::<Settings>(Some(&uncomment_all_settings(file)), &[]).unwrap());
     // The default retention is longer than in format 1, where results took 60 times more space.
     assert_eq!(released[0].retention.results_days, 30);
     released[0].retention = Settings::default().retention;
@@ -51,17 +51,17 @@ fn each_released_key_is_known_and_has_the_same_default() {
 }
 
 #[test]
-fn no_key_is_missing() {
+fn packaged_config_lists_every_setting() {
     let Ok(Value::Object(sections)) = serde_json::to_value(Settings::default()) else {
         panic!("settings are a table of sections");
     };
-    let text = with_every_key_set(SHIPPED);
+    let text = uncomment_all_settings(PACKAGED_CONFIG);
     for (section, keys) in &sections {
-        let from =
+        let section_start =
             text.find(&format!("\n[{section}]\n")).unwrap_or_else(|| panic!("no [{section}]"));
-        let part = text[from + 2..].split("\n[").next().unwrap_or_default();
+        let section_text = text[section_start + 2..].split("\n[").next().unwrap_or_default();
         for key in keys.as_object().into_iter().flat_map(|keys| keys.keys()) {
-            assert!(part.contains(&format!("\n{key} = ")), "no `{key}` in [{section}]");
+            assert!(section_text.contains(&format!("\n{key} = ")), "no `{key}` in [{section}]");
         }
     }
 }

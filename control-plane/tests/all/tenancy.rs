@@ -4,7 +4,7 @@
 //! request for another organisation's resource returns anything but HTTP 404, or if a list includes
 //! another organisation's resources.
 
-use crate::support::operations::{World, ends, rows, unique};
+use crate::support::operations::{TenancyFixture, signs_caller_out, route_cases, unique_name};
 use http::Method;
 use hyperverge_control_api as api;
 use hyperverge_control_core::people::Role;
@@ -12,56 +12,56 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 #[tokio::test]
-async fn each_route_answers_each_caller_as_it_should() {
-    let world = World::new().await;
-    for row in rows() {
-        let name = format!("{} {}", row.method, row.path);
-        let Some(least) = row.least else {
-            let (answer, _) = world.call(&row, "").await;
-            assert_eq!(answer.status, row.status, "{name}, anonymous: {answer:?}");
+async fn every_route_enforces_roles_and_tenant_isolation() {
+    let fixture = TenancyFixture::new().await;
+    for case in route_cases() {
+        let name = format!("{} {}", case.method, case.path);
+        let Some(min_role) = case.min_role else {
+            let (response, _) = fixture.run_case(&case, "").await;
+            assert_eq!(response.status, case.status, "{name}, anonymous: {response:?}");
             continue;
         };
 
-        let (answer, _) = world.call(&row, "").await;
-        assert_eq!(answer.status, 401, "{name}, anonymous: {answer:?}");
-        let path = row.path.replace("{id}", &unique("x")).replace("{email}", "a@example.com");
-        for (token, why) in world.ended.iter().zip(["revoked", "expired"]) {
-            let answer = world.app.call(row.method.clone(), &path, token, (row.body)()).await;
-            assert_eq!(answer.status, 401, "{name}, {why} API token: {answer:?}");
+        let (response, _) = fixture.run_case(&case, "").await;
+        assert_eq!(response.status, 401, "{name}, anonymous: {response:?}");
+        let path = case.path.replace("{id}", &unique_name("x")).replace("{email}", "a@example.com");
+        for (token, token_state) in fixture.invalid_tokens.iter().zip(["revoked", "expired"]) {
+            let response = fixture.app.request(case.method.clone(), &path, token, (case.body)()).await;
+            assert_eq!(response.status, 401, "{name}, {token_state} API token: {response:?}");
         }
 
-        if !ends(&row) {
-            let (answer, thing) = world.call(&row, &world.stranger).await;
-            let expected = match row.path {
+        if !signs_caller_out(&case) {
+            let (response, resource_id) = fixture.run_case(&case, &fixture.other_org_owner).await;
+            let expected = match case.path {
                 path if path.contains('{') => 404,
                 // The post refers to a status page that belongs to a different organisation.
-                "/api/v1/status-posts" if row.method == Method::POST => 422,
-                _ => row.status,
+                "/api/v1/status-posts" if case.method == Method::POST => 422,
+                _ => case.status,
             };
-            assert_eq!(answer.status, expected, "{name}, stranger: {answer:?}");
-            assert!(thing.is_empty() || !answer.text.contains(&thing), "{name}: {answer:?}");
+            assert_eq!(response.status, expected, "{name}, stranger: {response:?}");
+            assert!(resource_id.is_empty() || !response.text.contains(&resource_id), "{name}: {response:?}");
         }
 
         let callers = [
-            (Role::Viewer, &world.viewer),
-            (Role::Editor, &world.editor),
-            (Role::Admin, &world.admin),
+            (Role::Viewer, &fixture.viewer),
+            (Role::Editor, &fixture.editor),
+            (Role::Admin, &fixture.admin),
         ];
         for (role, token) in callers {
-            if ends(&row) {
-                let token = world.app.member(world.organisation, role).await;
-                assert_eq!(world.call(&row, &token).await.0.status, row.status, "{name}");
+            if signs_caller_out(&case) {
+                let token = fixture.app.create_member_token(fixture.organisation, role).await;
+                assert_eq!(fixture.run_case(&case, &token).await.0.status, case.status, "{name}");
                 continue;
             }
-            let (answer, _) = world.call(&row, token).await;
-            let expected = if role >= least { row.status } else { 403 };
-            assert_eq!(answer.status, expected, "{name}, {role:?}: {answer:?}");
+            let (response, _) = fixture.run_case(&case, token).await;
+            let expected = if role >= min_role { case.status } else { 403 };
+            assert_eq!(response.status, expected, "{name}, {role:?}: {response:?}");
         }
     }
 }
 
 #[test]
-fn every_route_has_its_row() {
+fn every_route_has_test_case() {
     let document: Value = serde_json::from_str(&api::openapi_text().unwrap()).unwrap();
     let mut routes = BTreeSet::new();
     for (path, item) in document["paths"].as_object().unwrap() {
@@ -70,10 +70,10 @@ fn every_route_has_its_row() {
         }
     }
 
-    let rows: BTreeSet<String> =
-        rows().iter().map(|row| format!("{} {}", row.method, row.path)).collect();
-    let missing: Vec<_> = routes.difference(&rows).collect();
+    let covered: BTreeSet<String> =
+        route_cases().iter().map(|row| format!("{} {}", row.method, row.path)).collect();
+    let missing: Vec<_> = routes.difference(&covered).collect();
     assert!(missing.is_empty(), "routes without a row: {missing:?}");
-    let stale: Vec<_> = rows.difference(&routes).filter(|row| row.contains("/api/v1/")).collect();
+    let stale: Vec<_> = covered.difference(&routes).filter(|row| row.contains("/api/v1/")).collect();
     assert!(stale.is_empty(), "rows without a route: {stale:?}");
 }

@@ -1,7 +1,7 @@
 //! A minimal blocking HTTP client that sends one request per connection and allows arbitrary
 //! headers.
 
-use crate::support::program::{Place, Program};
+use crate::support::program::{TestInstallation, ServerProcess};
 use serde_json::{Value, json};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -16,7 +16,7 @@ pub(crate) struct Client {
 }
 
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct RawResponse {
     pub(crate) status: u16,
     /// The status line and headers, converted to lowercase.
     pub(crate) head: String,
@@ -26,11 +26,11 @@ pub(crate) struct Answer {
 impl Client {
     pub(crate) fn new(address: SocketAddr) -> Self {
         let client = Self { address, headers: Vec::new() };
-        client.with("host", "test").with("content-type", "application/json")
+        client.with_header("host", "test").with_header("content-type", "application/json")
     }
 
     /// Adds or replaces a header.
-    pub(crate) fn with(&self, name: &'static str, value: &str) -> Self {
+    pub(crate) fn with_header(&self, name: &'static str, value: &str) -> Self {
         let mut client = self.clone();
         client.headers.retain(|(other, _)| *other != name);
         client.headers.push((name, value.to_owned()));
@@ -38,34 +38,34 @@ impl Client {
     }
 
     pub(crate) fn with_token(&self, token: &str) -> Self {
-        self.with("authorization", &format!("Bearer {token}"))
+        self.with_header("authorization", &format!("Bearer {token}"))
     }
 
     /// Returns a client with the same headers that connects to `address`.
-    pub(crate) fn at(&self, address: SocketAddr) -> Self {
+    pub(crate) fn with_address(&self, address: SocketAddr) -> Self {
         Self { address, ..self.clone() }
     }
 
     /// Sends a request, writing the entire body before reading the response, as simple clients do.
-    pub(crate) fn send(&self, method: &str, path: &str, body: &[u8]) -> Answer {
+    pub(crate) fn send(&self, method: &str, path: &str, body: &[u8]) -> RawResponse {
         let mut head = format!("{method} {path} HTTP/1.0\r\ncontent-length: {}\r\n", body.len());
         head.extend(self.headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")));
         let mut stream = TcpStream::connect(self.address).unwrap();
         stream.write_all(format!("{head}\r\n").as_bytes()).unwrap();
         stream.write_all(body).unwrap();
 
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        let (head, body) = answer.split_once("\r\n\r\n").expect("an answer");
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        let (head, body) = response.split_once("\r\n\r\n").expect("an answer");
         let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-        Answer { status, head: head.to_lowercase(), body: body.to_owned() }
+        RawResponse { status, head: head.to_lowercase(), body: body.to_owned() }
     }
 
-    pub(crate) fn get(&self, path: &str) -> Answer {
+    pub(crate) fn get(&self, path: &str) -> RawResponse {
         self.send("GET", path, b"")
     }
 
-    pub(crate) fn post(&self, path: &str, body: &Value) -> Answer {
+    pub(crate) fn post(&self, path: &str, body: &Value) -> RawResponse {
         self.send("POST", path, body.to_string().as_bytes())
     }
 
@@ -75,7 +75,7 @@ impl Client {
     }
 
     /// Creates a heartbeat monitor and returns the path of its ping URL.
-    pub(crate) fn new_job(&self) -> String {
+    pub(crate) fn create_heartbeat_monitor(&self) -> String {
         let job = json!({ "name": "backup", "kind": "heartbeat", "target": "backup" });
         let job = self.post("/monitors", &job).json();
         let heartbeat = format!("/api/v1/monitors/{}/heartbeat", job["id"].as_str().unwrap());
@@ -84,7 +84,7 @@ impl Client {
     }
 }
 
-impl Answer {
+impl RawResponse {
     /// Asserts that the request succeeded, and parses the body as JSON.
     #[track_caller]
     pub(crate) fn json(&self) -> Value {
@@ -98,34 +98,34 @@ pub(crate) fn credentials(email: &str) -> Value {
 }
 
 /// A test installation that sends all email to a socket owned by the test.
-pub(crate) struct Site {
-    pub(crate) place: Place,
-    mail: TcpListener,
+pub(crate) struct TestSite {
+    pub(crate) installation: TestInstallation,
+    smtp_listener: TcpListener,
 }
 
-impl Site {
+impl TestSite {
     pub(crate) fn new() -> Self {
-        Self { place: Place::new(), mail: TcpListener::bind("127.0.0.1:0").unwrap() }
+        Self { installation: TestInstallation::new(), smtp_listener: TcpListener::bind("127.0.0.1:0").unwrap() }
     }
 
     /// Builds the `serve` command with the given `key=value` settings.
     pub(crate) fn command(&self, settings: &[&str]) -> std::process::Command {
-        let mail = format!("mail.smtp_url=smtp://{}", self.mail.local_addr().unwrap());
-        let mut command = self.place.command(&["serve", "--set", &mail]);
+        let smtp_setting = format!("mail.smtp_url=smtp://{}", self.smtp_listener.local_addr().unwrap());
+        let mut command = self.installation.command(&["serve", "--set", &smtp_setting]);
         command.args(settings.iter().flat_map(|setting| ["--set", setting]));
         command
     }
 
-    pub(crate) fn serve(&self, settings: &[&str]) -> Program {
-        Program::start(self.command(settings))
+    pub(crate) fn serve(&self, settings: &[&str]) -> ServerProcess {
+        ServerProcess::start(self.command(settings))
     }
 
     /// Creates an organisation and returns a client signed in as its owner.
-    pub(crate) fn organisation(&self, program: &Program, name: &str) -> Client {
+    pub(crate) fn create_organisation(&self, server: &ServerProcess, name: &str) -> Client {
         let email = format!("owner@{name}.example");
         let create = ["organisation", "create", "--name", name, "--owner-email", &email];
-        let created = self.place.run(&create, &[], PASSWORD);
+        let created = self.installation.run(&create, &[], PASSWORD);
         assert_eq!(created.code, Some(0), "{created:?}");
-        program.client().sign_in(&email)
+        server.client().sign_in(&email)
     }
 }

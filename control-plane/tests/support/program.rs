@@ -12,7 +12,7 @@ use tempfile::TempDir;
 const BINARY: &str = env!("CARGO_BIN_EXE_hyperverge-control-plane");
 
 /// A temporary directory holding the database and keys for commands run by a test.
-pub(crate) struct Place {
+pub(crate) struct TestInstallation {
     pub(crate) dir: TempDir,
 }
 
@@ -24,7 +24,7 @@ pub(crate) struct Output {
     pub(crate) stderr: String,
 }
 
-impl Place {
+impl TestInstallation {
     pub(crate) fn new() -> Self {
         Self { dir: tempfile::tempdir().unwrap() }
     }
@@ -34,13 +34,13 @@ impl Place {
     }
 
     /// Spawns a command without waiting for it to finish.
-    pub(crate) fn start(&self, args: &[&str], environment: &[(&str, &str)]) -> Child {
+    pub(crate) fn spawn(&self, args: &[&str], environment: &[(&str, &str)]) -> Child {
         let mut command = self.command(args);
         command.envs(environment.iter().copied()).stdin(Stdio::null()).spawn().unwrap()
     }
 
     /// Returns the path of `name` within the installation's directory, as a string.
-    pub(crate) fn at(&self, name: &str) -> String {
+    pub(crate) fn path_to(&self, name: &str) -> String {
         self.path().join(name).display().to_string()
     }
 
@@ -72,24 +72,24 @@ impl Place {
     }
 
     /// Starts `serve` and waits until it is listening.
-    pub(crate) fn serve(&self, args: &[&str]) -> Program {
-        let mut all = vec!["serve"];
-        all.extend_from_slice(args);
-        Program::start(self.command(&all))
+    pub(crate) fn serve(&self, args: &[&str]) -> ServerProcess {
+        let mut serve_args = vec!["serve"];
+        serve_args.extend_from_slice(args);
+        ServerProcess::start(self.command(&serve_args))
     }
 }
 
 /// A running `serve` process, which is killed on drop.
-pub(crate) struct Program {
+pub(crate) struct ServerProcess {
     child: Child,
     log: Option<BufReader<ChildStderr>>,
     pub(crate) address: SocketAddr,
 }
 
-impl Program {
+impl ServerProcess {
     /// Spawns the server and waits until it is listening.
     pub(crate) fn start(command: Command) -> Self {
-        Self::spawn(command).listening()
+        Self::spawn(command).wait_until_listening()
     }
 
     /// Spawns the server without waiting for it to start listening.
@@ -99,39 +99,39 @@ impl Program {
         Self { child, log, address: (Ipv4Addr::LOCALHOST, 0).into() }
     }
 
-    pub(crate) fn listening(mut self) -> Self {
-        let line = self.wait_for("listening");
+    pub(crate) fn wait_until_listening(mut self) -> Self {
+        let line = self.wait_for_log("listening");
         self.address = line["address"].as_str().unwrap().parse().unwrap();
         self
     }
 
     /// Returns `true` once the process has installed its SIGHUP handler. Until then, SIGHUP would
     /// terminate it.
-    pub(crate) fn handles_hangup(&self) -> bool {
-        u64::from_str_radix(&self.status("SigCgt:"), 16).unwrap() & 1 == 1
+    pub(crate) fn has_sighup_handler(&self) -> bool {
+        u64::from_str_radix(&self.proc_status_field("SigCgt:"), 16).unwrap() & 1 == 1
     }
 
     /// Returns the process's peak resident memory, in KiB.
     pub(crate) fn peak_memory_kib(&self) -> u64 {
-        self.status("VmHWM:").parse().unwrap()
+        self.proc_status_field("VmHWM:").parse().unwrap()
     }
 
     /// Reads a field from `/proc/<pid>/status`.
-    fn status(&self, name: &str) -> String {
+    fn proc_status_field(&self, name: &str) -> String {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
         let value = status.lines().find_map(|line| line.strip_prefix(name)).unwrap();
         value.split_whitespace().next().unwrap().to_owned()
     }
 
     /// Reads the log until a line has the given message, and returns that line.
-    pub(crate) fn wait_for(&mut self, message: &str) -> Value {
+    pub(crate) fn wait_for_log(&mut self, message: &str) -> Value {
         let log = self.log.as_mut().unwrap();
-        let mut seen = String::new();
+        let mut output = String::new();
         loop {
-            let from = seen.len();
-            let read = log.read_line(&mut seen).unwrap();
-            assert!(read > 0, "it ended without `{message}`: {seen}");
-            let line: Value = serde_json::from_str(&seen[from..]).unwrap();
+            let line_start = output.len();
+            let len = log.read_line(&mut output).unwrap();
+            assert!(len > 0, "it ended without `{message}`: {output}");
+            let line: Value = serde_json::from_str(&output[line_start..]).unwrap();
             if line["message"] == message {
                 return line;
             }
@@ -144,7 +144,7 @@ impl Program {
     }
 
     /// Waits for the process to exit, without reading its log.
-    pub(crate) fn end_unread(mut self) -> Option<i32> {
+    pub(crate) fn wait_without_reading_log(mut self) -> Option<i32> {
         self.child.wait().unwrap().code()
     }
 
@@ -153,7 +153,7 @@ impl Program {
     }
 
     /// Waits for the process to exit, and returns its exit code and remaining log output.
-    pub(crate) fn end(mut self) -> (Option<i32>, String) {
+    pub(crate) fn wait_for_exit(mut self) -> (Option<i32>, String) {
         let mut rest = String::new();
         self.log.take().unwrap().read_to_string(&mut rest).unwrap();
         (self.child.wait().unwrap().code(), rest)
@@ -165,8 +165,8 @@ impl Program {
 
     /// Sends a GET request and returns the status code and body.
     pub(crate) fn get(&self, path: &str) -> (u16, String) {
-        let answer = self.client().get(path);
-        (answer.status, answer.body)
+        let response = self.client().get(path);
+        (response.status, response.body)
     }
 
     /// Posts JSON with the given bearer token, asserts success, and returns the response body.
@@ -176,16 +176,16 @@ impl Program {
 }
 
 /// Wraps `command` in a shell that applies a `ulimit` option, such as `-n 256`.
-pub(crate) fn limited(command: &Command, limit: &str) -> Command {
-    let mut limited = Command::new("sh");
-    limited.args(["-c", &format!("ulimit {limit} && exec \"$0\" \"$@\"")]);
-    limited.arg(command.get_program()).args(command.get_args()).env_clear();
-    limited.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
-    limited.stdin(Stdio::null()).stderr(Stdio::piped());
-    limited
+pub(crate) fn with_ulimit(command: &Command, limit: &str) -> Command {
+    let mut wrapper = Command::new("sh");
+    wrapper.args(["-c", &format!("ulimit {limit} && exec \"$0\" \"$@\"")]);
+    wrapper.arg(command.get_program()).args(command.get_args()).env_clear();
+    wrapper.envs(command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    wrapper.stdin(Stdio::null()).stderr(Stdio::piped());
+    wrapper
 }
 
-impl Drop for Program {
+impl Drop for ServerProcess {
     fn drop(&mut self) {
         self.child.kill().ok();
         self.child.wait().ok();

@@ -1,21 +1,21 @@
 //! Helpers for tests of the API's rate limit.
 
-use crate::support::client::{Answer, Client};
+use crate::support::client::{RawResponse, Client};
 use serde_json::json;
 
 /// Settings that allow each client a burst of ten requests, followed by one request per second.
-pub(crate) const LOW: [&str; 3] = [
+pub(crate) const LOW_RATE_LIMITS: [&str; 3] = [
     "limits.token_requests_per_second=1",
     "limits.address_requests_per_second=1",
     "server.trusted_proxies=127.0.0.1",
 ];
 
 /// Sends requests until one is rate limited, and returns that response.
-pub(crate) fn refusal(send: impl Fn(u32) -> Answer) -> Answer {
-    (0..200).map(send).find(|answer| answer.status == 429).expect("a refusal")
+pub(crate) fn send_until_rate_limited(send: impl Fn(u32) -> RawResponse) -> RawResponse {
+    (0..200).map(send).find(|response| response.status == 429).expect("a refusal")
 }
 
-pub(crate) fn api_token(owner: &Client, name: &str) -> String {
-    let made = owner.post("/api/v1/api-tokens", &json!({ "name": name, "role": "editor" }));
-    made.json()["token"].as_str().unwrap().to_owned()
+pub(crate) fn create_api_token(owner: &Client, name: &str) -> String {
+    let created = owner.post("/api/v1/api-tokens", &json!({ "name": name, "role": "editor" }));
+    created.json()["token"].as_str().unwrap().to_owned()
 }

@@ -5,7 +5,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{Store, StoreError, leases};
 use hyperverge_test_servers::back_ends::fresh_postgres;
-use hyperverge_test_servers::gate::Gate;
+use hyperverge_test_servers::gate::DatabaseProxy;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use std::time::Duration;
 
@@ -18,18 +18,18 @@ async fn write(store: &Store) -> Result<(), StoreError> {
 }
 
 /// Waits until the store accepts writes again.
-async fn recovers(store: &Store) {
-    let mut rounds = tokio::time::interval(Duration::from_millis(100));
-    let again = async {
+async fn wait_for_recovery(store: &Store) {
+    let mut interval = tokio::time::interval(Duration::from_millis(100));
+    let retry = async {
         while write(store).await.is_err() {
-            rounds.tick().await;
+            interval.tick().await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(30), again).await.expect("writes again within 30 s");
+    tokio::time::timeout(Duration::from_secs(30), retry).await.expect("writes again within 30 s");
 }
 
 #[tokio::test]
-async fn the_pool_follows_the_server_that_accepts_writes() {
+async fn pool_fails_over_to_writable_server() {
     let (first, second) = (fresh_postgres().await, fresh_postgres().await);
     // Migrate the second database, so that it has the same tables as a real standby would.
     Store::open(&second).await.unwrap().close().await;
@@ -40,50 +40,50 @@ async fn the_pool_follows_the_server_that_accepts_writes() {
     let mut admin = PgConnection::connect(&second).await.unwrap();
     let fence = format!("ALTER DATABASE {name} SET default_transaction_read_only = on");
     sqlx::raw_sql(AssertSqlSafe(fence)).execute(&mut admin).await.unwrap();
-    let end = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1";
-    sqlx::query(end).bind(name).execute(&mut admin).await.unwrap();
+    let terminate_sql = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1";
+    sqlx::query(terminate_sql).bind(name).execute(&mut admin).await.unwrap();
 
-    recovers(&store).await;
-    let written = "SELECT count(*) FROM leases WHERE name = 'test'";
-    let written: i64 = sqlx::query_scalar(written).fetch_one(&mut admin).await.unwrap();
+    wait_for_recovery(&store).await;
+    let count_sql = "SELECT count(*) FROM leases WHERE name = 'test'";
+    let written: i64 = sqlx::query_scalar(count_sql).fetch_one(&mut admin).await.unwrap();
     assert_eq!(written, 1, "in the second database");
     store.close().await;
 }
 
 #[tokio::test]
-async fn a_server_that_refuses_connections_is_named_with_the_cause() {
-    let (gate, url) = Gate::before(&fresh_postgres().await).await;
+async fn connection_refused_error_includes_address_and_cause() {
+    let (proxy, url) = DatabaseProxy::start(&fresh_postgres().await).await;
     let store = Store::open(&url).await.unwrap();
     write(&store).await.unwrap();
 
-    gate.close().await;
-    let address = gate.address();
-    let refused = loop {
-        let refused = write(&store).await.unwrap_err();
-        assert!(refused.is_unavailable(), "{refused:?}");
-        if let StoreError::NoWritableServer(_) = refused {
-            break refused.to_string();
+    proxy.close().await;
+    let address = proxy.address();
+    let message = loop {
+        let error = write(&store).await.unwrap_err();
+        assert!(error.is_unavailable(), "{error:?}");
+        if let StoreError::NoWritableServer(_) = error {
+            break error.to_string();
         }
     };
-    assert!(refused.contains(&format!("{address}: Connection refused")), "{refused}");
-    let at_start = Store::open(&url).await.unwrap_err().to_string();
-    assert!(at_start.contains(&format!("{address}: Connection refused")), "{at_start}");
+    assert!(message.contains(&format!("{address}: Connection refused")), "{message}");
+    let open_error = Store::open(&url).await.unwrap_err().to_string();
+    assert!(open_error.contains(&format!("{address}: Connection refused")), "{open_error}");
 
-    gate.open().await;
-    recovers(&store).await;
+    proxy.reopen().await;
+    wait_for_recovery(&store).await;
     store.close().await;
 }
 
 #[tokio::test]
-async fn a_server_that_vanishes_without_a_word_is_given_up() {
-    let (gate, url) = Gate::before(&fresh_postgres().await).await;
+async fn unresponsive_connections_time_out_and_reconnect() {
+    let (proxy, url) = DatabaseProxy::start(&fresh_postgres().await).await;
     let store = Store::open(&url).await.unwrap();
-    let mut under_way = store.begin().await.unwrap();
+    let mut open_tx = store.begin().await.unwrap();
     write(&store).await.unwrap();
 
-    gate.freeze();
+    proxy.freeze();
     // Simulate a failover in which existing connections hang forever, while new connections reach
     // the replacement server.
-    let (lost, ()) = tokio::join!(under_way.now(), recovers(&store));
-    assert!(lost.unwrap_err().is_unavailable());
+    let (stalled_query, ()) = tokio::join!(open_tx.now(), wait_for_recovery(&store));
+    assert!(stalled_query.unwrap_err().is_unavailable());
 }

@@ -3,48 +3,48 @@
 use serde_json::{Map, Value, json};
 
 /// Recursion limit, which exceeds the depth of any of our schemas.
-const DEPTH: usize = 8;
+const MAX_DEPTH: usize = 8;
 
 /// Collects a JSON pointer to every field that `schema` allows, including one element of each array
 /// and map.
-pub(crate) fn fields(schema: &Value, document: &Value, place: String, found: &mut Vec<String>) {
+pub(crate) fn collect_field_pointers(schema: &Value, document: &Value, pointer: String, pointers: &mut Vec<String>) {
     if let Some(name) = schema["$ref"].as_str() {
-        return fields(document.pointer(&name[1..]).unwrap(), document, place, found);
+        return collect_field_pointers(document.pointer(&name[1..]).unwrap(), document, pointer, pointers);
     }
-    if place.split('/').count() > DEPTH {
+    if pointer.split('/').count() > MAX_DEPTH {
         return;
     }
 
-    for sort in ["oneOf", "allOf", "anyOf"] {
-        for one in schema[sort].as_array().into_iter().flatten() {
-            fields(one, document, place.clone(), found);
+    for combinator in ["oneOf", "allOf", "anyOf"] {
+        for variant in schema[combinator].as_array().into_iter().flatten() {
+            collect_field_pointers(variant, document, pointer.clone(), pointers);
         }
     }
 
-    let named = schema["properties"].as_object().into_iter().flatten();
-    let more = [("0", &schema["items"]), ("any", &schema["additionalProperties"])];
-    let more = more.into_iter().filter(|(_, schema)| schema.is_object());
-    for (name, schema) in named.map(|(name, schema)| (name.as_str(), schema)).chain(more) {
-        let place = format!("{place}/{name}");
-        found.push(place.clone());
-        fields(schema, document, place, found);
+    let properties = schema["properties"].as_object().into_iter().flatten();
+    let elements = [("0", &schema["items"]), ("any", &schema["additionalProperties"])];
+    let elements = elements.into_iter().filter(|(_, schema)| schema.is_object());
+    for (name, schema) in properties.map(|(name, schema)| (name.as_str(), schema)).chain(elements) {
+        let child_pointer = format!("{pointer}/{name}");
+        pointers.push(child_pointer.clone());
+        collect_field_pointers(schema, document, child_pointer, pointers);
     }
 }
 
 /// Returns `body` with `value` inserted at the given JSON pointer.
-pub(crate) fn with(mut body: Value, place: &str, value: Value) -> Value {
-    let mut at = &mut body;
-    for name in place.split('/').skip(1) {
-        at = if name == "0" {
-            *at = json!([null]);
-            &mut at[0]
+pub(crate) fn with_value_at(mut body: Value, pointer: &str, value: Value) -> Value {
+    let mut node = &mut body;
+    for name in pointer.split('/').skip(1) {
+        node = if name == "0" {
+            *node = json!([null]);
+            &mut node[0]
         } else {
-            if !at.is_object() {
-                *at = Value::Object(Map::new());
+            if !node.is_object() {
+                *node = Value::Object(Map::new());
             }
-            &mut at[name]
+            &mut node[name]
         };
     }
-    *at = value;
+    *node = value;
     body
 }

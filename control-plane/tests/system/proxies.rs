@@ -1,6 +1,6 @@
 //! Tests the documented nginx and Caddy configurations against the real proxies.
 
-use crate::support::client::{Client, Site};
+use crate::support::client::{Client, TestSite};
 use hyperverge_ports::ReservedPort;
 use serde_json::json;
 use std::net::{SocketAddr, TcpStream};
@@ -20,24 +20,24 @@ impl Drop for Proxy {
 }
 
 /// Returns the documented example that contains `keyword`, rewritten to forward to `upstream`.
-fn example(word: &str, upstream: SocketAddr) -> String {
+fn example_config(keyword: &str, upstream: SocketAddr) -> String {
     let mut blocks = MANUAL.split("```text\n").skip(1).filter_map(|rest| rest.split("```").next());
-    let block = blocks.find(|block| block.contains(word)).expect("an example");
+    let block = blocks.find(|block| block.contains(keyword)).expect("an example");
     block.replace("127.0.0.1:4000", &upstream.to_string())
 }
 
 /// Asserts that a proxy hides `/metrics` and forwards large bodies. `configure` builds the proxy's
 /// command from a directory, a listen address and the upstream address.
-fn hides_metrics_and_takes_a_large_apply(configure: fn(&Path, SocketAddr, SocketAddr) -> Command) {
-    let site = Site::new();
-    let program = site.serve(&[]);
+fn assert_proxy_behaviour(configure: fn(&Path, SocketAddr, SocketAddr) -> Command) {
+    let site = TestSite::new();
+    let server = site.serve(&[]);
 
     let port = ReservedPort::reserve().unwrap();
     let address = port.address().parse().unwrap();
-    let mut command = configure(site.place.path(), address, program.address);
+    let mut command = configure(site.installation.path(), address, server.address);
     let path = format!("{}:/usr/sbin", std::env::var("PATH").unwrap());
     let mut proxy = Proxy(command.env("PATH", path).stderr(Stdio::null()).spawn().unwrap());
-    let owner = site.organisation(&program, "first").at(address);
+    let owner = site.create_organisation(&server, "first").with_address(address);
     while TcpStream::connect(address).is_err() {
         assert_eq!(proxy.0.try_wait().unwrap(), None, "the proxy has ended");
     }
@@ -45,7 +45,7 @@ fn hides_metrics_and_takes_a_large_apply(configure: fn(&Path, SocketAddr, Socket
     for path in ["/metrics", "/metrics/", "/metrics//", "//metrics", "/metrics/?a"] {
         // The proxy itself must block these paths, because a request forwarded without extra
         // headers looks like a direct one.
-        assert_eq!(program.get(path).0, if path == "//metrics" { 404 } else { 200 }, "{path}");
+        assert_eq!(server.get(path).0, if path == "//metrics" { 404 } else { 200 }, "{path}");
         assert_eq!(Client::new(address).get(path).status, 404, "{path}");
     }
     assert_eq!(owner.get("/api/v1/metrics/probes").status, 200);
@@ -53,8 +53,8 @@ fn hides_metrics_and_takes_a_large_apply(configure: fn(&Path, SocketAddr, Socket
     // A maximum-size body must reach the control plane, which rejects its first byte as invalid
     // JSON.
     let body = format!("x{}", " ".repeat((32 << 20) - 1));
-    let refused = owner.send("POST", "/api/v1/apply", body.as_bytes());
-    assert!(refused.body.contains("the body must be JSON"), "{refused:?}");
+    let rejected = owner.send("POST", "/api/v1/apply", body.as_bytes());
+    assert!(rejected.body.contains("the body must be JSON"), "{rejected:?}");
 
     let monitor = json!({ "kind": "Monitor", "name": "shop", "target": "https://shop.example" });
     let body = json!({ "source": "files", "resources": [monitor] });
@@ -63,32 +63,32 @@ fn hides_metrics_and_takes_a_large_apply(configure: fn(&Path, SocketAddr, Socket
 }
 
 #[test]
-fn nginx_example_hides_metrics_and_takes_a_large_apply() {
-    hides_metrics_and_takes_a_large_apply(|folder, address, upstream| {
-        let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+fn nginx_example_hides_metrics_and_allows_large_bodies() {
+    assert_proxy_behaviour(|dir, address, upstream| {
+        let temp_paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
             .map(|kind| format!("{kind}_temp_path {kind};"))
             .concat();
         let config = format!(
             "daemon off; master_process off; pid nginx.pid; events {{}}
-            http {{ access_log off; {temporary} server {{ listen {address}; {} }} }}",
-            example("proxy_pass", upstream)
+            http {{ access_log off; {temp_paths} server {{ listen {address}; {} }} }}",
+            example_config("proxy_pass", upstream)
         );
-        std::fs::write(folder.join("nginx.conf"), config).unwrap();
+        std::fs::write(dir.join("nginx.conf"), config).unwrap();
         let mut nginx = Command::new("nginx");
-        nginx.arg("-p").arg(folder).args(["-c", "nginx.conf", "-e", "stderr"]);
+        nginx.arg("-p").arg(dir).args(["-c", "nginx.conf", "-e", "stderr"]);
         nginx
     });
 }
 
 #[test]
-fn caddy_example_hides_metrics_and_takes_a_large_apply() {
-    hides_metrics_and_takes_a_large_apply(|folder, address, upstream| {
+fn caddy_example_hides_metrics_and_allows_large_bodies() {
+    assert_proxy_behaviour(|dir, address, upstream| {
         let site = format!("http://:{}", address.port());
-        let site = example("reverse_proxy", upstream).replace("hyperverge.example.com", &site);
+        let site = example_config("reverse_proxy", upstream).replace("hyperverge.example.com", &site);
         let config = format!("{{\nadmin off\nauto_https off\ndefault_bind 127.0.0.1\n}}\n{site}");
-        std::fs::write(folder.join("Caddyfile"), config).unwrap();
+        std::fs::write(dir.join("Caddyfile"), config).unwrap();
         let mut caddy = Command::new("caddy");
-        caddy.arg("run").current_dir(folder).env_clear().env("HOME", folder);
+        caddy.arg("run").current_dir(dir).env_clear().env("HOME", dir);
         caddy
     });
 }

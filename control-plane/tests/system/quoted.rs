@@ -4,13 +4,13 @@
 //! Fields and parameters are taken from the OpenAPI document, so new ones are covered
 //! automatically.
 
-use crate::places::{fields, with};
-use crate::support::operations::{Row, World, ends, rows};
+use crate::places::{collect_field_pointers, with_value_at};
+use crate::support::operations::{RouteCase, TenancyFixture, signs_caller_out, route_cases};
 use axum::body::Body;
 use http::header::{AUTHORIZATION, CONTENT_TYPE, IF_MATCH};
 use http::{Method, Request};
 use hyperverge_control_api as api;
-use hyperverge_test_fixtures::app::Answer;
+use hyperverge_test_fixtures::app::TestResponse;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -19,15 +19,15 @@ use tracing::level_filters::LevelFilter;
 use tracing::subscriber::DefaultGuard;
 
 /// A secret that looks like an access token.
-const TOKEN: &str = "ghp_16C7e42F292c6912E7710c838347Ae178B4a";
+const TOKEN_LIKE_SECRET: &str = "ghp_16C7e42F292c6912E7710c838347Ae178B4a";
 /// A secret that is also a valid resource name.
-const NAME: &str = "tok-16c7e42f292c6912e7710c838347ae178b4a";
+const NAME_LIKE_SECRET: &str = "tok-16c7e42f292c6912e7710c838347ae178b4a";
 
 /// Captures the current thread's log output until it is taken.
 #[derive(Clone, Default)]
-struct Log(Arc<Mutex<Vec<u8>>>);
+struct LogCapture(Arc<Mutex<Vec<u8>>>);
 
-impl Write for Log {
+impl Write for LogCapture {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         self.0.lock().unwrap().write(bytes)
     }
@@ -37,11 +37,11 @@ impl Write for Log {
     }
 }
 
-impl Log {
+impl LogCapture {
     fn start(&self) -> DefaultGuard {
         let log = self.clone();
-        let lines = tracing_subscriber::fmt().with_max_level(LevelFilter::TRACE);
-        tracing::subscriber::set_default(lines.with_writer(move || log.clone()).finish())
+        let builder = tracing_subscriber::fmt().with_max_level(LevelFilter::TRACE);
+        tracing::subscriber::set_default(builder.with_writer(move || log.clone()).finish())
     }
 
     fn take(&self) -> String {
@@ -49,25 +49,25 @@ impl Log {
     }
 }
 
-struct Probe {
-    world: World,
-    log: Log,
+struct LeakDetector {
+    fixture: TenancyFixture,
+    log: LogCapture,
     secret: &'static str,
     /// Makes each secret unique, because referring to a name that already exists wouldn't cause an
     /// error.
-    sent: AtomicU32,
+    secret_counter: AtomicU32,
     /// Descriptions of the requests that leaked the secret.
     leaks: Mutex<Vec<String>>,
 }
 
-impl Probe {
+impl LeakDetector {
     async fn new(secret: &'static str) -> Self {
-        let (world, log) = (World::new().await, Log::default());
-        Self { world, log, secret, sent: AtomicU32::new(0), leaks: Mutex::default() }
+        let (fixture, log) = (TenancyFixture::new().await, LogCapture::default());
+        Self { fixture, log, secret, secret_counter: AtomicU32::new(0), leaks: Mutex::default() }
     }
 
     fn new_secret(&self) -> String {
-        format!("{}{}", self.secret, self.sent.fetch_add(1, Ordering::Relaxed))
+        format!("{}{}", self.secret, self.secret_counter.fetch_add(1, Ordering::Relaxed))
     }
 
     async fn send(&self, method: &Method, path: &str, body: String) {
@@ -75,28 +75,28 @@ impl Probe {
             .method(method)
             .uri(path)
             .header(CONTENT_TYPE, "application/json")
-            .header(AUTHORIZATION, format!("Bearer {}", self.world.admin));
-        let answer = self.world.app.send(request.body(Body::from(body.clone())).unwrap()).await;
-        self.judge(&answer, &format!("{method} {path} {body}"));
+            .header(AUTHORIZATION, format!("Bearer {}", self.fixture.admin));
+        let response = self.fixture.app.send(request.body(Body::from(body.clone())).unwrap()).await;
+        self.record_leaks(&response, &format!("{method} {path} {body}"));
     }
 
-    fn judge(&self, answer: &Answer, request: &str) {
+    fn record_leaks(&self, response: &TestResponse, request: &str) {
         let log = self.log.take();
         let logged = log.lines().find(|line| line.contains(self.secret));
-        let is_error = !answer.status.is_success();
-        let answered =
-            Some(answer.text.as_str()).filter(|text| is_error && text.contains(self.secret));
-        let leaks = logged.into_iter().chain(answered).map(|text| format!("{request}\n  {text}"));
+        let is_error = !response.status.is_success();
+        let echoed =
+            Some(response.text.as_str()).filter(|text| is_error && text.contains(self.secret));
+        let leaks = logged.into_iter().chain(echoed).map(|text| format!("{request}\n  {text}"));
         self.leaks.lock().unwrap().extend(leaks);
     }
 
-    fn end(self) {
+    fn assert_no_leaks(self) {
         let leaks = self.leaks.into_inner().unwrap();
         assert!(leaks.is_empty(), "{} leaks:\n{}", leaks.len(), leaks.join("\n"));
     }
 
     /// Returns invalid field values of various types, each containing the secret.
-    fn values(&self) -> Vec<Value> {
+    fn invalid_values(&self) -> Vec<Value> {
         let secret = &self.new_secret();
         vec![
             json!(secret),
@@ -109,12 +109,12 @@ impl Probe {
         ]
     }
 
-    async fn route(&self, row: &Row, document: &Value) {
-        let thing = self.world.thing(row.path).await;
-        let path = row.path.replace("{id}", &thing).replace("{email}", &thing);
+    async fn check_route(&self, case: &RouteCase, document: &Value) {
+        let resource_id = self.fixture.create_resource(case.path).await;
+        let path = case.path.replace("{id}", &resource_id).replace("{email}", &resource_id);
         let _guard = self.log.start();
 
-        let operation = &document["paths"][row.path][row.method.as_str().to_lowercase()];
+        let operation = &document["paths"][case.path][case.method.as_str().to_lowercase()];
         let content = &operation["requestBody"]["content"];
         if content.is_object() {
             let schema = match &content["application/json"]["schema"] {
@@ -122,32 +122,32 @@ impl Probe {
                 Value::Null => &document["components"]["schemas"]["MonitorSpec"],
                 schema => schema,
             };
-            self.bodies(row, &path, schema, document).await;
+            self.check_body_fields(case, &path, schema, document).await;
         }
 
         let secret = self.secret;
         let mut paths = vec![
-            row.path.replace("{id}", secret),
+            case.path.replace("{id}", secret),
             format!("{path}/{secret}"),
             format!("{path}?{secret}=1"),
             format!("{path}?limit={secret}&{secret}={secret}"),
         ];
         let parameters = operation["parameters"].as_array().into_iter().flatten();
-        let queried = parameters.filter(|parameter| parameter["in"] == "query");
-        let names = queried.filter_map(|parameter| parameter["name"].as_str());
+        let query_parameters = parameters.filter(|parameter| parameter["in"] == "query");
+        let names = query_parameters.filter_map(|parameter| parameter["name"].as_str());
         paths.extend(names.map(|name| format!("{path}?{name}={secret}")));
         for path in paths {
-            self.send(&row.method, &path, (row.body)().to_string()).await;
+            self.send(&case.method, &path, (case.body)().to_string()).await;
         }
     }
 
-    async fn bodies(&self, row: &Row, path: &str, schema: &Value, document: &Value) {
-        let base = (row.body)();
-        let mut places = Vec::new();
-        fields(schema, document, String::new(), &mut places);
-        for place in places {
-            for value in self.values() {
-                self.send(&row.method, path, with(base.clone(), &place, value).to_string()).await;
+    async fn check_body_fields(&self, case: &RouteCase, path: &str, schema: &Value, document: &Value) {
+        let base = (case.body)();
+        let mut pointers = Vec::new();
+        collect_field_pointers(schema, document, String::new(), &mut pointers);
+        for pointer in pointers {
+            for value in self.invalid_values() {
+                self.send(&case.method, path, with_value_at(base.clone(), &pointer, value).to_string()).await;
             }
         }
 
@@ -160,40 +160,40 @@ impl Probe {
             format!("[\"{secret}\"]"),
             secret.to_owned(),
         ] {
-            self.send(&row.method, path, body).await;
+            self.send(&case.method, path, body).await;
         }
     }
 }
 
-async fn send_everywhere(secret: &'static str) {
+async fn assert_no_route_leaks(secret: &'static str) {
     let document: Value = serde_json::from_str(&api::openapi_text().unwrap()).unwrap();
-    let probe = Probe::new(secret).await;
-    for row in rows() {
+    let detector = LeakDetector::new(secret).await;
+    for case in route_cases() {
         // Skip routes that sign out, which would invalidate the token for the remaining requests.
-        if row.path.starts_with("/api/v1/") && !ends(&row) {
-            probe.route(&row, &document).await;
+        if case.path.starts_with("/api/v1/") && !signs_caller_out(&case) {
+            detector.check_route(&case, &document).await;
         }
     }
-    probe.end();
+    detector.assert_no_leaks();
 }
 
 #[tokio::test]
-async fn no_error_and_no_log_line_repeats_a_token() {
-    send_everywhere(TOKEN).await;
+async fn misplaced_token_is_not_echoed_or_logged() {
+    assert_no_route_leaks(TOKEN_LIKE_SECRET).await;
 }
 
 #[tokio::test]
-async fn no_error_and_no_log_line_repeats_a_name() {
-    send_everywhere(NAME).await;
+async fn misplaced_name_is_not_echoed_or_logged() {
+    assert_no_route_leaks(NAME_LIKE_SECRET).await;
 }
 
 #[tokio::test]
-async fn no_error_and_no_log_line_repeats_a_header() {
-    let secret = TOKEN;
-    let probe = Probe::new(secret).await;
-    let _guard = probe.log.start();
-    let path = format!("/api/v1/monitors/{}", probe.world.thing("/api/v1/monitors/{id}").await);
-    let bearer = format!("Bearer {}", probe.world.admin);
+async fn header_values_are_not_echoed_or_logged() {
+    let secret = TOKEN_LIKE_SECRET;
+    let detector = LeakDetector::new(secret).await;
+    let _guard = detector.log.start();
+    let path = format!("/api/v1/monitors/{}", detector.fixture.create_resource("/api/v1/monitors/{id}").await);
+    let bearer = format!("Bearer {}", detector.fixture.admin);
     for (name, value, status) in [
         (AUTHORIZATION, secret, 401),
         (AUTHORIZATION, &format!("Bearer {secret}"), 401),
@@ -205,11 +205,11 @@ async fn no_error_and_no_log_line_repeats_a_header() {
         headers.insert(AUTHORIZATION, bearer.parse().unwrap());
         headers.insert(CONTENT_TYPE, "application/json".parse().unwrap());
         headers.insert(&name, value.parse().unwrap());
-        let answer = probe.world.app.send(request).await.expect(status);
-        probe.judge(&answer, name.as_str());
+        let response = detector.fixture.app.send(request).await.assert_status(status);
+        detector.record_leaks(&response, name.as_str());
     }
 
     let method = Method::from_bytes(secret.as_bytes()).unwrap();
-    probe.send(&method, &path, String::new()).await;
-    probe.end();
+    detector.send(&method, &path, String::new()).await;
+    detector.assert_no_leaks();
 }

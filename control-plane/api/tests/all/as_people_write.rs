@@ -5,12 +5,12 @@ use http::Method;
 use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 /// Creates one resource of each editable kind and returns their API paths.
-async fn create_resources(app: &App, token: &str) -> Vec<String> {
+async fn create_resources(app: &TestApp, token: &str) -> Vec<String> {
     let matchers = json!({ "monitors": ["*"] });
     let ends_at = ApiTimestamp::from(clock::wall() + TimeDelta::from_hours(1));
     let mut paths = Vec::new();
@@ -21,7 +21,7 @@ async fn create_resources(app: &App, token: &str) -> Vec<String> {
         ("silences", json!({ "comment": "a", "matchers": matchers, "ends_at": ends_at })),
         ("maintenance-windows", json!({ "name": "a", "matchers": matchers, "ends_at": ends_at })),
     ] {
-        let created = app.post(&format!("/api/v1/{kind}"), token, body).await.expect(201).json();
+        let created = app.post(&format!("/api/v1/{kind}"), token, body).await.assert_status(201).json();
         paths.push(format!("/api/v1/{kind}/{}", created["id"].as_str().unwrap()));
     }
     paths
@@ -29,28 +29,28 @@ async fn create_resources(app: &App, token: &str) -> Vec<String> {
 
 #[tokio::test]
 async fn get_response_is_accepted_as_request_body() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     for path in create_resources(&app, &token).await {
-        let original = app.get(&path, &token).await.expect(200).json();
+        let original = app.get(&path, &token).await.assert_status(200).json();
         let mut methods = vec![Method::PATCH];
         if path.contains("monitors") || path.contains("routes") {
             methods.push(Method::PUT);
         }
         for method in methods {
             let send =
-                async |body: &Value| app.call(method.clone(), &path, &token, body.clone()).await;
-            let current = app.get(&path, &token).await.expect(200).json();
-            let updated = send(&current).await.expect(200).json();
+                async |body: &Value| app.request(method.clone(), &path, &token, body.clone()).await;
+            let current = app.get(&path, &token).await.assert_status(200).json();
+            let updated = send(&current).await.assert_status(200).json();
             assert_eq!(updated["name"], current["name"], "{method} {path}");
 
             let mut wrong_id = updated.clone();
             wrong_id["id"] = json!("0190163d-8694-739b-aea5-966c26f8ad91");
-            send(&wrong_id).await.expect(422).names("id");
+            send(&wrong_id).await.assert_status(422).assert_field_error("id");
 
             let mut stale = updated.clone();
             stale["revision"] = json!(updated["revision"].as_i64().unwrap() + 1);
-            send(&stale).await.expect(412);
+            send(&stale).await.assert_status(412);
         }
 
         // A response can also be used to create a copy, as long as the name is changed.
@@ -59,15 +59,15 @@ async fn get_response_is_accepted_as_request_body() {
             copy["name"] = json!("copy");
         }
         let (collection, _) = path.rsplit_once('/').unwrap();
-        let copy = app.post(collection, &token, copy).await.expect(201).json();
+        let copy = app.post(collection, &token, copy).await.assert_status(201).json();
         assert!(!path.ends_with(copy["id"].as_str().unwrap()), "{copy}");
     }
 }
 
 #[tokio::test]
 async fn changing_immutable_field_is_rejected() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     for path in create_resources(&app, &token).await {
         let (field, change) = match path.split('/').nth(3).unwrap() {
             "channels" => ("kind", json!({ "kind": "webhook" })),
@@ -76,14 +76,14 @@ async fn changing_immutable_field_is_rejected() {
             }
             _ => continue,
         };
-        app.call(Method::PATCH, &path, &token, change).await.expect(422).names(field);
+        app.request(Method::PATCH, &path, &token, change).await.assert_status(422).assert_field_error(field);
     }
 }
 
 #[tokio::test]
 async fn alternative_value_formats_are_normalized() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let cases = [
         ("/interval", json!(30), json!("30s")),
         ("/interval", json!("30"), json!("30s")),
@@ -106,12 +106,12 @@ async fn alternative_value_formats_are_normalized() {
             value = &mut value[field];
         }
         *value = input.clone();
-        let created = app.post("/monitors", &token, body).await.expect(201).json();
+        let created = app.post("/monitors", &token, body).await.assert_status(201).json();
         assert_eq!(created.pointer(pointer), Some(&expected), "{pointer} {input}");
     }
 
     let legacy_body = json!({ "name": "old", "url": "https://example.com/", "interval": 60 });
-    let created = app.post("/monitors", &token, legacy_body).await.expect(201).json();
+    let created = app.post("/monitors", &token, legacy_body).await.assert_status(201).json();
     assert_eq!(
         (&created["target"], &created["interval"]),
         (&json!("https://example.com/"), &json!("1m"))
@@ -120,29 +120,29 @@ async fn alternative_value_formats_are_normalized() {
 
 #[tokio::test]
 async fn patch_matches_header_names_case_insensitively() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let headers = json!({ "Authorization": "Bearer a", "Accept": "text/html" });
     let body =
         json!({ "name": "a", "target": "https://a.example/", "http": { "headers": headers } });
-    let created = app.post("/monitors", &token, body).await.expect(201).json();
+    let created = app.post("/monitors", &token, body).await.assert_status(201).json();
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     let patch = json!({ "http": { "headers": { "authorization": "Bearer b", "ACCEPT": null } } });
-    let changed = app.call(Method::PATCH, &path, &token, patch).await.expect(200).json();
+    let changed = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
     assert_eq!(changed["http"]["headers"], json!({ "Authorization": "__redacted__" }));
 }
 
 #[tokio::test]
 async fn all_validation_errors_are_reported_together() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let body = json!({
         "name": "a/b", "target": "ftp://example.com", "intreval": "30s", "timeout": true,
         "http": { "redirects": 11, "method": "BREW" }, "regions": ["mars"], "notify": ["nobody"],
         "expect": { "latency": 300 },
     });
 
-    let response = app.post("/monitors", &token, body).await.expect(422);
+    let response = app.post("/monitors", &token, body).await.assert_status(422);
     let problem = response.json();
     let mut fields: Vec<_> = problem["errors"]
         .as_array()
@@ -166,51 +166,51 @@ async fn all_validation_errors_are_reported_together() {
         ]
     );
 
-    let query_response = app.get("/monitors?limit=many&page=2", &token).await.expect(422);
-    query_response.names("limit").names("page");
+    let query_response = app.get("/monitors?limit=many&page=2", &token).await.assert_status(422);
+    query_response.assert_field_error("limit").assert_field_error("page");
 }
 
 #[tokio::test]
 async fn names_are_slugified_and_types_are_coerced() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (_, token) = app.organisation().await;
-        app.post("/api/v1/regions", &token, json!({ "name": "EU West" })).await.expect(201);
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (_, token) = app.create_organisation().await;
+        app.post("/api/v1/regions", &token, json!({ "name": "EU West" })).await.assert_status(201);
         let body = json!({
             "name": "My Website", "target": "https://example.com/", "regions": "EU West",
             "labels": null, "http": { "redirects": "3", "verify": "true" }, "policy": { "quorum": 1 },
         });
-        let created = app.post("/monitors", &token, body).await.expect(201).json();
+        let created = app.post("/monitors", &token, body).await.assert_status(201).json();
         assert_eq!(created["name"], "my-website");
         assert_eq!(created["regions"], json!(["eu-west"]));
         assert_eq!(created["http"]["redirects"], 3);
         assert_eq!(created["policy"]["quorum"], json!({ "count": 1 }));
-        let page = app.get("/monitors?region=EU%20West&kind=HTTP", &token).await.expect(200).json();
+        let page = app.get("/monitors?region=EU%20West&kind=HTTP", &token).await.assert_status(200).json();
         assert_eq!(page["items"][0]["id"], created["id"]);
 
         let ends_at = clock::wall().as_secs() + 3_600;
         let silence = json!({ "comment": "a", "matchers": { "monitors": created["id"] }, "ends_at": ends_at });
-        let silence = app.post("/api/v1/silences", &token, silence).await.expect(201).json();
+        let silence = app.post("/api/v1/silences", &token, silence).await.assert_status(201).json();
         assert_eq!(silence["matchers"]["monitors"], json!(["my-website"]));
 
         // Strings containing U+0000 can't be stored in the database, so they never match an
         // existing name.
-        app.get("/monitors?region=%00", &token).await.expect(422);
+        app.get("/monitors?region=%00", &token).await.assert_status(422);
         let body_with_nul = json!({ "name": "a", "target": "https://a.example/", "regions": ["\0"] });
-        app.post("/monitors", &token, body_with_nul).await.expect(422).names("regions[0]");
+        app.post("/monitors", &token, body_with_nul).await.assert_status(422).assert_field_error("regions[0]");
     })
     .await;
 }
 
 #[tokio::test]
 async fn patch_renames_header_with_new_value() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let http = json!({ "headers": { "X-Key": "a" } });
     let body = json!({ "name": "a", "target": "https://a.example/", "http": http });
-    let created = app.post("/monitors", &token, body).await.expect(201).json();
+    let created = app.post("/monitors", &token, body).await.assert_status(201).json();
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     let patch = json!({ "http": { "headers": { "X-Key": null, "x-key": "b" } } });
-    let changed = app.call(Method::PATCH, &path, &token, patch).await.expect(200).json();
+    let changed = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
     assert_eq!(changed["http"]["headers"].as_object().unwrap().len(), 1, "{changed}");
 }

@@ -4,27 +4,27 @@ use axum::body::Body;
 use http::{Method, Request};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::{Dialect, params};
-use hyperverge_test_fixtures::editor::{Editor, page};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::editor::{EditorClient, status_page_json};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 /// Creates a resource with an `Idempotency-Key`, so that the response is stored too.
-async fn create(owner: &Editor, collection: &str, body: Value) -> Value {
+async fn create(owner: &EditorClient, collection: &str, body: Value) -> Value {
     let request = Request::post(format!("/api/v1/{collection}"))
         .header("authorization", format!("Bearer {}", owner.token))
         .header("content-type", "application/json")
         .header("idempotency-key", collection)
         .body(Body::from(body.to_string()));
-    owner.app.send(request.unwrap()).await.expect(201).json()
+    owner.app.send(request.unwrap()).await.assert_status(201).json()
 }
 
 /// Returns the sorted field names of the latest audit entry.
-async fn latest_audit_fields(owner: &Editor) -> Vec<String> {
+async fn latest_audit_fields(owner: &EditorClient) -> Vec<String> {
     let log = owner.get("/api/v1/audit-log").await;
     log["items"][0]["changes"].as_object().unwrap().keys().cloned().collect()
 }
 
-async fn assert_not_stored(owner: &Editor, credential: &str) {
+async fn assert_not_stored(owner: &EditorClient, credential: &str) {
     const SQL: &str = "SELECT subject_id || subject || changes AS text FROM audit_log
         UNION ALL SELECT body FROM idempotency_keys";
     let mut tx = owner.app.shared.store.read().await.unwrap();
@@ -42,8 +42,8 @@ async fn enrolment_token_is_audited_without_its_install_command() {
     let packages = tempfile::tempdir().unwrap();
     std::fs::write(packages.path().join("hyperverge-agent_1.0.0-1_amd64.deb"), "").unwrap();
 
-    on_both(async |store| {
-        let owner = Editor::new(store).await;
+    on_both_databases(async |store| {
+        let owner = EditorClient::new(store).await;
         let mut settings = Settings::clone(&owner.app.shared.settings());
         settings.server.agent_packages = packages.path().display().to_string();
         settings.server.public_url = "https://monitor.example.com".to_owned();
@@ -70,8 +70,8 @@ async fn enrolment_token_is_audited_without_its_install_command() {
 
 #[tokio::test]
 async fn generated_credentials_are_not_audited() {
-    on_both(async |store| {
-        let owner = Editor::new(store).await;
+    on_both_databases(async |store| {
+        let owner = EditorClient::new(store).await;
 
         let token = create(&owner, "api-tokens", json!({ "name": "ci", "role": "editor" })).await;
         assert_eq!(latest_audit_fields(&owner).await, ["name", "role"]);
@@ -94,16 +94,16 @@ async fn generated_credentials_are_not_audited() {
 #[tokio::test]
 async fn submitted_credentials_are_not_audited() {
     const PASSWORD: &str = "pl4nted-correct-horse";
-    on_both(async |store| {
-        let owner = Editor::new(store).await;
+    on_both_databases(async |store| {
+        let owner = EditorClient::new(store).await;
 
-        owner.monitor("shop", json!({ "http": { "auth": { "bearer": PASSWORD } } })).await;
+        owner.create_monitor("shop", json!({ "http": { "auth": { "bearer": PASSWORD } } })).await;
         let secret = json!({ "name": "KEY", "hosts": ["example.com"], "value": PASSWORD });
         create(&owner, "secrets", secret).await;
         let url = format!("https://example.com/hook?token={PASSWORD}");
         let channel = json!({ "name": "hook", "kind": "webhook", "config": { "url": url } });
         create(&owner, "channels", channel).await;
-        let mut status_page = page(&["shop"]);
+        let mut status_page = status_page_json(&["shop"]);
         status_page["password"] = json!(PASSWORD);
         create(&owner, "status-pages", status_page).await;
 
@@ -114,8 +114,8 @@ async fn submitted_credentials_are_not_audited() {
 
 #[tokio::test]
 async fn replaced_monitor_credential_is_audited_without_its_value() {
-    on_both(async |store| {
-        let owner = Editor::new(store).await;
+    on_both_databases(async |store| {
+        let owner = EditorClient::new(store).await;
         let bearer = |token: &str| json!({ "auth": { "bearer": token } });
         let monitor = json!({ "name": "shop", "target": "https://example.com/", "http": bearer("pl4nted-1") });
         let created = create(&owner, "monitors", monitor).await;
@@ -126,7 +126,7 @@ async fn replaced_monitor_credential_is_audited_without_its_value() {
             (json!({ "http": bearer("pl4nted-3"), "interval": "2m" }), &["interval", "secrets"]),
             (json!({ "interval": "3m" }), &["interval"]),
         ] {
-            owner.app.call(Method::PATCH, &path, &owner.token, patch).await.expect(200);
+            owner.app.request(Method::PATCH, &path, &owner.token, patch).await.assert_status(200);
             assert_eq!(latest_audit_fields(&owner).await, expected);
         }
         assert_not_stored(&owner, "pl4nted").await;

@@ -3,7 +3,7 @@
 use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::users;
-use hyperverge_test_fixtures::app::{App, PASSWORD};
+use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
 use serde_json::{Value, json};
 
 fn credentials(email: &str) -> Value {
@@ -12,7 +12,7 @@ fn credentials(email: &str) -> Value {
 
 #[tokio::test]
 async fn only_first_registration_succeeds_and_becomes_owner() {
-    let app = App::new().await;
+    let app = TestApp::new().await;
     let (app, mut responses) = (&app, Vec::new());
     let attempts = (0..5).map(async |n| {
         let body = credentials(&format!("User{n}@Example.com"));
@@ -27,7 +27,7 @@ async fn only_first_registration_succeeds_and_becomes_owner() {
     let email = owner["email"].as_str().unwrap();
     assert_eq!(email, email.to_lowercase());
 
-    let rejected = app.post("/auth/register", "", credentials("late@example.com")).await.expect(403);
+    let rejected = app.post("/auth/register", "", credentials("late@example.com")).await.assert_status(403);
     assert_eq!(rejected.json()["type"], "urn:hyperverge:problem:forbidden");
     let tokens = app.login(email).await;
     assert_eq!(tokens["expires_in"], 900);
@@ -37,63 +37,63 @@ async fn only_first_registration_succeeds_and_becomes_owner() {
 
 #[tokio::test]
 async fn invalid_registration_reports_field_errors() {
-    let app = App::new().await;
+    let app = TestApp::new().await;
     let body = json!({ "email": "nobody", "password": "short" });
-    app.post("/auth/register", "", body).await.expect(422).names("email").names("password");
+    app.post("/auth/register", "", body).await.assert_status(422).assert_field_error("email").assert_field_error("password");
     let body = json!({ "email": "a@example.com", "password": "x".repeat(1025) });
-    app.post("/auth/register", "", body).await.expect(422).names("password");
+    app.post("/auth/register", "", body).await.assert_status(422).assert_field_error("password");
     let body = json!({ "email": "a@example.com", "pasword": PASSWORD });
-    app.post("/auth/register", "", body).await.expect(422).names("pasword");
+    app.post("/auth/register", "", body).await.assert_status(422).assert_field_error("pasword");
     let body = json!({ "email": "a@example.com" });
-    app.post("/auth/register", "", body).await.expect(422).names("password");
-    app.post("/auth/register", "", credentials("a@example.com")).await.expect(201);
+    app.post("/auth/register", "", body).await.assert_status(422).assert_field_error("password");
+    app.post("/auth/register", "", credentials("a@example.com")).await.assert_status(201);
 }
 
 #[tokio::test]
 async fn failed_logins_are_throttled_and_hide_account_existence() {
-    let app = App::new().await;
-    app.post("/auth/register", "", credentials("ann@example.com")).await.expect(201);
+    let app = TestApp::new().await;
+    app.post("/auth/register", "", credentials("ann@example.com")).await.assert_status(201);
     let wrong_password = json!({ "email": "ann@example.com", "password": "something else" });
     let unknown_user = json!({ "email": "bob@example.com", "password": "something else" });
-    let first = app.post("/auth/login", "", wrong_password.clone()).await.expect(401).json();
-    let throttled = app.post("/auth/login", "", wrong_password).await.expect(429);
+    let first = app.post("/auth/login", "", wrong_password.clone()).await.assert_status(401).json();
+    let throttled = app.post("/auth/login", "", wrong_password).await.assert_status(429);
     assert!(throttled.headers.contains_key("retry-after"));
-    let second = app.post("/auth/login", "", unknown_user).await.expect(401).json();
+    let second = app.post("/auth/login", "", unknown_user).await.assert_status(401).json();
     assert_eq!(first["detail"], second["detail"]);
 }
 
 #[tokio::test]
 async fn refresh_token_reuse_revokes_session() {
-    let app = App::new().await;
-    app.post("/auth/register", "", credentials("ann@example.com")).await.expect(201);
+    let app = TestApp::new().await;
+    app.post("/auth/register", "", credentials("ann@example.com")).await.assert_status(201);
     let first = app.login("ann@example.com").await;
     let refresh = async |tokens: &Value| {
         let body = json!({ "refresh_token": tokens["refresh_token"] });
         app.post("/auth/refresh", "", body).await
     };
-    let second = refresh(&first).await.expect(200).json();
+    let second = refresh(&first).await.assert_status(200).json();
     let access_token = second["access_token"].as_str().unwrap();
     let other_session = app.login("ann@example.com").await;
 
-    refresh(&first).await.expect(401);
-    refresh(&second).await.expect(401);
-    app.post("/auth/logout", access_token, Value::Null).await.expect(401);
-    refresh(&other_session).await.expect(200);
+    refresh(&first).await.assert_status(401);
+    refresh(&second).await.assert_status(401);
+    app.post("/auth/logout", access_token, Value::Null).await.assert_status(401);
+    refresh(&other_session).await.assert_status(200);
     let garbage = json!({ "refresh_token": "hvr1_nonsense" });
-    app.post("/auth/refresh", "", garbage).await.expect(401);
+    app.post("/auth/refresh", "", garbage).await.assert_status(401);
 }
 
 #[tokio::test]
 async fn logout_and_role_change_revoke_tokens_immediately() {
-    let app = App::new().await;
+    let app = TestApp::new().await;
     let registered =
-        app.post("/auth/register", "", credentials("ann@example.com")).await.expect(201).json();
+        app.post("/auth/register", "", credentials("ann@example.com")).await.assert_status(201).json();
     let tokens = app.login("ann@example.com").await;
     let access_token = tokens["access_token"].as_str().unwrap();
-    app.post("/auth/logout", access_token, Value::Null).await.expect(204);
-    app.post("/auth/logout", access_token, Value::Null).await.expect(401);
+    app.post("/auth/logout", access_token, Value::Null).await.assert_status(204);
+    app.post("/auth/logout", access_token, Value::Null).await.assert_status(401);
     let body = json!({ "refresh_token": tokens["refresh_token"] });
-    app.post("/auth/refresh", "", body).await.expect(401);
+    app.post("/auth/refresh", "", body).await.assert_status(401);
 
     let tokens = app.login("ann@example.com").await;
     let id = |name: &str| registered[name].as_str().unwrap().parse().unwrap();
@@ -104,7 +104,7 @@ async fn logout_and_role_change_revoke_tokens_immediately() {
     assert!(changed.await.unwrap());
     tx.commit().await.unwrap();
     let access_token = tokens["access_token"].as_str().unwrap();
-    app.post("/auth/logout", access_token, Value::Null).await.expect(401);
+    app.post("/auth/logout", access_token, Value::Null).await.assert_status(401);
     let body = json!({ "refresh_token": tokens["refresh_token"] });
-    app.post("/auth/refresh", "", body).await.expect(401);
+    app.post("/auth/refresh", "", body).await.assert_status(401);
 }

@@ -1,23 +1,23 @@
 //! Tests for backtests, which replay stored results against a proposed alerting policy.
 
 use hyperverge_control_store::Store;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::seed::opened;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::insert_open_incident;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 const PATH: &str = "/api/v1/backtests";
 
-async fn setup(store: Store) -> (App, String, String, String) {
-    let app = App::over(store);
-    let (organisation, token) = app.organisation().await;
-    let (incident, monitor) = opened(&app, organisation, "checkout").await;
+async fn setup(store: Store) -> (TestApp, String, String, String) {
+    let app = TestApp::with_store(store);
+    let (organisation, token) = app.create_organisation().await;
+    let (incident, monitor) = insert_open_incident(&app, organisation, "checkout").await;
     (app, token, incident, monitor)
 }
 
 #[tokio::test]
 async fn invalid_backtest_request_reports_field_errors() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (app, token, _, monitor) = setup(store).await;
         let body = |overrides: Value| {
             let mut body = json!({ "monitor": monitor });
@@ -38,20 +38,20 @@ async fn invalid_backtest_request_reports_field_errors() {
             (json!({ "regions": ["nowhere"] }), "regions[0]"),
             (json!({ "polcy": {} }), "polcy"),
         ] {
-            app.post(PATH, &token, body(overrides)).await.expect(422).names(field);
+            app.post(PATH, &token, body(overrides)).await.assert_status(422).assert_field_error(field);
         }
-        app.post(PATH, &token, json!([])).await.expect(400);
+        app.post(PATH, &token, json!([])).await.assert_status(400);
     })
     .await;
 }
 
 #[tokio::test]
 async fn backtest_compares_actual_and_proposed_alerts() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (app, token, _, monitor) = setup(store).await;
         for name in [monitor.as_str(), "checkout"] {
             let body = json!({ "monitor": name, "policy": { "recover_after": 3 } });
-            let response = app.post(PATH, &token, body).await.expect(200).json();
+            let response = app.post(PATH, &token, body).await.assert_status(200).json();
             assert_eq!(response["monitor"], json!({ "id": monitor, "name": "checkout" }));
             assert_eq!(response["proposed"]["policy"]["recover_after"], 3);
             assert_eq!(response["proposed"]["policy"]["fail_after"], 2);
@@ -72,12 +72,12 @@ async fn backtest_compares_actual_and_proposed_alerts() {
 
 #[tokio::test]
 async fn backtest_rejects_monitor_from_other_organisation() {
-    let app = App::new().await;
-    let (organisation, _) = app.organisation().await;
-    let (_, other_token) = app.organisation().await;
-    let (_, monitor) = opened(&app, organisation, "checkout").await;
+    let app = TestApp::new().await;
+    let (organisation, _) = app.create_organisation().await;
+    let (_, other_token) = app.create_organisation().await;
+    let (_, monitor) = insert_open_incident(&app, organisation, "checkout").await;
     for name in [monitor.as_str(), "checkout"] {
         let response = app.post(PATH, &other_token, json!({ "monitor": name })).await;
-        response.expect(422).names("monitor");
+        response.assert_status(422).assert_field_error("monitor");
     }
 }

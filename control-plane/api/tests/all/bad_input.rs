@@ -1,6 +1,6 @@
 //! Tests that invalid input is rejected with a field-specific error, and that nothing is stored.
 
-use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::app::TestApp;
 use serde_json::{Value, json};
 
 /// Returns a valid monitor definition with `overrides` applied.
@@ -14,10 +14,10 @@ fn monitor_with(overrides: Value) -> Value {
 
 #[tokio::test]
 async fn invalid_monitor_reports_field_errors() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     for name in ["eu-west", "us-east"] {
-        app.post("/api/v1/regions", &token, json!({ "name": name })).await.expect(201);
+        app.post("/api/v1/regions", &token, json!({ "name": name })).await.assert_status(201);
     }
 
     let too_many_regions: Vec<String> = (0..65).map(|n| format!("r{n}")).collect();
@@ -56,19 +56,19 @@ async fn invalid_monitor_reports_field_errors() {
     for (field, changes) in cases {
         let response = app.post("/monitors", &token, monitor_with(changes.clone())).await;
         assert_eq!(response.status, 422, "{changes}: {response:?}");
-        response.names(field);
+        response.assert_field_error(field);
     }
-    app.post("/monitors", &token, json!({ "name": "a" })).await.expect(422).names("target");
+    app.post("/monitors", &token, json!({ "name": "a" })).await.assert_status(422).assert_field_error("target");
 
-    let list = app.get("/monitors", &token).await.expect(200).json();
+    let list = app.get("/monitors", &token).await.assert_status(200).json();
     assert_eq!(list["items"], json!([]));
 }
 
 #[tokio::test]
 async fn rejected_patch_leaves_monitor_unchanged() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
-    let created = app.post("/monitors", &token, monitor_with(json!({}))).await.expect(201).json();
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
+    let created = app.post("/monitors", &token, monitor_with(json!({}))).await.assert_status(201).json();
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     for (field, patch) in [
         ("id", json!({ "id": "x" })),
@@ -77,18 +77,18 @@ async fn rejected_patch_leaves_monitor_unchanged() {
         ("target", json!({ "target": "ftp://example.com" })),
         ("regions[0]", json!({ "regions": ["mars"] })),
     ] {
-        let response = app.call(http::Method::PATCH, &path, &token, patch).await;
-        response.expect(422).names(field);
+        let response = app.request(http::Method::PATCH, &path, &token, patch).await;
+        response.assert_status(422).assert_field_error(field);
     }
-    app.call(http::Method::PATCH, &path, &token, json!([])).await.expect(400);
-    app.call(http::Method::PATCH, &path, &token, json!({ "revision": 9 })).await.expect(412);
-    assert_eq!(app.get(&path, &token).await.expect(200).json(), created);
+    app.request(http::Method::PATCH, &path, &token, json!([])).await.assert_status(400);
+    app.request(http::Method::PATCH, &path, &token, json!({ "revision": 9 })).await.assert_status(412);
+    assert_eq!(app.get(&path, &token).await.assert_status(200).json(), created);
 }
 
 #[tokio::test]
 async fn invalid_region_or_token_reports_field_errors() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     for (path, field, body) in [
         ("regions", "name", json!({ "name": "e/u" })),
         ("regions", "name", json!({})),
@@ -99,18 +99,18 @@ async fn invalid_region_or_token_reports_field_errors() {
         ("enrollment-tokens", "expires_in", json!({ "region": "eu", "expires_in": "5s" })),
         ("enrollment-tokens", "expires_in", json!({ "region": "eu", "expires_in": 60 })),
     ] {
-        app.post(&format!("/api/v1/{path}"), &token, body).await.expect(422).names(field);
+        app.post(&format!("/api/v1/{path}"), &token, body).await.assert_status(422).assert_field_error(field);
     }
     for path in ["regions", "enrollment-tokens"] {
-        let list = app.get(&format!("/api/v1/{path}"), &token).await.expect(200).json();
+        let list = app.get(&format!("/api/v1/{path}"), &token).await.assert_status(200).json();
         assert_eq!(list["items"], json!([]), "{path}");
     }
 }
 
 #[tokio::test]
 async fn invalid_query_parameters_report_field_errors() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     for (query, field) in [
         ("limit=0", "limit"),
         ("limit=201", "limit"),
@@ -121,6 +121,6 @@ async fn invalid_query_parameters_report_field_errors() {
     ] {
         let response = app.get(&format!("/monitors?{query}"), &token).await;
         assert_eq!(response.status, 422, "{query}: {response:?}");
-        response.names(field);
+        response.assert_field_error(field);
     }
 }

@@ -1,6 +1,6 @@
 //! Tests for `apply` requests that create and prune monitors across multiple batches.
 
-use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::app::TestApp;
 use serde_json::{Value, json};
 
 fn monitor(name: &str, dependencies: &[&str]) -> Value {
@@ -14,11 +14,11 @@ fn names_with_action<'a>(response: &'a Value, action: &str) -> Vec<&'a str> {
 
 #[tokio::test]
 async fn batched_apply_enforces_unique_names_and_dependencies() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let apply = async |source: &str, resources: &[Value]| {
         let body = json!({ "source": source, "resources": resources, "prune": true });
-        app.post("/api/v1/apply", &owner, body).await.expect(200).json()
+        app.post("/api/v1/apply", &owner, body).await.assert_status(200).json()
     };
     let duplicate_result = apply("git", &[monitor("a", &[]), monitor("a", &[])]).await;
     assert_eq!((names_with_action(&duplicate_result, "refused"), &duplicate_result["applied"]), (vec!["a"], &json!(false)));
@@ -37,19 +37,19 @@ async fn batched_apply_enforces_unique_names_and_dependencies() {
     monitors[0]["http"]["auth"]["bearer"] = json!("second-token");
     let pruned = apply("git", &monitors[..1]).await;
     assert_eq!((names_with_action(&pruned, "changed"), names_with_action(&pruned, "ended").len()), (vec!["m0"], 250));
-    let log = app.get("/api/v1/audit-log?subject=m249", &owner).await.expect(200).json();
+    let log = app.get("/api/v1/audit-log?subject=m249", &owner).await.assert_status(200).json();
     assert_eq!([&log["items"][0]["action"], &log["items"][1]["action"]], ["deleted", "created"]);
-    let remaining = app.get("/api/v1/monitors", &owner).await.expect(200).json();
+    let remaining = app.get("/api/v1/monitors", &owner).await.assert_status(200).json();
     assert_eq!(remaining["items"].as_array().unwrap().len(), 2);
 }
 
 #[tokio::test]
 async fn rejected_dependency_is_not_reported_as_missing() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let body =
         json!({ "source": "git", "resources": [monitor("a", &["gone"]), monitor("b", &["a"])] });
-    let response = app.post("/api/v1/apply", &owner, body).await.expect(200).json();
+    let response = app.post("/api/v1/apply", &owner, body).await.assert_status(200).json();
     let error_message = |index: usize| &response["items"][index]["errors"][0]["rule"];
     assert_eq!(error_message(0), "names a monitor that does not exist");
     assert_eq!(error_message(1), "names a new monitor that has an error, or that depends on this one");

@@ -2,8 +2,8 @@
 
 use http::Method;
 use hyperverge_control_store::deliveries::{self};
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::seed::dead_letter;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::insert_dead_letter;
 use serde_json::{Value, json};
 
 pub(crate) fn webhook(name: &str) -> Value {
@@ -12,9 +12,9 @@ pub(crate) fn webhook(name: &str) -> Value {
 
 #[tokio::test]
 async fn webhook_secret_is_returned_only_once() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
-    let response = app.post("/api/v1/channels", &owner, webhook("on-call")).await.expect(201);
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
+    let response = app.post("/api/v1/channels", &owner, webhook("on-call")).await.assert_status(201);
     assert_eq!(response.headers["etag"], "\"1\"");
     let created = response.json();
     let secret = created["secret"].as_str().unwrap();
@@ -23,44 +23,44 @@ async fn webhook_secret_is_returned_only_once() {
 
     let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
     for response in [app.get(&path, &owner).await, app.get("/api/v1/channels", &owner).await] {
-        let text = response.expect(200).text;
+        let text = response.assert_status(200).text;
         assert!(text.contains("https://example.com/hook") && !text.contains("whsec_"), "{text}");
     }
 
     let rotated = app.post(&format!("{path}/rotate-secret"), &owner, Value::Null).await;
-    let rotated = rotated.expect(200).json()["secret"].as_str().unwrap().to_owned();
+    let rotated = rotated.assert_status(200).json()["secret"].as_str().unwrap().to_owned();
     assert!(rotated.starts_with("whsec_") && rotated != secret);
 }
 
 #[tokio::test]
 async fn email_channel_has_recipients_but_no_signing_secret() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let body = json!({ "name": "mail", "kind": "email", "default": false,
         "config": { "to": ["ann@example.com", "ben@example.com"] } });
-    let created = app.post("/api/v1/channels", &owner, body).await.expect(201).json();
+    let created = app.post("/api/v1/channels", &owner, body).await.assert_status(201).json();
     assert_eq!((&created["secret"], &created["default"]), (&Value::Null, &json!(false)));
     assert_eq!(created["config"]["to"][1], "ben@example.com");
     let path = format!("/api/v1/channels/{}/rotate-secret", created["id"].as_str().unwrap());
-    app.post(&path, &owner, Value::Null).await.expect(409);
+    app.post(&path, &owner, Value::Null).await.assert_status(409);
 }
 
 #[tokio::test]
 async fn slack_webhook_has_no_signing_secret() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let body = json!({ "name": "slack", "kind": "Slack-Webhook",
         "config": { "url": "https://hooks.slack.com/services/T0123/B0456/abc" } });
-    let created = app.post("/api/v1/channels", &owner, body).await.expect(201).json();
+    let created = app.post("/api/v1/channels", &owner, body).await.assert_status(201).json();
     assert_eq!((&created["kind"], &created["secret"]), (&json!("slack_webhook"), &Value::Null));
     let path = format!("/api/v1/channels/{}/rotate-secret", created["id"].as_str().unwrap());
-    app.post(&path, &owner, Value::Null).await.expect(409);
+    app.post(&path, &owner, Value::Null).await.assert_status(409);
 }
 
 #[tokio::test]
 async fn invalid_channels_are_rejected_and_not_stored() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     for (body, field) in [
         (json!({ "kind": "webhook", "config": { "url": "https://a.example/" } }), "name"),
         (json!({ "name": "a", "config": { "url": "https://a.example/" } }), "kind"),
@@ -97,81 +97,81 @@ async fn invalid_channels_are_rejected_and_not_stored() {
             "x",
         ),
     ] {
-        app.post("/api/v1/channels", &owner, body).await.expect(422).names(field);
+        app.post("/api/v1/channels", &owner, body).await.assert_status(422).assert_field_error(field);
     }
 
     let two_errors = json!({ "name": "a/b", "kind": "email", "config": { "to": ["x"] } });
     app.post("/api/v1/channels", &owner, two_errors)
         .await
-        .expect(422)
-        .names("name")
-        .names("config.to[0]");
+        .assert_status(422)
+        .assert_field_error("name")
+        .assert_field_error("config.to[0]");
     assert_eq!(app.get("/api/v1/channels", &owner).await.json()["items"], json!([]));
 
-    app.post("/api/v1/channels", &owner, webhook("on-call")).await.expect(201);
-    app.post("/api/v1/channels", &owner, webhook("on-call")).await.expect(409).names("name");
+    app.post("/api/v1/channels", &owner, webhook("on-call")).await.assert_status(201);
+    app.post("/api/v1/channels", &owner, webhook("on-call")).await.assert_status(409).assert_field_error("name");
 }
 
 #[tokio::test]
 async fn patch_updates_only_specified_channel_fields() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
     let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
-    let patch = async |body| app.call(Method::PATCH, &path, &owner, body).await;
+    let patch = async |body| app.request(Method::PATCH, &path, &owner, body).await;
 
-    let changed = patch(json!({ "enabled": false, "default": false })).await.expect(200);
+    let changed = patch(json!({ "enabled": false, "default": false })).await.assert_status(200);
     assert_eq!(changed.headers["etag"], "\"2\"");
     let changed = changed.json();
     assert_eq!(changed["disabled_reason"], "disabled by hand");
     assert_eq!(changed["config"]["url"], "https://example.com/hook");
-    let changed = patch(json!({ "enabled": true, "name": "renamed" })).await.expect(200).json();
+    let changed = patch(json!({ "enabled": true, "name": "renamed" })).await.assert_status(200).json();
     assert_eq!((&changed["enabled"], &changed["name"]), (&json!(true), &json!("renamed")));
 
-    patch(json!({ "config": { "url": "gopher://x" } })).await.expect(422).names("config.url");
-    patch(json!({ "kind": "email" })).await.expect(422).names("kind");
+    patch(json!({ "config": { "url": "gopher://x" } })).await.assert_status(422).assert_field_error("config.url");
+    patch(json!({ "kind": "email" })).await.assert_status(422).assert_field_error("kind");
     let stale_request = http::Request::patch(&path)
         .header("authorization", format!("Bearer {owner}"))
         .header("content-type", "application/json")
         .header("if-match", "\"1\"")
         .body(json!({ "default": true }).to_string().into());
-    app.send(stale_request.unwrap()).await.expect(412);
+    app.send(stale_request.unwrap()).await.assert_status(412);
 }
 
 #[tokio::test]
 async fn referenced_channel_cannot_be_deleted() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
     let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
     let monitor =
         json!({ "name": "shop", "target": "https://example.com/", "notify": ["on-call"] });
-    let monitor = app.post("/api/v1/monitors", &owner, monitor).await.expect(201).json();
+    let monitor = app.post("/api/v1/monitors", &owner, monitor).await.assert_status(201).json();
     let unrelated_monitor = json!({ "name": "other", "target": "https://example.com/",
         "labels": { "team": "on-call" } });
-    app.post("/api/v1/monitors", &owner, unrelated_monitor).await.expect(201);
+    app.post("/api/v1/monitors", &owner, unrelated_monitor).await.assert_status(201);
 
-    let error = app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(409).json();
+    let error = app.request(Method::DELETE, &path, &owner, Value::Null).await.assert_status(409).json();
     let detail = error["detail"].as_str().unwrap();
     assert!(detail.ends_with(": shop"), "{detail}");
-    app.call(Method::PATCH, &path, &owner, json!({ "name": "x" })).await.expect(200);
-    app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(409);
+    app.request(Method::PATCH, &path, &owner, json!({ "name": "x" })).await.assert_status(200);
+    app.request(Method::DELETE, &path, &owner, Value::Null).await.assert_status(409);
 
     let monitor = format!("/api/v1/monitors/{}", monitor["id"].as_str().unwrap());
-    app.call(Method::DELETE, &monitor, &owner, Value::Null).await.expect(204);
-    app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);
-    app.get(&path, &owner).await.expect(404);
+    app.request(Method::DELETE, &monitor, &owner, Value::Null).await.assert_status(204);
+    app.request(Method::DELETE, &path, &owner, Value::Null).await.assert_status(204);
+    app.get(&path, &owner).await.assert_status(404);
 }
 
 #[tokio::test]
 async fn channel_test_reports_delivery_error() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let body = json!({ "name": "inside", "kind": "webhook",
         "config": { "url": "https://127.0.0.1:1/hook" } });
-    let created = app.post("/api/v1/channels", &owner, body).await.expect(201).json();
+    let created = app.post("/api/v1/channels", &owner, body).await.assert_status(201).json();
     let path = format!("/api/v1/channels/{}/test", created["id"].as_str().unwrap());
-    let result = app.post(&path, &owner, Value::Null).await.expect(200).json();
+    let result = app.post(&path, &owner, Value::Null).await.assert_status(200).json();
     assert_eq!(result["accepted"], false);
     let error = result["results"][0]["error"].as_str().unwrap();
     assert!(error.contains("no [egress] allow entry lists it"), "{error}");
@@ -179,16 +179,16 @@ async fn channel_test_reports_delivery_error() {
 
 #[tokio::test]
 async fn dead_letters_are_replayed_or_discarded_once() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
     let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
     let channel = created["id"].as_str().unwrap();
     let mut dead_letter_ids = Vec::new();
     for _ in 0..3 {
-        dead_letter_ids.push(dead_letter(&app, organisation, channel).await.to_string());
+        dead_letter_ids.push(insert_dead_letter(&app, organisation, channel).await.to_string());
     }
 
-    let first_page = app.get("/api/v1/dead-letters?limit=2", &owner).await.expect(200).json();
+    let first_page = app.get("/api/v1/dead-letters?limit=2", &owner).await.assert_status(200).json();
     assert_eq!(first_page["items"].as_array().unwrap().len(), 2);
     let first = &first_page["items"][0];
     assert_eq!(first["id"], dead_letter_ids[0].as_str());
@@ -202,32 +202,32 @@ async fn dead_letters_are_replayed_or_discarded_once() {
     let post_action = async |id: &str, action: &str| {
         app.post(&format!("/api/v1/dead-letters/{id}/{action}"), &owner, Value::Null).await
     };
-    let replayed = post_action(&dead_letter_ids[0], "replay").await.expect(200).json();
+    let replayed = post_action(&dead_letter_ids[0], "replay").await.assert_status(200).json();
     assert_eq!((&replayed["state"], &replayed["attempts"]), (&json!("pending"), &json!(0)));
-    post_action(&dead_letter_ids[0], "replay").await.expect(404);
-    post_action(&dead_letter_ids[1], "discard").await.expect(204);
-    post_action(&dead_letter_ids[1], "replay").await.expect(404);
+    post_action(&dead_letter_ids[0], "replay").await.assert_status(404);
+    post_action(&dead_letter_ids[1], "discard").await.assert_status(204);
+    post_action(&dead_letter_ids[1], "replay").await.assert_status(404);
     let path = format!("/api/v1/dead-letters/{}", dead_letter_ids[2]);
-    app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);
+    app.request(Method::DELETE, &path, &owner, Value::Null).await.assert_status(204);
     assert_eq!(app.get("/api/v1/dead-letters", &owner).await.json()["items"], json!([]));
 }
 
 #[tokio::test]
 async fn dead_letter_replay_requires_enabled_channel() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
     let created = app.post("/api/v1/channels", &owner, webhook("on-call")).await.json();
     let channel = created["id"].as_str().unwrap();
-    let dead_letter_id = dead_letter(&app, organisation, channel).await;
+    let dead_letter_id = insert_dead_letter(&app, organisation, channel).await;
     let path = format!("/api/v1/channels/{channel}");
 
-    app.call(Method::PATCH, &path, &owner, json!({ "enabled": false })).await.expect(200);
+    app.request(Method::PATCH, &path, &owner, json!({ "enabled": false })).await.assert_status(200);
     let replay_path = format!("/api/v1/dead-letters/{dead_letter_id}/replay");
-    app.post(&replay_path, &owner, Value::Null).await.expect(409);
-    app.call(Method::PATCH, &path, &owner, json!({ "enabled": true })).await.expect(200);
-    app.post(&replay_path, &owner, Value::Null).await.expect(200);
+    app.post(&replay_path, &owner, Value::Null).await.assert_status(409);
+    app.request(Method::PATCH, &path, &owner, json!({ "enabled": true })).await.assert_status(200);
+    app.post(&replay_path, &owner, Value::Null).await.assert_status(200);
 
-    app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);
+    app.request(Method::DELETE, &path, &owner, Value::Null).await.assert_status(204);
     let mut tx = app.shared.store.read().await.unwrap();
     let delivery = deliveries::get(&mut tx, organisation, dead_letter_id).await.unwrap().unwrap();
     assert_eq!(delivery.state.to_string(), "discarded");
@@ -235,49 +235,49 @@ async fn dead_letter_replay_requires_enabled_channel() {
 
 #[tokio::test]
 async fn channel_templates_can_be_previewed_saved_and_reset() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let templates =
         json!({ "title": "{{labels.team}}: {{subject.name}} {{verdict}}", "text": "{{lasted}}" });
     let mut draft = json!({ "kind": "custom", "templates": templates,
         "config": { "url": "https://example.com/", "body": { "a": "{{headline}}" } } });
     let preview =
-        app.post("/api/v1/channels/preview", &owner, draft.clone()).await.expect(200).json();
+        app.post("/api/v1/channels/preview", &owner, draft.clone()).await.assert_status(200).json();
     assert_eq!(preview["items"][0]["title"], "payments: checkout-api down");
     assert_eq!(preview["items"][0]["body"], json!({ "a": "payments: checkout-api down" }));
     assert_eq!(preview["items"][2]["text"], "1m 30s");
 
     draft["name"] = json!("own");
-    let created = app.post("/api/v1/channels", &owner, draft).await.expect(201).json();
+    let created = app.post("/api/v1/channels", &owner, draft).await.assert_status(201).json();
     let path = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
     assert_eq!(app.get(&path, &owner).await.json()["templates"], templates);
-    let patch = async |body| app.call(Method::PATCH, &path, &owner, body).await;
+    let patch = async |body| app.request(Method::PATCH, &path, &owner, body).await;
     let invalid_template = json!({ "templates": { "title": "{{monitor}}" } });
-    patch(invalid_template).await.expect(422).names("templates.title");
-    let reset = patch(json!({ "templates": {} })).await.expect(200).json();
+    patch(invalid_template).await.assert_status(422).assert_field_error("templates.title");
+    let reset = patch(json!({ "templates": {} })).await.assert_status(200).json();
     assert_eq!(reset["templates"], json!({}));
 }
 
 #[tokio::test]
 async fn bulk_replay_skips_disabled_channels() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
     let mut paths = Vec::new();
     for name in ["one", "two"] {
-        let created = app.post("/api/v1/channels", &owner, webhook(name)).await.expect(201).json();
+        let created = app.post("/api/v1/channels", &owner, webhook(name)).await.assert_status(201).json();
         let id = created["id"].as_str().unwrap();
         paths.push(format!("/api/v1/channels/{id}"));
-        dead_letter(&app, organisation, id).await;
-        dead_letter(&app, organisation, id).await;
+        insert_dead_letter(&app, organisation, id).await;
+        insert_dead_letter(&app, organisation, id).await;
     }
 
     let replay = async |body| app.post("/api/v1/dead-letters/replay", &owner, body).await;
-    replay(json!({ "channel": "three" })).await.expect(422).names("channel");
-    let out_of_range = replay(json!({ "to": "2020-01-01T00:00:00Z" })).await.expect(200).json();
+    replay(json!({ "channel": "three" })).await.assert_status(422).assert_field_error("channel");
+    let out_of_range = replay(json!({ "to": "2020-01-01T00:00:00Z" })).await.assert_status(200).json();
     assert_eq!(out_of_range["replayed"], 0);
-    assert_eq!(replay(json!({ "channel": "one" })).await.expect(200).json()["replayed"], 2);
+    assert_eq!(replay(json!({ "channel": "one" })).await.assert_status(200).json()["replayed"], 2);
 
-    app.call(Method::PATCH, &paths[1], &owner, json!({ "enabled": false })).await.expect(200);
-    let result = replay(json!({})).await.expect(200).json();
+    app.request(Method::PATCH, &paths[1], &owner, json!({ "enabled": false })).await.assert_status(200);
+    let result = replay(json!({})).await.assert_status(200).json();
     assert_eq!(result, json!({ "replayed": 0, "disabled_channels": ["two"] }));
 }

@@ -2,18 +2,18 @@
 
 use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::format_utc;
-use hyperverge_test_fixtures::checked::{Checked, STEP_MS};
-use hyperverge_test_fixtures::editor::time;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::checked::{LatencyFixture, CHECK_INTERVAL};
+use hyperverge_test_fixtures::editor::timestamp_json;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
 async fn regional_slowdown_reports_phase_and_time_range() {
-    on_both(async |store| {
-        let mut fixture = Checked::new(store).await;
+    on_both_databases(async |store| {
+        let mut fixture = LatencyFixture::new(store).await;
         assert_eq!(fixture.get("region-differences").await["items"], json!([]));
-        let start = fixture.next_at;
-        fixture.slow(5, &[0, 1], &[0]).await;
+        let start = fixture.next_check_at;
+        fixture.run_slow_checks(5, &[0, 1], &[0]).await;
         let expected = format!(
             "eu-west: TLS takes 2.6 s instead of 80 ms since {}, for 2 monitors. Other regions are as usual.",
             format_utc(start)
@@ -23,10 +23,10 @@ async fn regional_slowdown_reports_phase_and_time_range() {
             assert_eq!(fixture.get(&format!("region-differences?{filter}")).await["items"], json!([]));
         }
 
-        fixture.slow(3, &[], &[]).await;
+        fixture.run_slow_checks(3, &[], &[]).await;
         assert_eq!(fixture.get("region-differences").await["items"], json!([]));
         let region_stats = &fixture.get("region-comparison?monitor=cart").await["items"][0]["regions"][0];
-        assert_eq!(region_stats["slowdowns"][0]["ended_at"], time(start + 5 * STEP_MS));
+        assert_eq!(region_stats["slowdowns"][0]["ended_at"], timestamp_json(start + 5 * CHECK_INTERVAL));
         assert_eq!((&region_stats["checks"], &region_stats["change"]), (&json!(28), &json!(26.2)));
         assert_eq!(region_stats["band"]["usual"], 100.0);
     })
@@ -35,12 +35,12 @@ async fn regional_slowdown_reports_phase_and_time_range() {
 
 #[tokio::test]
 async fn pagination_is_stable_while_monitors_change() {
-    on_both(async |store| {
-        let mut fixture = Checked::new(store).await;
-        fixture.slow(5, &[2], &[1]).await;
+    on_both_databases(async |store| {
+        let mut fixture = LatencyFixture::new(store).await;
+        fixture.run_slow_checks(5, &[2], &[1]).await;
         let first_page = fixture.get("region-comparison?limit=1").await;
         assert_eq!(first_page["items"][0]["monitor"], "wiki");
-        fixture.slow(5, &[1], &[1]).await;
+        fixture.run_slow_checks(5, &[1], &[1]).await;
         let cursor = first_page["next_cursor"].as_str().unwrap();
         let second_page = fixture.get(&format!("region-comparison?cursor={cursor}")).await;
         let names: Vec<_> =
@@ -52,32 +52,32 @@ async fn pagination_is_stable_while_monitors_change() {
 
 #[tokio::test]
 async fn outdated_certificate_is_reported_as_region_difference() {
-    on_both(async |store| {
-        let mut fixture = Checked::new(store).await;
-        let start = fixture.next_at;
+    on_both_databases(async |store| {
+        let mut fixture = LatencyFixture::new(store).await;
+        let start = fixture.next_check_at;
         let expiry = [4_000_000_000, 4_005_000_000, 4_005_000_000];
-        fixture.check(2, |_, region, row| row.certificate_expires_s = Some(expiry[region])).await;
+        fixture.run_checks(2, |_, region, row| row.certificate_expires_s = Some(expiry[region])).await;
         let differences = &fixture.get("region-differences").await["items"];
         let actual = json!([differences[0]["region"], differences[0]["kind"], differences[0]["since"], differences[1]]);
-        assert_eq!(actual, json!(["eu-west", "certificate", time(start), null]));
+        assert_eq!(actual, json!(["eu-west", "certificate", timestamp_json(start), null]));
     })
     .await;
 }
 
 #[tokio::test]
 async fn failure_in_all_regions_is_not_reported_as_difference() {
-    on_both(async |store| {
-        let mut fixture = Checked::new(store).await;
+    on_both_databases(async |store| {
+        let mut fixture = LatencyFixture::new(store).await;
         let hosts = [66, 1, 1];
         fixture
-            .check(1, |_, region, row| row.address = Some(format!("192.0.2.{}:443", hosts[region])))
+            .run_checks(1, |_, region, row| row.address = Some(format!("192.0.2.{}:443", hosts[region])))
             .await;
-        fixture.scene.see(&fixture.monitors[..1], &[0]).await;
+        fixture.regions.set_failing_regions(&fixture.monitors[..1], &[0]).await;
         assert_eq!(
             fixture.get("region-differences").await["items"][0]["monitors"][0]["what"],
             "connection refused at 192.0.2.66:443; another region reaches 192.0.2.1:443"
         );
-        fixture.scene.see(&fixture.monitors[..1], &[0, 1, 2]).await;
+        fixture.regions.set_failing_regions(&fixture.monitors[..1], &[0, 1, 2]).await;
         assert_eq!(fixture.get("region-differences").await["items"], json!([]));
     })
     .await;
@@ -85,9 +85,9 @@ async fn failure_in_all_regions_is_not_reported_as_difference() {
 
 #[tokio::test]
 async fn latency_excludes_time_outside_request_phases() {
-    on_both(async |store| {
-        let mut fixture = Checked::new(store).await;
-        fixture.check(30, |_, _, row| row.ended += Micros::from_micros(2_000_000)).await;
+    on_both_databases(async |store| {
+        let mut fixture = LatencyFixture::new(store).await;
+        fixture.run_checks(30, |_, _, row| row.ended += Micros::from_micros(2_000_000)).await;
         let region_stats = &fixture.get("region-comparison").await["items"][0]["regions"][0];
         assert!((98.0..102.0).contains(&region_stats["p99"].as_f64().unwrap()), "{region_stats}");
         assert_eq!(region_stats["slowdowns"], json!([]));
@@ -97,9 +97,9 @@ async fn latency_excludes_time_outside_request_phases() {
 
 #[tokio::test]
 async fn dashboard_lists_latest_checks_from_all_regions() {
-    on_both(async |store| {
-        let mut fixture = Checked::new(store).await;
-        fixture.slow(1, &[0], &[0]).await;
+    on_both_databases(async |store| {
+        let mut fixture = LatencyFixture::new(store).await;
+        fixture.run_slow_checks(1, &[0], &[0]).await;
         let path = format!("board/checks?monitor={}", fixture.monitors[0]);
         let response = fixture.get(&path).await;
         let checks = response["items"][0]["checks"].as_array().unwrap();
@@ -107,9 +107,9 @@ async fn dashboard_lists_latest_checks_from_all_regions() {
         let slow: Vec<_> = checks[..3].iter().filter(|check| check["duration"] == 2_620.0).collect();
         assert_eq!((slow.len(), &slow[0]["region"]), (1, &json!("eu-west")));
 
-        let (_, other_token) = fixture.app.organisation().await;
+        let (_, other_token) = fixture.app.create_organisation().await;
         let other_response = fixture.app.get(&format!("/api/v1/{path}"), &other_token).await;
-        assert_eq!(other_response.expect(200).json(), json!({ "items": [] }));
+        assert_eq!(other_response.assert_status(200).json(), json!({ "items": [] }));
     })
     .await;
 }

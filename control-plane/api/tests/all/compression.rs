@@ -6,7 +6,7 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use http::{HeaderMap, Method, Request};
 use http_body_util::BodyExt;
-use hyperverge_test_fixtures::app::{Answer, App};
+use hyperverge_test_fixtures::app::{TestResponse, TestApp};
 use serde_json::json;
 use std::io::{Read, Write};
 use tower::ServiceExt;
@@ -17,7 +17,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
     encoder.finish().unwrap()
 }
 
-async fn post_encoded(app: &App, token: &str, encoding: &str, body: Vec<u8>) -> Answer {
+async fn post_encoded(app: &TestApp, token: &str, encoding: &str, body: Vec<u8>) -> TestResponse {
     let request = Request::post("/monitors")
         .header("authorization", format!("Bearer {token}"))
         .header("content-type", "application/json")
@@ -28,24 +28,24 @@ async fn post_encoded(app: &App, token: &str, encoding: &str, body: Vec<u8>) -> 
 
 #[tokio::test]
 async fn gzip_request_limit_applies_to_decompressed_size() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let body = json!({ "name": "a", "target": "https://example.com/" }).to_string().into_bytes();
-    post_encoded(&app, &token, "gzip", gzip(&body)).await.expect(201);
-    let plain = post_encoded(&app, &token, "identity", body.clone()).await.expect(201);
+    post_encoded(&app, &token, "gzip", gzip(&body)).await.assert_status(201);
+    let plain = post_encoded(&app, &token, "identity", body.clone()).await.assert_status(201);
     assert_eq!(plain.headers["idempotent-replayed"], "true", "the same request");
-    post_encoded(&app, &token, "gzip", body.clone()).await.expect(400);
-    post_encoded(&app, &token, "gzip", gzip(&body)[..20].to_vec()).await.expect(400);
+    post_encoded(&app, &token, "gzip", body.clone()).await.assert_status(400);
+    post_encoded(&app, &token, "gzip", gzip(&body)[..20].to_vec()).await.assert_status(400);
 
     let gzip_bomb = gzip(&vec![b' '; 100 * 1024 * 1024]);
     assert!(gzip_bomb.len() < 1024 * 1024);
-    post_encoded(&app, &token, "gzip", gzip_bomb).await.expect(413);
-    let error = post_encoded(&app, &token, "br", body).await.expect(415).json();
+    post_encoded(&app, &token, "gzip", gzip_bomb).await.assert_status(413);
+    let error = post_encoded(&app, &token, "br", body).await.assert_status(415).json();
     assert!(error["detail"].as_str().unwrap().contains("gzip"), "{error}");
 }
 
 /// Sends a request that accepts gzip, and returns the response headers and raw body.
-async fn request_with_gzip(app: &App, method: Method, path: &str, token: &str) -> (HeaderMap, Vec<u8>) {
+async fn request_with_gzip(app: &TestApp, method: Method, path: &str, token: &str) -> (HeaderMap, Vec<u8>) {
     let request = Request::builder()
         .method(method)
         .uri(path)
@@ -58,16 +58,16 @@ async fn request_with_gzip(app: &App, method: Method, path: &str, token: &str) -
 
 #[tokio::test]
 async fn large_responses_are_compressed_when_client_accepts_gzip() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let empty = request_with_gzip(&app, Method::GET, "/monitors", &token).await;
     assert!(!empty.0.contains_key("content-encoding"), "a short answer stays plain");
 
     for name in ["a", "b", "c"] {
         let body = json!({ "name": name, "target": "https://example.com/" });
-        app.post("/monitors", &token, body).await.expect(201);
+        app.post("/monitors", &token, body).await.assert_status(201);
     }
-    let plain = app.get("/monitors", &token).await.expect(200);
+    let plain = app.get("/monitors", &token).await.assert_status(200);
     assert!(!plain.headers.contains_key("content-encoding"));
 
     let (headers, bytes) = request_with_gzip(&app, Method::GET, "/monitors", &token).await;

@@ -5,15 +5,15 @@ use axum::body::Body;
 use http::Request;
 use http::header::{CONTENT_TYPE, COOKIE, SET_COOKIE};
 use hyperverge_control_core::people::Role;
-use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
-use hyperverge_test_fixtures::seed::dead_letter;
+use hyperverge_test_fixtures::app::{TestResponse, TestApp, PASSWORD};
+use hyperverge_test_fixtures::seed::insert_dead_letter;
 use serde_json::{Value, json};
 
 /// Polls the dashboard until it reports a change after `since`.
-async fn wait_for_board_update(app: &App, token: &str, since: &Value) -> Value {
+async fn wait_for_board_update(app: &TestApp, token: &str, since: &Value) -> Value {
     loop {
         let board =
-            app.get(&format!("/api/v1/board?since={since}"), token).await.expect(200).json();
+            app.get(&format!("/api/v1/board?since={since}"), token).await.assert_status(200).json();
         if board["items"] != json!([]) || board["gone"] != json!([]) {
             return board;
         }
@@ -23,14 +23,14 @@ async fn wait_for_board_update(app: &App, token: &str, since: &Value) -> Value {
 
 #[tokio::test]
 async fn dashboard_returns_full_snapshot_then_incremental_updates() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let mut ids = Vec::new();
     for name in ["checkout", "search"] {
         let monitor = json!({ "name": name, "target": "https://example.com/" });
-        ids.push(app.post("/monitors", &token, monitor).await.expect(201).json()["id"].clone());
+        ids.push(app.post("/monitors", &token, monitor).await.assert_status(201).json()["id"].clone());
     }
-    let board = app.get("/api/v1/board", &token).await.expect(200).json();
+    let board = app.get("/api/v1/board", &token).await.assert_status(200).json();
     let names: Vec<&Value> =
         board["items"].as_array().unwrap().iter().map(|item| &item["name"]).collect();
     assert_eq!(
@@ -40,7 +40,7 @@ async fn dashboard_returns_full_snapshot_then_incremental_updates() {
 
     let path = format!("/monitors/{}", ids[0].as_str().unwrap());
     let disabled = json!({ "name": "checkout", "target": "https://example.com/", "enabled": false });
-    app.call(http::Method::PUT, &path, &token, disabled).await.expect(200);
+    app.request(http::Method::PUT, &path, &token, disabled).await.assert_status(200);
     let board = wait_for_board_update(&app, &token, &board["next"]).await;
     assert_eq!((&board["items"][0]["id"], &board["items"][1]), (&ids[0], &Value::Null));
     assert_eq!(
@@ -48,36 +48,36 @@ async fn dashboard_returns_full_snapshot_then_incremental_updates() {
         json!({ "down": 0, "degraded": 0, "unknown": 1, "up": 0, "disabled": 1 })
     );
 
-    app.call(http::Method::DELETE, &path, &token, Value::Null).await.expect(204);
+    app.request(http::Method::DELETE, &path, &token, Value::Null).await.assert_status(204);
     let board = wait_for_board_update(&app, &token, &board["next"]).await;
     assert_eq!((&board["gone"], &board["items"]), (&json!([ids[0]]), &json!([])));
-    let (_, other_token) = app.organisation().await;
-    assert_eq!(app.get("/api/v1/board", &other_token).await.expect(200).json()["items"], json!([]));
+    let (_, other_token) = app.create_organisation().await;
+    assert_eq!(app.get("/api/v1/board", &other_token).await.assert_status(200).json()["items"], json!([]));
 }
 
 #[tokio::test]
 async fn dashboard_rejects_expired_cursor_but_accepts_replica_cursor() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
-    app.get("/api/v1/board?since=1", &token).await.expect(410);
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
+    app.get("/api/v1/board?since=1", &token).await.assert_status(410);
     // Behind a load balancer, the cursor may come from a replica with a slightly newer snapshot.
-    let replica = App::beside(&app);
-    let newer_cursor = replica.get("/api/v1/board", &token).await.expect(200).json()["next"].clone();
-    app.get(&format!("/api/v1/board?since={newer_cursor}"), &token).await.expect(200);
+    let replica = TestApp::replica_of(&app);
+    let newer_cursor = replica.get("/api/v1/board", &token).await.assert_status(200).json()["next"].clone();
+    app.get(&format!("/api/v1/board?since={newer_cursor}"), &token).await.assert_status(200);
 }
 
 #[tokio::test]
 async fn deliveries_are_filtered_by_channel_and_state() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
     let mut channels = Vec::new();
     for name in ["on-call", "chat"] {
-        let created = app.post("/api/v1/channels", &token, webhook(name)).await.expect(201).json();
+        let created = app.post("/api/v1/channels", &token, webhook(name)).await.assert_status(201).json();
         channels.push(created["id"].as_str().unwrap().to_owned());
     }
-    let dead_letter_id = dead_letter(&app, organisation, &channels[0]).await;
+    let dead_letter_id = insert_dead_letter(&app, organisation, &channels[0]).await;
 
-    let page = app.get("/api/v1/deliveries", &token).await.expect(200).json();
+    let page = app.get("/api/v1/deliveries", &token).await.assert_status(200).json();
     assert_eq!(page["items"][0]["id"], json!(dead_letter_id));
     assert_eq!(page["items"][0]["state"], "dead");
     for (query, count) in [
@@ -87,14 +87,14 @@ async fn deliveries_are_filtered_by_channel_and_state() {
         ("since=2100-01-01T00:00:00Z".to_owned(), 0),
     ] {
         let page =
-            app.get(&format!("/api/v1/deliveries?{query}"), &token).await.expect(200).json();
+            app.get(&format!("/api/v1/deliveries?{query}"), &token).await.assert_status(200).json();
         assert_eq!(page["items"].as_array().unwrap().len(), count, "{query}");
     }
-    app.get("/api/v1/deliveries?state=gone", &token).await.expect(422).names("state");
+    app.get("/api/v1/deliveries?state=gone", &token).await.assert_status(422).assert_field_error("state");
 }
 
 /// Posts an empty JSON object, using the cookie set by `response`.
-async fn post_with_cookie(app: &App, path: &str, response: &Answer) -> Answer {
+async fn post_with_cookie(app: &TestApp, path: &str, response: &TestResponse) -> TestResponse {
     let cookie = response.headers[SET_COOKIE].to_str().unwrap().split(';').next().unwrap();
     let request = Request::post(path).header(CONTENT_TYPE, "application/json");
     app.send(request.header(COOKIE, cookie).body(Body::from("{}")).unwrap()).await
@@ -102,27 +102,27 @@ async fn post_with_cookie(app: &App, path: &str, response: &Answer) -> Answer {
 
 #[tokio::test]
 async fn browser_session_uses_http_only_cookie() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
-    let email = app.get("/api/v1/me", &token).await.expect(200).json()["email"].clone();
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
+    let email = app.get("/api/v1/me", &token).await.assert_status(200).json()["email"].clone();
     let body = json!({ "email": email, "password": PASSWORD, "cookie": true });
-    let signed_in = app.post("/auth/login", "", body).await.expect(200);
+    let signed_in = app.post("/auth/login", "", body).await.assert_status(200);
     let cookie = signed_in.headers[SET_COOKIE].to_str().unwrap();
     assert!(cookie.contains("HttpOnly; SameSite=Strict"), "{cookie}");
     assert_eq!(signed_in.json()["refresh_token"], "");
 
     // Tabs that are opened at the same time send the same cookie, so both refreshes must succeed.
-    let first = post_with_cookie(&app, "/auth/refresh", &signed_in).await.expect(200);
-    let second = post_with_cookie(&app, "/auth/refresh", &signed_in).await.expect(200);
+    let first = post_with_cookie(&app, "/auth/refresh", &signed_in).await.assert_status(200);
+    let second = post_with_cookie(&app, "/auth/refresh", &signed_in).await.assert_status(200);
     let token = second.json()["access_token"].as_str().unwrap().to_owned();
-    let me = app.get("/api/v1/me", &token).await.expect(200).json();
+    let me = app.get("/api/v1/me", &token).await.assert_status(200).json();
     assert_eq!((&me["email"], &me["role"]), (&email, &json!("owner")));
     assert_eq!(me["organisation"], json!({ "id": organisation, "name": "test" }));
 
-    let logout_response = app.post("/auth/logout", &token, json!({})).await.expect(204);
+    let logout_response = app.post("/auth/logout", &token, json!({})).await.assert_status(204);
     assert!(logout_response.headers[SET_COOKIE].to_str().unwrap().contains("Max-Age=0"));
-    post_with_cookie(&app, "/auth/refresh", &first).await.expect(401);
-    app.post("/auth/refresh", "", json!({})).await.expect(401);
-    let viewer = app.member(organisation, Role::Viewer).await;
-    assert_eq!(app.get("/api/v1/me", &viewer).await.expect(200).json()["role"], "viewer");
+    post_with_cookie(&app, "/auth/refresh", &first).await.assert_status(401);
+    app.post("/auth/refresh", "", json!({})).await.assert_status(401);
+    let viewer = app.create_member_token(organisation, Role::Viewer).await;
+    assert_eq!(app.get("/api/v1/me", &viewer).await.assert_status(200).json()["role"], "viewer");
 }

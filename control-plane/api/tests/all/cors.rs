@@ -3,18 +3,18 @@
 use axum::body::Body;
 use http::{Method, Request};
 use hyperverge_control_base::settings::Settings;
-use hyperverge_test_fixtures::app::{Answer, App};
+use hyperverge_test_fixtures::app::{TestResponse, TestApp};
 
 const APP_ORIGIN: &str = "https://app.example.com";
 
-fn set_allowed_origins(app: &App, origins: &[&str]) {
+fn set_allowed_origins(app: &TestApp, origins: &[&str]) {
     let mut settings = Settings::clone(&app.shared.settings());
     settings.server.cors_origins = origins.iter().map(|&origin| origin.to_owned()).collect();
     app.shared.set_settings(settings);
 }
 
 /// Sends a cross-site browser request from `origin`.
-async fn request_from_origin(app: &App, method: Method, origin: &str) -> Answer {
+async fn request_from_origin(app: &TestApp, method: Method, origin: &str) -> TestResponse {
     let request = Request::builder()
         .method(method)
         .uri("/auth/login")
@@ -28,12 +28,12 @@ async fn request_from_origin(app: &App, method: Method, origin: &str) -> Answer 
 
 #[tokio::test]
 async fn cors_allows_only_configured_origins() {
-    let app = App::new().await;
-    request_from_origin(&app, Method::OPTIONS, APP_ORIGIN).await.expect(405);
-    request_from_origin(&app, Method::POST, APP_ORIGIN).await.expect(403);
+    let app = TestApp::new().await;
+    request_from_origin(&app, Method::OPTIONS, APP_ORIGIN).await.assert_status(405);
+    request_from_origin(&app, Method::POST, APP_ORIGIN).await.assert_status(403);
 
     set_allowed_origins(&app, &["HTTPS://App.Example.com:443/", "http://localhost:5173"]);
-    let preflight = request_from_origin(&app, Method::OPTIONS, APP_ORIGIN).await.expect(200);
+    let preflight = request_from_origin(&app, Method::OPTIONS, APP_ORIGIN).await.assert_status(200);
     assert_eq!(preflight.headers["access-control-allow-origin"], APP_ORIGIN);
     assert!(!preflight.headers.contains_key("access-control-allow-credentials"));
     let allowed = preflight.headers["access-control-allow-headers"].to_str().unwrap();
@@ -41,7 +41,7 @@ async fn cors_allows_only_configured_origins() {
         assert!(allowed.split(',').any(|header| header == name), "{name} in {allowed}");
     }
 
-    let response = request_from_origin(&app, Method::POST, APP_ORIGIN).await.expect(422);
+    let response = request_from_origin(&app, Method::POST, APP_ORIGIN).await.assert_status(422);
     assert_eq!(response.headers["access-control-allow-origin"], APP_ORIGIN);
     assert_eq!(response.headers["cross-origin-resource-policy"], "cross-origin");
     assert!(response.headers["vary"].to_str().unwrap().contains("origin"));
@@ -55,10 +55,10 @@ async fn cors_allows_only_configured_origins() {
     let other_origin = "https://other.example.com";
     let rejected = request_from_origin(&app, Method::OPTIONS, other_origin).await;
     assert!(!rejected.headers.contains_key("access-control-allow-origin"));
-    let rejected = request_from_origin(&app, Method::POST, other_origin).await.expect(403);
+    let rejected = request_from_origin(&app, Method::POST, other_origin).await.assert_status(403);
     assert_eq!(rejected.headers["cross-origin-resource-policy"], "same-origin");
 
     set_allowed_origins(&app, &["*"]);
-    let response = request_from_origin(&app, Method::POST, other_origin).await.expect(422);
+    let response = request_from_origin(&app, Method::POST, other_origin).await.assert_status(422);
     assert_eq!(response.headers["access-control-allow-origin"], "*");
 }

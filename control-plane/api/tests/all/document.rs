@@ -1,7 +1,7 @@
 //! Tests for the generated OpenAPI document.
 
 use hyperverge_control_api as api;
-use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::app::TestApp;
 
 /// If this fails, regenerate the file with `hyperverge-control-plane openapi > docs/openapi.json`.
 #[test]
@@ -19,8 +19,8 @@ fn committed_openapi_document_is_up_to_date() {
 
 #[tokio::test]
 async fn serves_openapi_3_1_document() {
-    let app = App::new().await;
-    let document = app.get("/api/v1/openapi.json", "").await.expect(200).json();
+    let app = TestApp::new().await;
+    let document = app.get("/api/v1/openapi.json", "").await.assert_status(200).json();
     assert_eq!(document["openapi"], "3.1.0");
     let monitors = &document["paths"]["/api/v1/monitors"];
     assert!(monitors["post"]["requestBody"].is_object());

@@ -5,13 +5,13 @@ use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_control_store::regions;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_protocol::wire;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::seed::enrolled;
-use hyperverge_test_fixtures::seed::opened;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::insert_enrolled_agent;
+use hyperverge_test_fixtures::seed::insert_open_incident;
 use prost::Message;
 use serde_json::{Value, json};
 
-/// Time of the first check, two minutes before the start of the incident created by [`opened`].
+/// Time of the first check, two minutes before the start of the incident created by [`insert_open_incident`].
 const FIRST_CHECK: TimestampMicros = TimestampMicros::from_micros(1_769_860_680_000_000);
 
 /// Builds a check result from a symbol: `.` for success, `s` for slow or `x` for failure.
@@ -45,11 +45,11 @@ fn check_result(monitor_id: MonitorId, slot: i64, symbol: char) -> NewResult {
 
 /// Opens an incident and stores one check per minute for each `(region, pattern)` pair. Returns the
 /// access token, incident ID and monitor ID.
-async fn setup_incident_with_checks(app: &App, checks: &[(&str, &str)]) -> (String, String, String) {
-    let (organisation, token) = app.organisation().await;
-    let (incident, monitor) = opened(app, organisation, "shop").await;
+async fn setup_incident_with_checks(app: &TestApp, checks: &[(&str, &str)]) -> (String, String, String) {
+    let (organisation, token) = app.create_organisation().await;
+    let (incident, monitor) = insert_open_incident(app, organisation, "shop").await;
     for (region, pattern) in checks {
-        let agent_id = enrolled(app, organisation, region).await;
+        let agent_id = insert_enrolled_agent(app, organisation, region).await;
         let mut tx = app.shared.store.begin().await.unwrap();
         let origin = Origin {
             organisation_id: organisation,
@@ -73,7 +73,7 @@ fn region_and_slot(check: &Value) -> String {
 
 #[tokio::test]
 async fn results_are_filtered_by_outcome_and_time() {
-    let app = App::new().await;
+    let app = TestApp::new().await;
     let (token, _, monitor) = setup_incident_with_checks(&app, &[("eu-west", "x.sx."), ("us-east", ".x...")]).await;
     let get = async |query: &str| {
         app.get(&format!("/api/v1/monitors/{monitor}/results?{query}"), &token).await
@@ -85,7 +85,7 @@ async fn results_are_filtered_by_outcome_and_time() {
         ("region=us-east&from=2026-01-31T12:01Z", &["us-east 4", "us-east 3"]),
         ("outcome=policy", &[]),
     ] {
-        let page = get(query).await.expect(200).json();
+        let page = get(query).await.assert_status(200).json();
         let actual: Vec<String> = page["items"].as_array().unwrap().iter().map(region_and_slot).collect();
         assert_eq!(actual, expected, "{query}");
         assert!(page["next_cursor"].is_null(), "{query}");
@@ -96,22 +96,22 @@ async fn results_are_filtered_by_outcome_and_time() {
         ("to=yesterday", "to"),
         ("from=2026-02-01&to=2026-01-01", "from"),
     ] {
-        get(query).await.expect(422).names(field);
+        get(query).await.assert_status(422).assert_field_error(field);
     }
 }
 
 #[tokio::test]
 async fn evidence_compares_first_failure_with_healthy_region() {
-    let app = App::new().await;
+    let app = TestApp::new().await;
     let checks = [("ap-south", "...xx"), ("eu-west", ".sxxx"), ("us-east", ".....")];
     let (token, incident, _) = setup_incident_with_checks(&app, &checks).await;
     let path = format!("/api/v1/incidents/{incident}");
-    let evidence = app.get(&format!("{path}/evidence"), &token).await.expect(200).json();
+    let evidence = app.get(&format!("{path}/evidence"), &token).await.assert_status(200).json();
     assert_eq!([region_and_slot(&evidence["failed"]), region_and_slot(&evidence["healthy"])], ["eu-west 2", "us-east 2"]);
     let headers = &evidence["failed"]["details"]["http"]["headers"];
     assert_eq!(*headers, json!([{ "name": "retry-after", "value": "<b>120" }]));
 
-    let text = app.get(&format!("{path}/post-mortem"), &token).await.expect(200).text.clone();
+    let text = app.get(&format!("{path}/post-mortem"), &token).await.assert_status(200).text.clone();
     for line in [
         "| What | Failed | Healthy |",
         "| Status | 503 | 200 |",
@@ -125,19 +125,19 @@ async fn evidence_compares_first_failure_with_healthy_region() {
 
 #[tokio::test]
 async fn evidence_uses_earlier_check_when_all_regions_fail() {
-    let app = App::new().await;
+    let app = TestApp::new().await;
     let (token, incident, _) = setup_incident_with_checks(&app, &[("eu-west", ".sxx."), ("us-east", ".sxx.")]).await;
     let path = format!("/api/v1/incidents/{incident}");
-    let evidence = app.get(&format!("{path}/evidence"), &token).await.expect(200).json();
+    let evidence = app.get(&format!("{path}/evidence"), &token).await.assert_status(200).json();
     assert_eq!((&evidence["failed"]["slot"], &evidence["healthy"]["slot"]), (&json!(2), &json!(0)));
-    let text = app.get(&format!("{path}/post-mortem"), &token).await.expect(200).text.clone();
+    let text = app.get(&format!("{path}/post-mortem"), &token).await.assert_status(200).text.clone();
     assert!(text.contains("| What | Failed | Before the failure |"), "{text}");
 }
 
 #[tokio::test]
 async fn incident_without_stored_failures_has_no_evidence() {
-    let app = App::new().await;
+    let app = TestApp::new().await;
     let (token, incident, _) = setup_incident_with_checks(&app, &[("eu-west", "x....")]).await;
     let response = app.get(&format!("/api/v1/incidents/{incident}/evidence"), &token).await;
-    assert_eq!(response.expect(200).json(), json!({ "failed": null, "healthy": null }));
+    assert_eq!(response.assert_status(200).json(), json!({ "failed": null, "healthy": null }));
 }

@@ -1,16 +1,16 @@
 //! Tests for the filter parameters of list endpoints.
 
 use hyperverge_control_store::params;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::seed::enrolled;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::insert_enrolled_agent;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 /// Fetches every page of a monitor list and returns the names, separated by spaces.
-async fn list_monitor_names(app: &App, token: &str, endpoint: &str, filter: &str) -> String {
+async fn list_monitor_names(app: &TestApp, token: &str, endpoint: &str, filter: &str) -> String {
     let (mut path, mut names) = (format!("{endpoint}?limit=1&{filter}"), Vec::new());
     loop {
-        let page = app.get(&path, token).await.expect(200);
+        let page = app.get(&path, token).await.assert_status(200);
         for item in page.json()["items"].as_array().unwrap() {
             names.push(item["name"].as_str().unwrap().to_owned());
         }
@@ -22,11 +22,11 @@ async fn list_monitor_names(app: &App, token: &str, endpoint: &str, filter: &str
 
 #[tokio::test]
 async fn monitors_are_filtered_by_attributes_and_state() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, token) = app.organisation().await;
-        enrolled(&app, organisation, "eu-west").await;
-        app.post("/api/v1/regions", &token, json!({ "name": "us-east" })).await.expect(201);
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, token) = app.create_organisation().await;
+        insert_enrolled_agent(&app, organisation, "eu-west").await;
+        app.post("/api/v1/regions", &token, json!({ "name": "us-east" })).await.assert_status(201);
         let labels = |team: &str| json!({ "team": team, "tier": "1" });
         let basic_auth = json!({ "auth": { "basic": { "username": "u", "password": "hunter2" } } });
         for spec in [
@@ -35,7 +35,7 @@ async fn monitors_are_filtered_by_attributes_and_state() {
             json!({ "name": "off", "target": "https://example.com/axb", "enabled": false }),
             json!({ "name": "shop", "target": "https://example.com/50%25", "http": basic_auth, "labels": labels("shop") }),
         ] {
-            app.post("/monitors", &token, spec).await.expect(201);
+            app.post("/monitors", &token, spec).await.assert_status(201);
         }
 
         let mut tx = app.shared.store.begin().await.unwrap();
@@ -72,11 +72,11 @@ async fn monitors_are_filtered_by_attributes_and_state() {
 
 #[tokio::test]
 async fn unknown_filter_value_is_rejected() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
-    enrolled(&app, organisation, "eu-west").await;
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
+    insert_enrolled_agent(&app, organisation, "eu-west").await;
     let body = json!({ "name": "a", "target": "https://example.com/" });
-    let created = app.post("/monitors", &token, body).await.expect(201).json();
+    let created = app.post("/monitors", &token, body).await.assert_status(201).json();
     let id = created["id"].as_str().unwrap();
     let results_path = format!("/monitors/{id}/results");
     let unknown_id = "00000000-0000-7000-8000-000000000000";
@@ -92,7 +92,7 @@ async fn unknown_filter_value_is_rejected() {
         ("/api/v1/incidents?monitor=b", "monitor", "existing monitor"),
         (&format!("/api/v1/incidents?monitor={unknown_id}"), "monitor", "existing monitor"),
     ] {
-        let response = app.get(path, &token).await.expect(422).names(field);
+        let response = app.get(path, &token).await.assert_status(422).assert_field_error(field);
         assert!(response.text.contains(expected_text) && !response.text.contains("wset"), "{path} {response:?}");
     }
 

@@ -3,26 +3,26 @@
 use http::Method;
 use hyperverge_control_core::ids::{GroupId, IncidentId};
 use hyperverge_control_store::groups::{self};
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::seed::grouped;
-use hyperverge_test_fixtures::seed::opened;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::insert_incident_group;
+use hyperverge_test_fixtures::seed::insert_open_incident;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 #[tokio::test]
 async fn group_response_includes_cause_and_members() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, token) = app.organisation().await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, token) = app.create_organisation().await;
         let mut incidents = Vec::new();
         for name in ["shop", "search", "alone"] {
-            let (id, monitor) = opened(&app, organisation, name).await;
+            let (id, monitor) = insert_open_incident(&app, organisation, name).await;
             incidents.push((id.parse::<IncidentId>().unwrap(), monitor));
         }
         let members = [incidents[0].0, incidents[1].0];
-        let group = grouped(&app, organisation, &members).await;
+        let group = insert_incident_group(&app, organisation, &members).await;
         let path = format!("/api/v1/groups/{group}");
-        let group_json = app.get(&path, &token).await.expect(200).json();
+        let group_json = app.get(&path, &token).await.assert_status(200).json();
         assert_eq!(group_json["cause"], json!({ "kind": "host", "value": "edge.example.com" }));
         assert_eq!((&group_json["state"], &group_json["lead"]), (&json!("open"), &json!(members[0])));
         assert_eq!((&group_json["member_count"], &group_json["unresolved_count"]), (&json!(2), &json!(2)));
@@ -35,7 +35,7 @@ async fn group_response_includes_cause_and_members() {
         assert_eq!(names, ["shop", "search"]);
 
         let path = format!("/api/v1/incidents/{}", members[1]);
-        let reference = app.get(&path, &token).await.expect(200).json()["group"].clone();
+        let reference = app.get(&path, &token).await.assert_status(200).json()["group"].clone();
         for field in ["id", "cause", "summary", "state"] {
             assert_eq!(reference[field], group_json[field], "{field}");
         }
@@ -47,14 +47,14 @@ async fn group_response_includes_cause_and_members() {
         assert_eq!(app.get(&path, &token).await.json()["group"], Value::Null);
 
         let path = format!("/api/v1/incidents/{}/post-mortem", members[0]);
-        let text = app.get(&path, &token).await.expect(200).text;
+        let text = app.get(&path, &token).await.assert_status(200).text;
         let cause = "Shared with others: 2 monitors on the host edge.example.com are down";
         assert!(text.contains(cause) && text.contains("| search | open | global |"), "{text}");
 
         let monitor = format!("/monitors/{}", incidents[1].1);
-        app.call(Method::DELETE, &monitor, &token, Value::Null).await.expect(204);
+        app.request(Method::DELETE, &monitor, &token, Value::Null).await.assert_status(204);
         let path = format!("/api/v1/groups/{group}");
-        let group_json = app.get(&path, &token).await.expect(200).json();
+        let group_json = app.get(&path, &token).await.assert_status(200).json();
         assert_eq!((&group_json["member_count"], &group_json["unresolved_count"]), (&json!(2), &json!(1)));
         assert_eq!(group_json["members"][1]["state"], "resolved");
     })
@@ -63,13 +63,13 @@ async fn group_response_includes_cause_and_members() {
 
 #[tokio::test]
 async fn groups_are_paginated_and_filtered_by_state() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, token) = app.organisation().await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, token) = app.create_organisation().await;
         let mut group_ids = Vec::new();
         for name in ["a", "b", "c"] {
-            let (id, _) = opened(&app, organisation, name).await;
-            group_ids.push(grouped(&app, organisation, &[id.parse().unwrap()]).await);
+            let (id, _) = insert_open_incident(&app, organisation, name).await;
+            group_ids.push(insert_incident_group(&app, organisation, &[id.parse().unwrap()]).await);
         }
         let mut tx = app.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
@@ -77,7 +77,7 @@ async fn groups_are_paginated_and_filtered_by_state() {
         tx.commit().await.unwrap();
 
         let list_groups = async |query: &str| {
-            let page = app.get(&format!("/api/v1/groups?{query}"), &token).await.expect(200).json();
+            let page = app.get(&format!("/api/v1/groups?{query}"), &token).await.assert_status(200).json();
             let items = page["items"].as_array().unwrap().clone();
             let ids: Vec<GroupId> =
                 items.iter().map(|item| item["id"].as_str().unwrap().parse().unwrap()).collect();
@@ -89,10 +89,10 @@ async fn groups_are_paginated_and_filtered_by_state() {
         let (page, cursor) = list_groups("limit=2").await;
         assert_eq!(page, [group_ids[2], group_ids[1]]);
         assert_eq!(list_groups(&format!("cursor={}", cursor.unwrap())).await, (vec![group_ids[0]], None));
-        app.get("/api/v1/groups?state=closed", &token).await.expect(422).names("state");
+        app.get("/api/v1/groups?state=closed", &token).await.assert_status(422).assert_field_error("state");
 
-        let (_, other_token) = app.organisation().await;
-        let other_groups = app.get("/api/v1/groups", &other_token).await.expect(200).json();
+        let (_, other_token) = app.create_organisation().await;
+        let other_groups = app.get("/api/v1/groups", &other_token).await.assert_status(200).json();
         assert_eq!(other_groups["items"], json!([]));
     })
     .await;

@@ -6,40 +6,40 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_scheduler::liveness;
 use hyperverge_control_store::params;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 const JOB_TARGET: &str = "pg_dump on db-1";
 
 /// Creates a heartbeat monitor and returns its API path and ping path.
-pub(super) async fn create_heartbeat_monitor(app: &App, owner: &str) -> (String, String) {
+pub(super) async fn create_heartbeat_monitor(app: &TestApp, owner: &str) -> (String, String) {
     let job = json!({ "name": "backup", "kind": "heartbeat", "target": JOB_TARGET, "interval": "1h" });
-    let created = app.post("/api/v1/monitors", owner, job).await.expect(201).json();
+    let created = app.post("/api/v1/monitors", owner, job).await.assert_status(201).json();
     assert_eq!(created["warnings"], Value::Null, "it needs no agent");
     let monitor = format!("/api/v1/monitors/{}", created["id"].as_str().unwrap());
-    let heartbeat = app.get(&format!("{monitor}/heartbeat"), owner).await.expect(200).json();
+    let heartbeat = app.get(&format!("{monitor}/heartbeat"), owner).await.assert_status(200).json();
     let url = heartbeat["url"].as_str().unwrap();
     (monitor, url[url.find("/ping/").unwrap()..].to_owned())
 }
 
-pub(super) async fn send_ping(app: &App, path: &str, log: impl Into<Body>) -> u16 {
+pub(super) async fn send_ping(app: &TestApp, path: &str, log: impl Into<Body>) -> u16 {
     let request = Request::builder().method(Method::POST).uri(path);
     app.send(request.body(log.into()).unwrap()).await.status.as_u16()
 }
 
 #[tokio::test]
 async fn pings_update_monitor_state_and_incidents() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
     let (monitor, ping) = create_heartbeat_monitor(&app, &owner).await;
     let incidents = async || app.get("/api/v1/incidents", &owner).await.json()["items"].clone();
     let current_state = async || {
-        let regions = app.get(&format!("{monitor}/regions"), &owner).await.expect(200).json();
+        let regions = app.get(&format!("{monitor}/regions"), &owner).await.assert_status(200).json();
         let item = &regions["items"][0];
         (regions["verdict"].clone(), item["reason"].clone(), item["message"].clone())
     };
-    app.get(&ping, "").await.expect(200);
+    app.get(&ping, "").await.assert_status(200);
     assert_eq!(current_state().await, (json!("up"), Value::Null, Value::Null));
 
     assert_eq!(send_ping(&app, &format!("{ping}/start"), "").await, 200);
@@ -50,7 +50,7 @@ async fn pings_update_monitor_state_and_incidents() {
     let summary = "backup is down: ended with exit code 3";
     assert_eq!(incidents().await[0]["summary"], summary);
 
-    let heartbeat = app.get(&format!("{monitor}/heartbeat"), &owner).await.expect(200).json();
+    let heartbeat = app.get(&format!("{monitor}/heartbeat"), &owner).await.assert_status(200).json();
     let reports = heartbeat["reports"].as_array().unwrap();
     let kinds: Vec<&str> = reports.iter().map(|entry| entry["kind"].as_str().unwrap()).collect();
     assert_eq!(kinds, ["failure", "start", "success"]);
@@ -61,45 +61,45 @@ async fn pings_update_monitor_state_and_incidents() {
     assert_eq!(current_state().await.0, "up");
     assert_ne!(incidents().await[0]["resolved_at"], Value::Null);
 
-    let explanation = app.get(&format!("{monitor}/explain"), &owner).await.expect(200).json();
+    let explanation = app.get(&format!("{monitor}/explain"), &owner).await.assert_status(200).json();
     let summary =
         "No notification: no incident of backup was open. Its page lists what the job reported.";
     assert_eq!((&explanation["source"], &explanation["summary"]), (&json!("forgotten"), &json!(summary)));
 
-    let viewer = app.member(organisation, Role::Viewer).await;
-    let viewer_response = app.get(&format!("{monitor}/heartbeat"), &viewer).await.expect(200).json();
+    let viewer = app.create_member_token(organisation, Role::Viewer).await;
+    let viewer_response = app.get(&format!("{monitor}/heartbeat"), &viewer).await.assert_status(200).json();
     assert_eq!(viewer_response["url"], Value::Null, "who knows it can report for the job");
 }
 
 #[tokio::test]
 async fn invalid_pings_and_heartbeat_settings_are_rejected() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let (monitor, ping) = create_heartbeat_monitor(&app, &owner).await;
     assert_eq!(send_ping(&app, "/ping/0123456789abcdef", "").await, 404);
     assert_eq!(send_ping(&app, &format!("{ping}/perhaps"), "").await, 400);
-    app.post(&format!("{monitor}/check"), &owner, Value::Null).await.expect(409);
+    app.post(&format!("{monitor}/check"), &owner, Value::Null).await.assert_status(409);
     for (settings, field) in [
         (json!({ "cron": "every day" }), "heartbeat.cron"),
         (json!({ "cron": "@daily", "time_zone": "Mars" }), "heartbeat.time_zone"),
         (json!({ "warn_after": "1h" }), "heartbeat.warn_after"),
     ] {
         let job = json!({ "name": "b", "kind": "heartbeat", "target": JOB_TARGET, "heartbeat": settings });
-        app.post("/api/v1/monitors", &owner, job).await.expect(422).names(field);
+        app.post("/api/v1/monitors", &owner, job).await.assert_status(422).assert_field_error(field);
     }
-    app.call(Method::DELETE, &monitor, &owner, Value::Null).await.expect(204);
+    app.request(Method::DELETE, &monitor, &owner, Value::Null).await.assert_status(204);
     assert_eq!(send_ping(&app, &ping, "").await, 404);
 }
 
 #[tokio::test]
 async fn key_rotation_revokes_old_url_and_keeps_history() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (_, owner) = app.organisation().await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (_, owner) = app.create_organisation().await;
         let (monitor, old_ping_path) = create_heartbeat_monitor(&app, &owner).await;
         assert_eq!(send_ping(&app, &old_ping_path, format!("+ curl {old_ping_path}")).await, 200);
         let rotate_path = format!("{monitor}/heartbeat/rotate-key");
-        let rotated = app.post(&rotate_path, &owner, Value::Null).await.expect(200).json();
+        let rotated = app.post(&rotate_path, &owner, Value::Null).await.assert_status(200).json();
         let job = app.get(&format!("{monitor}/heartbeat"), &owner).await.json();
         assert_eq!(job["url"], rotated["url"]);
         assert_eq!(job["reports"][0]["log"], "+ curl /ping/__redacted__", "viewers read it");
@@ -107,14 +107,14 @@ async fn key_rotation_revokes_old_url_and_keeps_history() {
         let (_, key) = rotated["url"].as_str().unwrap().split_once("/ping/").unwrap();
         assert_eq!(send_ping(&app, &old_ping_path, "").await, 404);
         assert_eq!(send_ping(&app, &format!("/ping/{key}"), "").await, 200);
-        let log = app.get("/api/v1/audit-log", &owner).await.expect(200).text;
+        let log = app.get("/api/v1/audit-log", &owner).await.assert_status(200).text;
         assert!(log.contains("made a new key for") && !log.contains(key), "{log}");
     })
     .await;
 }
 
 /// Returns the total number of rows in all tables that a ping can write to.
-async fn count_rows(app: &App) -> i64 {
+async fn count_rows(app: &TestApp) -> i64 {
     const SQL: &str =
         "SELECT (SELECT COUNT(*) FROM heartbeat_reports) + (SELECT COUNT(*) FROM checks)
         + (SELECT COUNT(*) FROM verdicts) + (SELECT COUNT(*) FROM incidents)
@@ -125,12 +125,12 @@ async fn count_rows(app: &App) -> i64 {
 
 #[tokio::test]
 async fn ping_flood_is_throttled_and_last_ping_wins() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (_, owner) = app.organisation().await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (_, owner) = app.create_organisation().await;
         let (monitor, ping) = create_heartbeat_monitor(&app, &owner).await;
         let no_flap_detection = json!({ "policy": { "flap": { "changes": 0 } } });
-        app.call(Method::PATCH, &monitor, &owner, no_flap_detection).await.expect(200);
+        app.request(Method::PATCH, &monitor, &owner, no_flap_detection).await.assert_status(200);
         let flood = async |ping_count| {
             for suffix in ["/1", "/start", "", "/fail", "/0"].iter().cycle().take(ping_count) {
                 assert_eq!(send_ping(&app, &format!("{ping}{suffix}"), "a log").await, 200);

@@ -7,8 +7,8 @@ use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::suppressions;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 const HOUR: TimeDelta = TimeDelta::from_hours(1);
@@ -17,7 +17,7 @@ const HOUR: TimeDelta = TimeDelta::from_hours(1);
 const SUPPRESSION_KINDS: [(&str, &str); 2] =
     [("/api/v1/silences", "comment"), ("/api/v1/maintenance-windows", "name")];
 
-async fn now(app: &App) -> Timestamp {
+async fn now(app: &TestApp) -> Timestamp {
     app.shared.store.now().await.unwrap()
 }
 
@@ -31,7 +31,7 @@ fn suppression_body(text_field: &str, starts_at: Option<Timestamp>, ends_at: Tim
 }
 
 /// Returns the name or comment of each suppression that the correlator considers active at `time`.
-async fn active_suppressions(app: &App, organisation: OrganisationId, time: Timestamp) -> Vec<String> {
+async fn active_suppressions(app: &TestApp, organisation: OrganisationId, time: Timestamp) -> Vec<String> {
     let mut tx = app.shared.store.read().await.unwrap();
     let rows = suppressions::list_active(&mut tx, organisation, time).await.unwrap();
     rows.into_iter().map(|suppression| suppression.text).collect()
@@ -39,18 +39,18 @@ async fn active_suppressions(app: &App, organisation: OrganisationId, time: Time
 
 #[tokio::test]
 async fn suppression_is_active_until_expiry_and_then_retained() {
-    on_both(async |store| {
-        let app = App::over(store);
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
         for (path, text_field) in SUPPRESSION_KINDS {
-            let (organisation, token) = app.organisation().await;
+            let (organisation, token) = app.create_organisation().await;
             let now = now(&app).await;
             let body = suppression_body(text_field, None, now + HOUR);
-            let response = app.post(path, &token, body).await.expect(201);
+            let response = app.post(path, &token, body).await.assert_status(201);
             assert_eq!(response.headers["etag"], "\"1\"");
             let created = response.json();
             assert_eq!((&created["state"], &created[text_field]), (&json!("active"), &json!("the move")));
             let item_path = format!("{path}/{}", created["id"].as_str().unwrap());
-            assert_eq!(app.get(&item_path, &token).await.expect(200).json(), created);
+            assert_eq!(app.get(&item_path, &token).await.assert_status(200).json(), created);
             assert_eq!(
                 active_suppressions(&app, organisation, now + HOUR - TimeDelta::from_millis(1)).await,
                 ["the move"]
@@ -58,14 +58,14 @@ async fn suppression_is_active_until_expiry_and_then_retained() {
             assert!(active_suppressions(&app, organisation, now + HOUR).await.is_empty(), "its end");
 
             let extension = json!({ "ends_at": timestamp_json(now + 2 * HOUR), text_field: "it takes longer" });
-            let extended = app.call(Method::PATCH, &item_path, &token, extension).await.expect(200);
+            let extended = app.request(Method::PATCH, &item_path, &token, extension).await.assert_status(200);
             assert_eq!(extended.headers["etag"], "\"2\"");
             assert_eq!(active_suppressions(&app, organisation, now + HOUR).await, ["it takes longer"]);
 
             for _ in 0..2 {
-                app.call(Method::DELETE, &item_path, &token, Value::Null).await.expect(204);
+                app.request(Method::DELETE, &item_path, &token, Value::Null).await.assert_status(204);
             }
-            let expired = app.get(&item_path, &token).await.expect(200).json();
+            let expired = app.get(&item_path, &token).await.assert_status(200).json();
             assert_eq!((&expired["state"], &expired["revision"]), (&json!("expired"), &json!(3)));
             assert!(active_suppressions(&app, organisation, now + HOUR).await.is_empty());
             let ended_at: Timestamp = {
@@ -81,7 +81,7 @@ async fn suppression_is_active_until_expiry_and_then_retained() {
                 );
             }
             let late_extension = json!({ "ends_at": timestamp_json(now + 9 * HOUR) });
-            app.call(Method::PATCH, &item_path, &token, late_extension).await.expect(409);
+            app.request(Method::PATCH, &item_path, &token, late_extension).await.assert_status(409);
         }
     })
     .await;
@@ -89,19 +89,19 @@ async fn suppression_is_active_until_expiry_and_then_retained() {
 
 #[tokio::test]
 async fn suppressions_are_listed_newest_first_with_active_filter() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (_, token) = app.organisation().await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (_, token) = app.create_organisation().await;
         for (path, text_field) in SUPPRESSION_KINDS {
             let now = now(&app).await;
             let mut ids = Vec::new();
             for starts_at in [None, Some(now + HOUR), Some(Timestamp::from_millis(1))] {
                 let body = suppression_body(text_field, starts_at, now + 2 * HOUR);
-                let created = app.post(path, &token, body).await.expect(201).json();
+                let created = app.post(path, &token, body).await.assert_status(201).json();
                 ids.push(created["id"].as_str().unwrap().to_owned());
             }
             let list_ids = async |query: &str| {
-                let page = app.get(&format!("{path}?{query}"), &token).await.expect(200).json();
+                let page = app.get(&format!("{path}?{query}"), &token).await.assert_status(200).json();
                 let items = page["items"].as_array().unwrap().clone();
                 let ids = items.iter().map(|item| item["id"].as_str().unwrap().to_owned());
                 (ids.collect::<Vec<_>>(), page["next_cursor"].as_str().map(str::to_owned))
@@ -118,10 +118,10 @@ async fn suppressions_are_listed_newest_first_with_active_filter() {
             let cursor = cursor.unwrap();
             let (second_page, cursor) = list_ids(&format!("active=true&limit=1&cursor={cursor}")).await;
             assert_eq!((second_page, cursor), (vec![first.clone()], None));
-            app.get(&format!("{path}?active=maybe"), &token).await.expect(422).names("active");
+            app.get(&format!("{path}?active=maybe"), &token).await.assert_status(422).assert_field_error("active");
 
             let pending = format!("{path}/{pending}");
-            app.call(Method::DELETE, &pending, &token, Value::Null).await.expect(204);
+            app.request(Method::DELETE, &pending, &token, Value::Null).await.assert_status(204);
             let state = app.get(&pending, &token).await.json()["state"].clone();
             assert_eq!(state, "expired", "ended before it began");
         }
@@ -131,8 +131,8 @@ async fn suppressions_are_listed_newest_first_with_active_filter() {
 
 #[tokio::test]
 async fn invalid_suppressions_are_rejected_and_not_stored() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let now = now(&app).await;
     for (path, text_field) in SUPPRESSION_KINDS {
         let body_with = |field: &str, value: Value| {
@@ -157,14 +157,14 @@ async fn invalid_suppressions_are_rejected_and_not_stored() {
             ("starts_at", body_with("starts_at", json!(5))),
             ("forever", body_with("forever", json!(true))),
         ] {
-            app.post(path, &token, body).await.expect(422).names(field);
+            app.post(path, &token, body).await.assert_status(422).assert_field_error(field);
         }
         let error = app.post(path, &token, body_with("ends_at", json!("soon"))).await.json();
         let message = error["errors"][0]["rule"].as_str().unwrap();
         assert!(message.starts_with("must be a time such as"), "{message}");
         assert_eq!(app.get(path, &token).await.json()["items"], json!([]));
 
-        let created = app.post(path, &token, suppression_body(text_field, None, now + HOUR)).await.expect(201);
+        let created = app.post(path, &token, suppression_body(text_field, None, now + HOUR)).await.assert_status(201);
         let item_path = format!("{path}/{}", created.json()["id"].as_str().unwrap());
         for (field, body) in [
             ("ends_at", json!({ "ends_at": timestamp_json(Timestamp::from_millis(1)) })),
@@ -172,20 +172,20 @@ async fn invalid_suppressions_are_rejected_and_not_stored() {
             ("matchers", json!({ "matchers": { "monitors": ["*"] } })),
             ("starts_at", json!({ "starts_at": timestamp_json(now) })),
         ] {
-            app.call(Method::PATCH, &item_path, &token, body).await.expect(422).names(field);
+            app.request(Method::PATCH, &item_path, &token, body).await.assert_status(422).assert_field_error(field);
         }
     }
 }
 
 #[tokio::test]
 async fn route_test_reports_active_suppression() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let monitor = json!({ "name": "shop", "target": "https://example.com/" });
-    app.post("/api/v1/monitors", &token, monitor).await.expect(201);
+    app.post("/api/v1/monitors", &token, monitor).await.assert_status(201);
     let now = now(&app).await;
     for (path, text_field, hours) in [(SUPPRESSION_KINDS[0].0, SUPPRESSION_KINDS[0].1, 1), (SUPPRESSION_KINDS[1].0, SUPPRESSION_KINDS[1].1, 2)] {
-        app.post(path, &token, suppression_body(text_field, None, now + hours * HOUR)).await.expect(201);
+        app.post(path, &token, suppression_body(text_field, None, now + hours * HOUR)).await.assert_status(201);
     }
 
     let suppressed = app.post("/api/v1/routes/test", &token, json!({ "monitor": "shop" })).await.json();
@@ -200,28 +200,28 @@ async fn route_test_reports_active_suppression() {
 
 #[tokio::test]
 async fn suppression_response_lists_unknown_monitors() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (_, token) = app.organisation().await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (_, token) = app.create_organisation().await;
         let monitor = |name: &str| json!({ "name": name, "target": "https://example.com/" });
-        app.post("/api/v1/monitors", &token, monitor("shop")).await.expect(201);
+        app.post("/api/v1/monitors", &token, monitor("shop")).await.assert_status(201);
         let ends_at = timestamp_json(now(&app).await + HOUR);
         for (index, (path, text_field)) in SUPPRESSION_KINDS.into_iter().enumerate() {
             let future_monitor = format!("later-{index}");
             let matchers = json!({ "monitors": ["shpo", "shop", "*", future_monitor] });
             let body = json!({ text_field: "a", "matchers": matchers, "ends_at": ends_at });
-            let created = app.post(path, &token, body).await.expect(201).json();
+            let created = app.post(path, &token, body).await.assert_status(201).json();
             let unknown = json!(["shpo", future_monitor]);
             assert_eq!(created["unknown_monitors"], unknown);
             let item_path = format!("{path}/{}", created["id"].as_str().unwrap());
-            let before = app.get(&item_path, &token).await.expect(200);
-            let resubmitted = app.call(Method::PATCH, &item_path, &token, before.json()).await.expect(200);
+            let before = app.get(&item_path, &token).await.assert_status(200);
+            let resubmitted = app.request(Method::PATCH, &item_path, &token, before.json()).await.assert_status(200);
             assert_eq!(resubmitted.json(), created, "nothing changed");
-            let page = app.get(path, &token).await.expect(200).json();
+            let page = app.get(path, &token).await.assert_status(200).json();
             assert_eq!(page["items"][0]["unknown_monitors"], unknown);
 
-            app.post("/api/v1/monitors", &token, monitor(&future_monitor)).await.expect(201);
-            let after = app.get(&item_path, &token).await.expect(200);
+            app.post("/api/v1/monitors", &token, monitor(&future_monitor)).await.assert_status(201);
+            let after = app.get(&item_path, &token).await.assert_status(200);
             assert_eq!(after.json()["unknown_monitors"], json!(["shpo"]));
             assert_ne!(after.headers["etag"], before.headers["etag"], "clients keep answers by tag");
             let request = Request::patch(&item_path)
@@ -229,7 +229,7 @@ async fn suppression_response_lists_unknown_monitors() {
                 .header("content-type", "application/json")
                 .header("if-match", &before.headers["etag"]);
             let patch_body = json!({ text_field: "b" }).to_string();
-            let changed = app.send(request.body(Body::from(patch_body)).unwrap()).await.expect(200);
+            let changed = app.send(request.body(Body::from(patch_body)).unwrap()).await.assert_status(200);
             assert_eq!(changed.headers["etag"], "\"2\"");
         }
     })

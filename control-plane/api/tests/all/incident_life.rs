@@ -9,13 +9,13 @@ use hyperverge_control_core::notification::Notice;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::deliveries;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::seed::opened;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::insert_open_incident;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
-async fn list_incident_ids(app: &App, token: &str, query: &str) -> Vec<String> {
-    let page = app.get(&format!("/api/v1/incidents?{query}"), token).await.expect(200).json();
+async fn list_incident_ids(app: &TestApp, token: &str, query: &str) -> Vec<String> {
+    let page = app.get(&format!("/api/v1/incidents?{query}"), token).await.assert_status(200).json();
     let items = page["items"].as_array().unwrap().clone();
     items.iter().map(|item| item["id"].as_str().unwrap().to_owned()).collect()
 }
@@ -26,23 +26,23 @@ fn format_timestamp(ms: Timestamp) -> String {
 
 #[tokio::test]
 async fn comments_are_ordered_and_appear_in_timeline() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, owner) = app.organisation().await;
-        let (id, monitor) = opened(&app, organisation, "checkout").await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, owner) = app.create_organisation().await;
+        let (id, monitor) = insert_open_incident(&app, organisation, "checkout").await;
         let path = format!("/api/v1/incidents/{id}/comments");
         let body = json!({ "text": "the database is full\nwe make room" });
-        let first_comment = app.post(&path, &owner, body).await.expect(201).json();
+        let first_comment = app.post(&path, &owner, body).await.assert_status(201).json();
         assert_eq!(first_comment["number"], 2, "the second event of the timeline");
         assert!(first_comment["author"]["email"].as_str().unwrap().contains('@'));
 
         // Resolve the incident by deleting its monitor. It must still accept comments.
         let monitor = format!("/monitors/{monitor}");
-        app.call(Method::DELETE, &monitor, &owner, Value::Null).await.expect(204);
-        let editor = app.member(organisation, Role::Editor).await;
-        app.post(&path, &editor, json!({ "text": "done" })).await.expect(201);
+        app.request(Method::DELETE, &monitor, &owner, Value::Null).await.assert_status(204);
+        let editor = app.create_member_token(organisation, Role::Editor).await;
+        app.post(&path, &editor, json!({ "text": "done" })).await.assert_status(201);
 
-        let page = app.get(&format!("{path}?limit=1"), &owner).await.expect(200).json();
+        let page = app.get(&format!("{path}?limit=1"), &owner).await.assert_status(200).json();
         assert_eq!(page["items"], json!([first_comment]));
         let cursor = page["next_cursor"].as_str().unwrap();
         let second_page = app.get(&format!("{path}?cursor={cursor}"), &owner).await.json();
@@ -53,7 +53,7 @@ async fn comments_are_ordered_and_appear_in_timeline() {
         assert_ne!(second_page["items"][0]["author"], first_comment["author"]);
 
         let path = format!("/api/v1/incidents/{id}/timeline");
-        let timeline = app.get(&path, &owner).await.expect(200).json();
+        let timeline = app.get(&path, &owner).await.assert_status(200).json();
         let events: Vec<_> = timeline["items"]
             .as_array()
             .unwrap()
@@ -68,9 +68,9 @@ async fn comments_are_ordered_and_appear_in_timeline() {
 
 #[tokio::test]
 async fn comment_creation_is_idempotent_and_validates_text() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
-    let (id, _) = opened(&app, organisation, "checkout").await;
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
+    let (id, _) = insert_open_incident(&app, organisation, "checkout").await;
     let path = format!("/api/v1/incidents/{id}/comments");
     for _ in 0..2 {
         let request = Request::builder()
@@ -80,30 +80,30 @@ async fn comment_creation_is_idempotent_and_validates_text() {
             .header("content-type", "application/json")
             .header("idempotency-key", "once")
             .body(Body::from(json!({ "text": "hello" }).to_string()));
-        let response = app.send(request.unwrap()).await.expect(201);
+        let response = app.send(request.unwrap()).await.assert_status(201);
         assert_eq!(response.json()["number"], 2);
     }
 
     for text in [json!(""), json!(" \n "), json!("a\u{7}"), json!("x".repeat(4_001)), json!(5)] {
-        app.post(&path, &owner, json!({ "text": text })).await.expect(422).names("text");
+        app.post(&path, &owner, json!({ "text": text })).await.assert_status(422).assert_field_error("text");
     }
-    app.post(&path, &owner, json!({})).await.expect(422).names("text");
-    app.post(&path, &owner, json!({ "text": "ä".repeat(4_000) })).await.expect(201);
+    app.post(&path, &owner, json!({})).await.assert_status(422).assert_field_error("text");
+    app.post(&path, &owner, json!({ "text": "ä".repeat(4_000) })).await.assert_status(201);
     let page = app.get(&path, &owner).await.json();
     assert_eq!(page["items"].as_array().unwrap().len(), 2);
 }
 
 #[tokio::test]
 async fn incidents_are_filtered_by_attributes_and_time() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, owner) = app.organisation().await;
-        let (other_organisation, _) = app.organisation().await;
-        opened(&app, other_organisation, "theirs").await;
-        let (open_id, _) = opened(&app, organisation, "a").await;
-        let (resolved_id, monitor) = opened(&app, organisation, "b").await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, owner) = app.create_organisation().await;
+        let (other_organisation, _) = app.create_organisation().await;
+        insert_open_incident(&app, other_organisation, "theirs").await;
+        let (open_id, _) = insert_open_incident(&app, organisation, "a").await;
+        let (resolved_id, monitor) = insert_open_incident(&app, organisation, "b").await;
         let monitor = format!("/monitors/{monitor}");
-        app.call(Method::DELETE, &monitor, &owner, Value::Null).await.expect(204);
+        app.request(Method::DELETE, &monitor, &owner, Value::Null).await.assert_status(204);
         let now = app.shared.store.now().await.unwrap();
 
         let all_ids = [resolved_id.clone(), open_id.clone()];
@@ -145,17 +145,17 @@ async fn incidents_are_filtered_by_attributes_and_time() {
             ("until=31.01.2026", "until"),
         ] {
             let path = format!("/api/v1/incidents?{query}");
-            app.get(&path, &owner).await.expect(422).names(field);
+            app.get(&path, &owner).await.assert_status(422).assert_field_error(field);
         }
     })
     .await;
 }
 
 /// Creates a channel and queues the incident's opening notification for it.
-async fn queue_notification(app: &App, owner: &str, organisation_id: OrganisationId, incident: &str) {
+async fn queue_notification(app: &TestApp, owner: &str, organisation_id: OrganisationId, incident: &str) {
     let webhook =
         json!({ "name": "on-call", "kind": "webhook", "config": { "url": "https://a.example/" } });
-    let channel = app.post("/api/v1/channels", owner, webhook).await.expect(201).json();
+    let channel = app.post("/api/v1/channels", owner, webhook).await.assert_status(201).json();
     let channel_id: ChannelId = channel["id"].as_str().unwrap().parse().unwrap();
 
     let mut tx = app.shared.store.begin().await.unwrap();
@@ -182,17 +182,17 @@ async fn queue_notification(app: &App, owner: &str, organisation_id: Organisatio
 
 #[tokio::test]
 async fn post_mortem_includes_incident_history_and_escapes_markup() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, owner) = app.organisation().await;
-        let (id, _) = opened(&app, organisation, "checkout").await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, owner) = app.create_organisation().await;
+        let (id, _) = insert_open_incident(&app, organisation, "checkout").await;
         queue_notification(&app, &owner, organisation, &id).await;
         let path = format!("/api/v1/incidents/{id}");
-        app.post(&format!("{path}/acknowledge"), &owner, Value::Null).await.expect(200);
+        app.post(&format!("{path}/acknowledge"), &owner, Value::Null).await.assert_status(200);
         let malicious_comment = json!({ "text": "# it was <b>DNS</b>\n| a | b |\n[x](javascript:alert(1))" });
-        app.post(&format!("{path}/comments"), &owner, malicious_comment).await.expect(201);
+        app.post(&format!("{path}/comments"), &owner, malicious_comment).await.assert_status(201);
 
-        let response = app.get(&format!("{path}/post-mortem"), &owner).await.expect(200);
+        let response = app.get(&format!("{path}/post-mortem"), &owner).await.assert_status(200);
         assert_eq!(response.headers["content-type"], "text/markdown; charset=utf-8");
         let text = &response.text;
         for expected in [

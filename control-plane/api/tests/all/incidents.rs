@@ -3,16 +3,16 @@
 
 use http::Method;
 use hyperverge_control_core::people::Role;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::seed::opened;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::insert_open_incident;
 use serde_json::{Value, json};
 
 #[tokio::test]
 async fn incident_response_has_expected_fields() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
-    let (id, monitor) = opened(&app, organisation, "checkout").await;
-    let list = app.get("/api/v1/incidents", &token).await.expect(200).json();
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
+    let (id, monitor) = insert_open_incident(&app, organisation, "checkout").await;
+    let list = app.get("/api/v1/incidents", &token).await.assert_status(200).json();
     let incident = &list["items"][0];
     assert_eq!(incident, &app.get(&format!("/api/v1/incidents/{id}"), &token).await.json());
     for (field, value) in [
@@ -35,24 +35,24 @@ async fn incident_response_has_expected_fields() {
 
 #[tokio::test]
 async fn acknowledgement_is_idempotent_and_records_first_user() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
-    let (id, monitor) = opened(&app, organisation, "checkout").await;
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
+    let (id, monitor) = insert_open_incident(&app, organisation, "checkout").await;
     let path = format!("/api/v1/incidents/{id}");
     for _ in 0..2 {
         let response = app.post(&format!("{path}/acknowledge"), &token, Value::Null).await;
-        let incident = response.expect(200).json();
+        let incident = response.assert_status(200).json();
         assert_eq!(incident["state"], "acknowledged");
         let user = &incident["acknowledged_by"];
         assert!(user["id"].is_string() && user["email"].as_str().unwrap().contains('@'), "{user}");
     }
 
-    let other_token = app.member(organisation, Role::Editor).await;
+    let other_token = app.create_member_token(organisation, Role::Editor).await;
     let acknowledged_by = app.get(&path, &token).await.json()["acknowledged_by"].clone();
-    let repeated = app.post(&format!("{path}/acknowledge"), &other_token, Value::Null).await.expect(200);
+    let repeated = app.post(&format!("{path}/acknowledge"), &other_token, Value::Null).await.assert_status(200);
     assert_eq!(repeated.json()["acknowledged_by"], acknowledged_by, "it stays with who said so first");
 
-    let timeline = app.get(&format!("{path}/timeline"), &token).await.expect(200).json();
+    let timeline = app.get(&format!("{path}/timeline"), &token).await.assert_status(200).json();
     let kinds: Vec<_> = timeline["items"]
         .as_array()
         .unwrap()
@@ -64,27 +64,27 @@ async fn acknowledgement_is_idempotent_and_records_first_user() {
     assert_eq!(timeline["items"][1]["summary"], format!("{email} takes care of it"));
 
     let monitor = format!("/monitors/{monitor}");
-    app.call(Method::DELETE, &monitor, &token, Value::Null).await.expect(204);
-    app.post(&format!("{path}/acknowledge"), &token, Value::Null).await.expect(409);
+    app.request(Method::DELETE, &monitor, &token, Value::Null).await.assert_status(204);
+    app.post(&format!("{path}/acknowledge"), &token, Value::Null).await.assert_status(409);
 }
 
 #[tokio::test]
 async fn incidents_are_filtered_and_paginated_newest_first() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
     let mut incidents = Vec::new();
     for name in ["a", "b", "c"] {
-        incidents.push(opened(&app, organisation, name).await);
+        incidents.push(insert_open_incident(&app, organisation, name).await);
     }
     let [open, acknowledged, resolved] = incidents.as_slice() else { unreachable!() };
     app.post(&format!("/api/v1/incidents/{}/acknowledge", acknowledged.0), &token, Value::Null)
         .await
-        .expect(200);
+        .assert_status(200);
     let monitor = format!("/monitors/{}", resolved.1);
-    app.call(Method::DELETE, &monitor, &token, Value::Null).await.expect(204);
+    app.request(Method::DELETE, &monitor, &token, Value::Null).await.assert_status(204);
 
     let list_ids = async |query: &str| {
-        let page = app.get(&format!("/api/v1/incidents?{query}"), &token).await.expect(200).json();
+        let page = app.get(&format!("/api/v1/incidents?{query}"), &token).await.assert_status(200).json();
         let items = page["items"].as_array().unwrap().clone();
         items.iter().map(|item| item["id"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
     };
@@ -94,29 +94,29 @@ async fn incidents_are_filtered_and_paginated_newest_first() {
     assert_eq!(list_ids("state=resolved").await, [resolved.0.as_str()]);
     assert_eq!(list_ids("state=unresolved").await, [&acknowledged.0, &open.0].map(String::as_str));
     assert_eq!(list_ids(&format!("monitor={}", open.1)).await, [open.0.as_str()]);
-    app.get("/api/v1/incidents?state=closed", &token).await.expect(422).names("state");
+    app.get("/api/v1/incidents?state=closed", &token).await.assert_status(422).assert_field_error("state");
 
-    let first_page = app.get("/api/v1/incidents?limit=2", &token).await.expect(200).json();
+    let first_page = app.get("/api/v1/incidents?limit=2", &token).await.assert_status(200).json();
     let cursor = first_page["next_cursor"].as_str().unwrap();
     assert_eq!(list_ids(&format!("limit=2&cursor={cursor}")).await, [open.0.as_str()]);
 }
 
 #[tokio::test]
 async fn deleting_or_disabling_monitor_resolves_incident() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
-    app.post("/api/v1/regions", &token, json!({ "name": "us-east" })).await.expect(201);
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
+    app.post("/api/v1/regions", &token, json!({ "name": "us-east" })).await.assert_status(201);
     let changes = [
         (Method::DELETE, Value::Null, "was deleted"),
         (Method::PATCH, json!({ "enabled": false }), "was disabled"),
     ];
     for (index, (method, body, reason)) in changes.into_iter().enumerate() {
-        let (incident, monitor) = opened(&app, organisation, &format!("m{index}")).await;
+        let (incident, monitor) = insert_open_incident(&app, organisation, &format!("m{index}")).await;
         let path = format!("/monitors/{monitor}");
-        let response = app.call(method.clone(), &path, &token, body).await;
+        let response = app.request(method.clone(), &path, &token, body).await;
         assert!(response.status.is_success(), "{response:?}");
         let path = format!("/api/v1/incidents/{incident}");
-        let incident = app.get(&path, &token).await.expect(200).json();
+        let incident = app.get(&path, &token).await.assert_status(200).json();
         assert_eq!(incident["state"], "resolved", "{reason}");
         assert!(incident["summary"].as_str().unwrap().contains(reason), "{incident}");
         if method == Method::PATCH {
@@ -125,9 +125,9 @@ async fn deleting_or_disabling_monitor_resolves_incident() {
     }
 
     // Other monitor changes leave the incident open.
-    let (incident, monitor) = opened(&app, organisation, "m9").await;
+    let (incident, monitor) = insert_open_incident(&app, organisation, "m9").await;
     let patch = json!({ "interval": "30s", "regions": ["us-east"] });
-    app.call(Method::PATCH, &format!("/monitors/{monitor}"), &token, patch).await.expect(200);
+    app.request(Method::PATCH, &format!("/monitors/{monitor}"), &token, patch).await.assert_status(200);
     let path = format!("/api/v1/incidents/{incident}");
     assert_eq!(app.get(&path, &token).await.json()["state"], "open");
 }

@@ -5,21 +5,21 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::Notice;
 use hyperverge_control_scheduler::correlator::{self, Correlator};
 use hyperverge_control_store::params;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
 async fn failed_jobs_notify_separately_with_last_output() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (_, owner) = app.organisation().await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (_, owner) = app.create_organisation().await;
         let config = json!({ "url": "http://127.0.0.1:9/" });
         let channel = json!({ "name": "hook", "kind": "webhook", "config": config });
-        app.post("/api/v1/channels", &owner, channel).await.expect(201);
+        app.post("/api/v1/channels", &owner, channel).await.assert_status(201);
         for (name, last_output) in [("backup", "\u{1b}[31mdisk full\u{1b}[0m"), ("invoices", "")] {
             let job = json!({ "name": name, "kind": "heartbeat", "target": "nightly run" });
-            let created = app.post("/api/v1/monitors", &owner, job).await.expect(201).json();
+            let created = app.post("/api/v1/monitors", &owner, job).await.assert_status(201).json();
             let id = created["id"].as_str().unwrap();
             let heartbeat = app.get(&format!("/api/v1/monitors/{id}/heartbeat"), &owner).await.json();
             let url = heartbeat["url"].as_str().unwrap();

@@ -5,12 +5,12 @@ use super::heartbeats::{send_ping, create_heartbeat_monitor};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::job_reports;
 use hyperverge_control_store::{BulkWrites, params};
-use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::app::TestApp;
 use serde_json::Value;
 use std::sync::Arc;
 
 struct HeartbeatFixture {
-    app: App,
+    app: TestApp,
     bulk_writes: Arc<BulkWrites>,
     owner_token: String,
     monitor_path: String,
@@ -20,8 +20,8 @@ struct HeartbeatFixture {
 impl HeartbeatFixture {
     async fn new() -> Self {
         let bulk_writes = Arc::new(BulkWrites::default());
-        let app = App::new().await.with_bulk_writes(bulk_writes.clone());
-        let (_, owner_token) = app.organisation().await;
+        let app = TestApp::new().await.with_bulk_writes(bulk_writes.clone());
+        let (_, owner_token) = app.create_organisation().await;
         let (monitor_path, ping_path) = create_heartbeat_monitor(&app, &owner_token).await;
         Self { app, bulk_writes, owner_token, monitor_path, ping_path }
     }
@@ -31,7 +31,7 @@ impl HeartbeatFixture {
     }
 
     async fn get_json(&self, path: &str) -> Value {
-        self.app.get(path, &self.owner_token).await.expect(200).json()
+        self.app.get(path, &self.owner_token).await.assert_status(200).json()
     }
 
     /// Returns the kind of each stored ping, newest first.
@@ -110,7 +110,7 @@ async fn crash_after_commit_does_not_duplicate_pings() {
 #[tokio::test]
 async fn spool_limit_applies_per_monitor() {
     let fixture = HeartbeatFixture::new().await;
-    let (_, other_token) = fixture.app.organisation().await;
+    let (_, other_token) = fixture.app.create_organisation().await;
     let (_, other_ping) = create_heartbeat_monitor(&fixture.app, &other_token).await;
     let _writer = fixture.bulk_writes.begin(&fixture.app.shared.store).await.unwrap();
     for _ in 0..100 {

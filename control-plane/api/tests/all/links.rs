@@ -9,13 +9,13 @@ use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{Notice, NoticeKind, NoticeSubject};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::action_links;
-use hyperverge_test_fixtures::app::{Answer, App};
-use hyperverge_test_fixtures::seed::opened;
+use hyperverge_test_fixtures::app::{TestResponse, TestApp};
+use hyperverge_test_fixtures::seed::insert_open_incident;
 use serde_json::json;
 
 /// Returns the action link paths for a notification about `incident` sent at `now`.
 fn action_link_paths(
-    app: &App,
+    app: &TestApp,
     organisation: OrganisationId,
     channel: ChannelId,
     incident: &str,
@@ -59,7 +59,7 @@ fn action_link_paths(
     links.iter().map(|link| to_path(&link.url)).collect()
 }
 
-async fn submit_form(app: &App, path: &str, form: &str) -> Answer {
+async fn submit_form(app: &TestApp, path: &str, form: &str) -> TestResponse {
     let request = Request::builder().method(Method::POST).uri(path);
     let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
     app.send(request.body(Body::from(form.to_owned())).unwrap()).await
@@ -67,18 +67,18 @@ async fn submit_form(app: &App, path: &str, form: &str) -> Answer {
 
 #[tokio::test]
 async fn action_links_acknowledge_and_silence_without_login() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
-    let created = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
+    let created = app.post("/api/v1/channels", &owner, webhook("ops")).await.assert_status(201).json();
     let channel = created["id"].as_str().unwrap().parse().unwrap();
-    let (incident, _) = opened(&app, organisation, "shop").await;
+    let (incident, _) = insert_open_incident(&app, organisation, "shop").await;
     let now = hyperverge_control_base::clock::wall();
     let links = action_link_paths(&app, organisation, channel, &incident, now);
     let [acknowledge, silence] = links.as_slice() else { panic!("{links:?}") };
 
     let path = format!("/api/v1/incidents/{incident}");
     for link in [acknowledge, silence] {
-        let page = app.get(link, "").await.expect(200);
+        let page = app.get(link, "").await.assert_status(200);
         assert!(page.text.contains("shop is down everywhere") && page.text.contains("<button>"));
     }
     assert_eq!(app.get(&path, &owner).await.json()["state"], "open");
@@ -86,29 +86,29 @@ async fn action_links_acknowledge_and_silence_without_login() {
 
     let name_param = "name=%3Cb%3EAnn%3C%2Fb%3E";
     assert!(
-        submit_form(&app, silence, &format!("{name_param}&hours=4")).await.expect(200).text.contains("4 hours")
+        submit_form(&app, silence, &format!("{name_param}&hours=4")).await.assert_status(200).text.contains("4 hours")
     );
     let silences = app.get("/api/v1/silences", &owner).await.json();
     assert_eq!(silences["items"][0]["matchers"]["monitors"], json!(["shop"]));
     assert_eq!(silences["items"][0]["state"], "active");
 
-    submit_form(&app, acknowledge, name_param).await.expect(200);
+    submit_form(&app, acknowledge, name_param).await.assert_status(200);
     assert_eq!(app.get(&path, &owner).await.json()["state"], "acknowledged");
     let timeline = app.get(&format!("{path}/timeline"), &owner).await.text;
     assert!(timeline.contains("<b>Ann</b> (by a link in ops) takes care of it"), "{timeline}");
     let audit = app.get("/api/v1/audit-log", &owner).await.text;
     assert!(audit.contains("channel ops"), "{audit}");
-    let page = app.get(acknowledge, "").await.expect(200).text;
+    let page = app.get(acknowledge, "").await.assert_status(200).text;
     assert!(page.contains("Already acknowledged") && !page.contains("<button>"), "{page}");
 }
 
 #[tokio::test]
 async fn expired_or_forged_link_has_no_effect() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
-    let created = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
+    let created = app.post("/api/v1/channels", &owner, webhook("ops")).await.assert_status(201).json();
     let channel = created["id"].as_str().unwrap().parse().unwrap();
-    let (incident, _) = opened(&app, organisation, "shop").await;
+    let (incident, _) = insert_open_incident(&app, organisation, "shop").await;
     let four_days_ago = hyperverge_control_base::clock::wall() - TimeDelta::from_days(4);
     let mut links = action_link_paths(&app, organisation, channel, &incident, four_days_ago);
     links.extend(["/acknowledge/x".to_owned(), "/silence/%FF".to_owned()]);

@@ -4,25 +4,25 @@
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{params, suppressions};
-use hyperverge_test_fixtures::editor::{Editor, HOUR_MS, id, page, time};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::editor::{EditorClient, HOUR, id_from_path, status_page_json, timestamp_json};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 /// Backdates monitor revisions and suppressions by two hours, and records an outage from three
 /// hours ago until 30 minutes ago. Returns the current time.
-async fn backdate_with_outage(editor: &Editor) -> Timestamp {
+async fn backdate_with_outage(editor: &EditorClient) -> Timestamp {
     let mut tx = editor.app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     for sql in [
         "UPDATE monitor_revisions SET created_at = created_at - $1",
         "UPDATE suppressions SET starts_at = starts_at - $1, created_at = created_at - $1",
     ] {
-        tx.execute(sql, params![2 * HOUR_MS]).await.unwrap();
+        tx.execute(sql, params![2 * HOUR]).await.unwrap();
     }
 
     let insert_verdict = "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
         SELECT organisation_id, id, $1, $2 FROM monitors";
-    for (ago, state) in [(4 * HOUR_MS, "up"), (3 * HOUR_MS, "down"), (HOUR_MS / 2, "up")] {
+    for (ago, state) in [(4 * HOUR, "up"), (3 * HOUR, "down"), (HOUR / 2, "up")] {
         tx.execute(insert_verdict, params![now - ago, state]).await.unwrap();
     }
     tx.commit().await.unwrap();
@@ -30,25 +30,25 @@ async fn backdate_with_outage(editor: &Editor) -> Timestamp {
 }
 
 /// Returns the seconds of maintenance and downtime between 90 and 30 minutes before `now`.
-async fn maintenance_and_downtime(editor: &Editor, monitor: &str, now: Timestamp) -> Value {
-    let (from, to) = (now - 3 * HOUR_MS / 2, now - HOUR_MS / 2);
-    let path = format!("/api/v1/history?monitor={}&from={from}&to={to}", id::<MonitorId>(monitor));
+async fn maintenance_and_downtime(editor: &EditorClient, monitor: &str, now: Timestamp) -> Value {
+    let (from, to) = (now - 3 * HOUR / 2, now - HOUR / 2);
+    let path = format!("/api/v1/history?monitor={}&from={from}&to={to}", id_from_path::<MonitorId>(monitor));
     let time = editor.get(&path).await["items"][0]["time"].clone();
     json!([time["maintenance"], time["down"]])
 }
 
 #[tokio::test]
 async fn past_uptime_is_unaffected_by_later_edits() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
         // Include a NUL character, which PostgreSQL can't parse in JSON.
         let binary_request = json!({ "method": "POST", "body": "a\u{0}b" });
         let spec = json!({ "labels": { "rack": "b4" }, "http": binary_request });
-        let matched_by_label = editor.monitor("racked", spec).await;
-        let matched_by_name = editor.monitor("named", json!({})).await;
-        let unmatched = editor.monitor("other", json!({})).await;
-        let label_window = editor.window(json!({ "labels": { "rack": "b4" } })).await;
-        let name_window = editor.window(json!({ "monitors": ["named"] })).await;
+        let matched_by_label = editor.create_monitor("racked", spec).await;
+        let matched_by_name = editor.create_monitor("named", json!({})).await;
+        let unmatched = editor.create_monitor("other", json!({})).await;
+        let label_window = editor.create_maintenance_window(json!({ "labels": { "rack": "b4" } })).await;
+        let name_window = editor.create_maintenance_window(json!({ "monitors": ["named"] })).await;
         let now = backdate_with_outage(&editor).await;
         let assert_history_unchanged = async || {
             assert_eq!(maintenance_and_downtime(&editor, &matched_by_label, now).await, json!([3_600.0, 0.0]));
@@ -72,13 +72,13 @@ async fn past_uptime_is_unaffected_by_later_edits() {
 
 #[tokio::test]
 async fn component_uptime_counts_outage_during_partial_maintenance() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        editor.monitor("planned", json!({})).await;
-        editor.monitor("failing", json!({})).await;
-        editor.window(json!({ "monitors": ["planned"] })).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        editor.create_monitor("planned", json!({})).await;
+        editor.create_monitor("failing", json!({})).await;
+        editor.create_maintenance_window(json!({ "monitors": ["planned"] })).await;
         backdate_with_outage(&editor).await;
-        editor.create("status-pages", page(&["planned", "failing"])).await;
+        editor.create("status-pages", status_page_json(&["planned", "failing"])).await;
         let status = editor.get("/status/store.json").await;
         // The component was up for 1 hour, down for 2.5 hours, then up for 0.5 hours while one
         // monitor was in maintenance.
@@ -90,20 +90,20 @@ async fn component_uptime_counts_outage_during_partial_maintenance() {
 
 #[tokio::test]
 async fn silence_follows_monitor_across_rename() {
-    on_both(async |store| {
-        let editor = Editor::new(store.clone()).await;
-        let monitor = editor.monitor("old", json!({})).await;
-        editor.silence(&["old"]).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store.clone()).await;
+        let monitor = editor.create_monitor("old", json!({})).await;
+        editor.create_silence(&["old"]).await;
         let now = backdate_with_outage(&editor).await;
         editor.rename(&monitor, "new").await;
-        let new_monitor = editor.monitor("old", json!({})).await;
+        let new_monitor = editor.create_monitor("old", json!({})).await;
 
-        let (organisation, range) = (editor.organisation, now - HOUR_MS..now + HOUR_MS / 2);
+        let (organisation, range) = (editor.organisation, now - HOUR..now + HOUR / 2);
         let mut tx = store.read().await.unwrap();
-        let covered = suppressed_periods(&mut tx, organisation, id(&monitor), &range).await;
+        let covered = suppressed_periods(&mut tx, organisation, id_from_path(&monitor), &range).await;
         assert_eq!(covered.unwrap(), std::slice::from_ref(&range));
         let after_rename = tx.now().await.unwrap()..range.end;
-        let covered = suppressed_periods(&mut tx, organisation, id(&new_monitor), &after_rename).await;
+        let covered = suppressed_periods(&mut tx, organisation, id_from_path(&new_monitor), &after_rename).await;
         assert_eq!(covered.unwrap(), []);
         let active_before_rename = suppressions::list_historical(&mut tx, organisation, range.start).await.unwrap();
         assert_eq!(active_before_rename[0].matchers.monitors, ["old"]);
@@ -113,23 +113,23 @@ async fn silence_follows_monitor_across_rename() {
 
 #[tokio::test]
 async fn recurring_window_in_progress_is_active_from_creation() {
-    on_both(async |store| {
-        let editor = Editor::new(store.clone()).await;
-        let monitor = editor.monitor("shop", json!({})).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store.clone()).await;
+        let monitor = editor.create_monitor("shop", json!({})).await;
         let now = editor.now().await;
-        let (start, end) = (now - HOUR_MS, now + HOUR_MS);
+        let (start, end) = (now - HOUR, now + HOUR);
         let body = json!({ "name": "nightly", "matchers": { "monitors": ["*"] },
-            "starts_at": time(start), "ends_at": time(end), "repeats": { "time_zone": "UTC" } });
+            "starts_at": timestamp_json(start), "ends_at": timestamp_json(end), "repeats": { "time_zone": "UTC" } });
         let created = editor.get(&editor.create("maintenance-windows", body).await).await;
-        assert_eq!((&created["state"], &created["starts_at"]), (&json!("active"), &time(start)));
+        assert_eq!((&created["state"], &created["starts_at"]), (&json!("active"), &timestamp_json(start)));
 
-        let (organisation, day) = (editor.organisation, 24 * HOUR_MS);
+        let (organisation, day) = (editor.organisation, 24 * HOUR);
         let mut tx = store.read().await.unwrap();
         let periods =
-            suppressed_periods(&mut tx, organisation, id(&monitor), &(Timestamp::UNIX_EPOCH..end + day))
+            suppressed_periods(&mut tx, organisation, id_from_path(&monitor), &(Timestamp::UNIX_EPOCH..end + day))
                 .await;
         let periods = periods.unwrap();
-        assert_eq!((time(periods[0].start), periods[0].end), (created["created_at"].clone(), end));
+        assert_eq!((timestamp_json(periods[0].start), periods[0].end), (created["created_at"].clone(), end));
         assert_eq!(periods[1], start + day..end + day);
         assert_eq!(
             suppressions::list_active(&mut tx, organisation, now - TimeDelta::from_millis(1))

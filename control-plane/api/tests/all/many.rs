@@ -4,8 +4,8 @@ use http::Method;
 use hyperverge_control_api::Timestamp as ApiTimestamp;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::suppressions;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 const HOUR: TimeDelta = TimeDelta::from_hours(1);
@@ -13,26 +13,26 @@ const DAY: TimeDelta = TimeDelta::from_days(1);
 
 #[tokio::test]
 async fn bulk_update_reports_rejected_monitors_and_updates_rest() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (_, token) = app.organisation().await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (_, token) = app.create_organisation().await;
         let mut ids = Vec::new();
         for (name, kind) in [("shop", "http"), ("search", "http"), ("gateway", "icmp")] {
             let target = if kind == "icmp" { "example.com" } else { "https://example.com/" };
             let monitor = json!({ "name": name, "kind": kind, "target": target, "labels": { "team": "web" } });
-            ids.push(app.post("/monitors", &token, monitor).await.expect(201).json()["id"].clone());
+            ids.push(app.post("/monitors", &token, monitor).await.assert_status(201).json()["id"].clone());
         }
 
-        let bulk_update = async |body: Value| app.call(Method::PATCH, "/api/v1/monitors", &token, body).await;
+        let bulk_update = async |body: Value| app.request(Method::PATCH, "/api/v1/monitors", &token, body).await;
         let mut body = json!({ "select": { "labels": { "team": "web" } }, "dry_run": true,
             "change": { "interval": "5m", "expect": { "status": ["204"] } } });
         let get_interval = async || {
             let path = format!("/monitors/{}", ids[0].as_str().unwrap());
-            app.get(&path, &token).await.expect(200).json()["interval"].clone()
+            app.get(&path, &token).await.assert_status(200).json()["interval"].clone()
         };
         for (dry_run, expected_interval) in [(true, "1m"), (false, "5m")] {
             body["dry_run"] = json!(dry_run);
-            let result = bulk_update(body.clone()).await.expect(200).json();
+            let result = bulk_update(body.clone()).await.assert_status(200).json();
             assert_eq!((&result["changed"], &result["refused"][1]), (&json!(2), &Value::Null), "{result}");
             assert_eq!(result["refused"][0]["name"], "gateway");
             assert!(result["refused"][0]["errors"][0]["field"].as_str().unwrap().starts_with("expect"));
@@ -40,10 +40,10 @@ async fn bulk_update_reports_rejected_monitors_and_updates_rest() {
         }
 
         let body_with_ids = |change: Value| json!({ "select": { "ids": ids }, "change": change });
-        bulk_update(body_with_ids(json!({ "name": "one" }))).await.expect(422).names("change.name");
-        let disabled = bulk_update(body_with_ids(json!({ "enabled": false }))).await.expect(200).json();
+        bulk_update(body_with_ids(json!({ "name": "one" }))).await.assert_status(422).assert_field_error("change.name");
+        let disabled = bulk_update(body_with_ids(json!({ "enabled": false }))).await.assert_status(200).json();
         assert_eq!(disabled, json!({ "changed": 3, "refused": [] }));
-        bulk_update(json!({ "select": {}, "change": {} })).await.expect(422).names("select");
+        bulk_update(json!({ "select": {}, "change": {} })).await.assert_status(422).assert_field_error("select");
     })
     .await;
 }
@@ -54,15 +54,15 @@ fn timestamp_json(ms: Timestamp) -> Value {
 
 #[tokio::test]
 async fn recurring_window_repeats_until_ended() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, token) = app.organisation().await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, token) = app.create_organisation().await;
         let now = app.shared.store.now().await.unwrap();
         let starts_at = now - 3 * DAY + HOUR;
         let body = json!({ "name": "backup", "matchers": { "monitors": ["*"] },
             "starts_at": timestamp_json(starts_at), "ends_at": timestamp_json(starts_at + HOUR), "repeats": { "time_zone": "UTC" } });
         let path = "/api/v1/maintenance-windows";
-        let created = app.post(path, &token, body.clone()).await.expect(201).json();
+        let created = app.post(path, &token, body.clone()).await.assert_status(201).json();
         // The start time is moved forward to the next occurrence.
         assert_eq!((&created["starts_at"], &created["state"]), (&timestamp_json(now + HOUR), &json!("pending")));
         assert_eq!(created["next_starts_at"], created["starts_at"]);
@@ -79,17 +79,17 @@ async fn recurring_window_repeats_until_ended() {
         let mut renamed = created.clone();
         renamed["name"] = json!("copies");
         renamed["repeats"]["until"] = timestamp_json(tenth_day_start);
-        app.call(Method::PATCH, &item_path, &token, renamed).await.expect(200);
+        app.request(Method::PATCH, &item_path, &token, renamed).await.assert_status(200);
         assert!(active_at(tenth_day_start).await.is_empty(), "the last one was on the day before");
         assert_eq!(active_at(tenth_day_start - DAY).await[0].text, "copies");
         let time_zone_change = json!({ "repeats": { "time_zone": "Asia/Tokyo" } });
-        app.call(Method::PATCH, &item_path, &token, time_zone_change).await.expect(422).names("repeats");
-        app.call(Method::DELETE, &item_path, &token, Value::Null).await.expect(204);
+        app.request(Method::PATCH, &item_path, &token, time_zone_change).await.assert_status(422).assert_field_error("repeats");
+        app.request(Method::DELETE, &item_path, &token, Value::Null).await.assert_status(204);
         assert!(active_at(now + HOUR).await.is_empty());
 
         let mut invalid_zone = body;
         invalid_zone["repeats"]["time_zone"] = json!("Berlin");
-        app.post(path, &token, invalid_zone).await.expect(422).names("repeats.time_zone");
+        app.post(path, &token, invalid_zone).await.assert_status(422).assert_field_error("repeats.time_zone");
     })
     .await;
 }

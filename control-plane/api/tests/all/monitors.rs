@@ -2,14 +2,14 @@
 
 use axum::body::Body;
 use http::{Method, Request};
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
-async fn app_with_region(name: &str) -> (App, String) {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
-    app.post("/api/v1/regions", &token, json!({ "name": name })).await.expect(201);
+async fn app_with_region(name: &str) -> (TestApp, String) {
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
+    app.post("/api/v1/regions", &token, json!({ "name": name })).await.assert_status(201);
     (app, token)
 }
 
@@ -19,9 +19,9 @@ fn monitor_body(name: &str) -> Value {
 
 #[tokio::test]
 async fn monitor_requires_only_name_and_target() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
-    let response = app.post("/monitors", &token, monitor_body("checkout")).await.expect(201);
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
+    let response = app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(201);
     let created = response.json();
     assert_eq!(created["interval"], "1m");
     assert_eq!(created["regions"], json!(["*"]));
@@ -33,20 +33,20 @@ async fn monitor_requires_only_name_and_target() {
     let created_at = created["created_at"].as_str().unwrap();
     assert!(created_at.len() == 24 && created_at.ends_with('Z'), "{created_at}");
 
-    let fetched = app.get(&format!("/api/v1/monitors/{id}"), &token).await.expect(200);
+    let fetched = app.get(&format!("/api/v1/monitors/{id}"), &token).await.assert_status(200);
     assert_eq!(fetched.json(), created);
     assert_eq!(fetched.headers["etag"], "\"1\"");
-    let duplicate = app.post("/monitors", &token, monitor_body("checkout")).await.expect(409);
-    duplicate.names("name");
+    let duplicate = app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(409);
+    duplicate.assert_field_error("name");
 }
 
 #[tokio::test]
 async fn patch_updates_given_fields_and_null_restores_defaults() {
     let (app, token) = app_with_region("eu-west").await;
-    let created = app.post("/monitors", &token, monitor_body("checkout")).await.expect(201).json();
+    let created = app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(201).json();
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     let patch = json!({ "interval": "30s", "regions": ["eu-west"], "expect": { "body": "ok" } });
-    let response = app.call(Method::PATCH, &path, &token, patch).await.expect(200);
+    let response = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200);
     let changed = response.json();
     assert_eq!(changed["interval"], "30s");
     assert_eq!(changed["expect"]["body"], "ok");
@@ -57,21 +57,21 @@ async fn patch_updates_given_fields_and_null_restores_defaults() {
     );
 
     let patch = json!({ "interval": null });
-    let changed = app.call(Method::PATCH, &path, &token, patch.clone()).await.expect(200).json();
+    let changed = app.request(Method::PATCH, &path, &token, patch.clone()).await.assert_status(200).json();
     assert_eq!((&changed["interval"], &changed["revision"]), (&json!("1m"), &json!(3)));
-    let unchanged = app.call(Method::PATCH, &path, &token, patch).await.expect(200).json();
+    let unchanged = app.request(Method::PATCH, &path, &token, patch).await.assert_status(200).json();
     assert_eq!(unchanged["revision"], 3, "what changes nothing makes no revision");
 
     let patch = json!({ "timeout": "2h" });
-    app.call(Method::PATCH, &path, &token, patch).await.expect(422).names("timeout");
-    let replaced = app.call(Method::PUT, &path, &token, monitor_body("other")).await.expect(200).json();
+    app.request(Method::PATCH, &path, &token, patch).await.assert_status(422).assert_field_error("timeout");
+    let replaced = app.request(Method::PUT, &path, &token, monitor_body("other")).await.assert_status(200).json();
     assert_eq!((&replaced["name"], &replaced["regions"]), (&json!("other"), &json!(["*"])));
 }
 
 #[tokio::test]
 async fn mismatched_tls_key_and_invalid_assertions_are_rejected() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let generate_cert = || rcgen::generate_simple_self_signed(vec!["probe.test".to_owned()]).unwrap();
     let (client_cert, other_cert) = (generate_cert(), generate_cert());
     let certificate = client_cert.cert.pem();
@@ -84,26 +84,26 @@ async fn mismatched_tls_key_and_invalid_assertions_are_rejected() {
         monitor_with(json!({ "tls": { "certificate": certificate, "key": key.serialize_pem() } }))
     };
 
-    let response = app.post("/monitors", &token, with_tls_key(&other_cert.signing_key)).await.expect(422);
-    response.names("tls.key");
+    let response = app.post("/monitors", &token, with_tls_key(&other_cert.signing_key)).await.assert_status(422);
+    response.assert_field_error("tls.key");
     for assertion in ["response.status == \"200\"", "response.body > 5"] {
         let response = app.post("/monitors", &token, monitor_with(json!({ "assert": [assertion] }))).await;
-        response.expect(422).names("assert[0]");
+        response.assert_status(422).assert_field_error("assert[0]");
     }
 
-    let created = app.post("/monitors", &token, with_tls_key(&client_cert.signing_key)).await.expect(201).json();
+    let created = app.post("/monitors", &token, with_tls_key(&client_cert.signing_key)).await.assert_status(201).json();
     // Replacing only the key also fails, because it doesn't match the stored certificate.
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     let patch = json!({ "tls": { "key": other_cert.signing_key.serialize_pem() } });
-    app.call(Method::PATCH, &path, &token, patch).await.expect(422).names("tls.key");
-    app.call(Method::PATCH, &path, &token, json!({ "interval": "30s" })).await.expect(200);
+    app.request(Method::PATCH, &path, &token, patch).await.assert_status(422).assert_field_error("tls.key");
+    app.request(Method::PATCH, &path, &token, json!({ "interval": "30s" })).await.assert_status(200);
 }
 
 #[tokio::test]
 async fn stale_etag_is_rejected_without_changes() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
-    let created = app.post("/monitors", &token, monitor_body("checkout")).await.expect(201).json();
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
+    let created = app.post("/monitors", &token, monitor_body("checkout")).await.assert_status(201).json();
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     let send = async |method: Method, tag: &str, body: Value| {
         let request = Request::builder()
@@ -115,26 +115,26 @@ async fn stale_etag_is_rejected_without_changes() {
         app.send(request.body(Body::from(body.to_string())).unwrap()).await
     };
 
-    send(Method::PATCH, "\"1\"", json!({ "interval": "30s" })).await.expect(200);
-    send(Method::PATCH, "\"1\"", json!({ "interval": "10s" })).await.expect(412);
-    send(Method::DELETE, "\"1\"", Value::Null).await.expect(412);
+    send(Method::PATCH, "\"1\"", json!({ "interval": "30s" })).await.assert_status(200);
+    send(Method::PATCH, "\"1\"", json!({ "interval": "10s" })).await.assert_status(412);
+    send(Method::DELETE, "\"1\"", Value::Null).await.assert_status(412);
     assert_eq!(app.get(&path, &token).await.json()["interval"], "30s");
-    send(Method::DELETE, "W/\"2\"", Value::Null).await.expect(204);
-    app.get(&path, &token).await.expect(404);
+    send(Method::DELETE, "W/\"2\"", Value::Null).await.assert_status(204);
+    app.get(&path, &token).await.assert_status(404);
 }
 
 #[tokio::test]
 async fn pagination_returns_each_monitor_once_in_order() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     for name in ["d", "b", "e", "a", "c"] {
-        app.post("/monitors", &token, monitor_body(name)).await.expect(201);
+        app.post("/monitors", &token, monitor_body(name)).await.assert_status(201);
     }
 
     let mut names = Vec::new();
     let mut path = "/api/v1/monitors?limit=2".to_owned();
     for _ in 0..5 {
-        let response = app.get(&path, &token).await.expect(200);
+        let response = app.get(&path, &token).await.assert_status(200);
         let page = response.json();
         for item in page["items"].as_array().unwrap() {
             names.push(item["name"].as_str().unwrap().to_owned());
@@ -152,8 +152,8 @@ async fn pagination_returns_each_monitor_once_in_order() {
 
 #[tokio::test]
 async fn concurrent_idempotent_requests_create_one_monitor() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let send = async |key: &str, body: Value| {
         let request = Request::post("/api/v1/monitors")
             .header("authorization", format!("Bearer {token}"))
@@ -170,43 +170,43 @@ async fn concurrent_idempotent_requests_create_one_monitor() {
     }
     let replayed = responses.iter().filter(|response| response.headers.contains_key("idempotent-replayed"));
     assert_eq!(replayed.count(), 3);
-    send("k1", monitor_body("two")).await.expect(422).names("Idempotency-Key");
-    send(&"k".repeat(256), monitor_body("two")).await.expect(422).names("Idempotency-Key");
+    send("k1", monitor_body("two")).await.assert_status(422).assert_field_error("Idempotency-Key");
+    send(&"k".repeat(256), monitor_body("two")).await.assert_status(422).assert_field_error("Idempotency-Key");
 
     // A rejected request doesn't consume its idempotency key.
-    send("k2", monitor_body("one")).await.expect(409);
-    send("k2", monitor_body("two")).await.expect(201);
-    let list = app.get("/monitors", &token).await.expect(200).json();
+    send("k2", monitor_body("one")).await.assert_status(409);
+    send("k2", monitor_body("two")).await.assert_status(201);
+    let list = app.get("/monitors", &token).await.assert_status(200).json();
     assert_eq!(list["items"].as_array().unwrap().len(), 2);
 }
 
 #[tokio::test]
 async fn monitor_with_dependents_is_not_deleted() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (_, token) = app.organisation().await;
-        let parent = app.post("/monitors", &token, monitor_body("gateway")).await.expect(201).json();
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (_, token) = app.create_organisation().await;
+        let parent = app.post("/monitors", &token, monitor_body("gateway")).await.assert_status(201).json();
         let parent = format!("/monitors/{}", parent["id"].as_str().unwrap());
         let mut body = monitor_body("shop");
         body["depends_on"] = json!(["gateway"]);
         // A label value that happens to match the parent's name must not count as a dependency.
         let mut unrelated = monitor_body("other");
         unrelated["labels"] = json!({ "team": "gateway" });
-        app.post("/monitors", &token, unrelated).await.expect(201);
-        let child = app.post("/monitors", &token, body).await.expect(201).json();
+        app.post("/monitors", &token, unrelated).await.assert_status(201);
+        let child = app.post("/monitors", &token, body).await.assert_status(201).json();
         let child = format!("/monitors/{}", child["id"].as_str().unwrap());
 
         let call = async |method: Method, path: &str, body: Value| {
-            app.call(method, path, &token, body).await
+            app.request(method, path, &token, body).await
         };
-        let response = call(Method::DELETE, &parent, Value::Null).await.expect(409);
+        let response = call(Method::DELETE, &parent, Value::Null).await.assert_status(409);
         assert!(response.text.contains("depends_on") && response.text.contains("shop"));
         assert!(!response.text.contains("other,"), "{}", response.text);
 
         // The parent can still be edited, and can be deleted once its dependent is gone.
-        call(Method::PATCH, &parent, json!({ "interval": "30s" })).await.expect(200);
-        call(Method::DELETE, &child, Value::Null).await.expect(204);
-        call(Method::DELETE, &parent, Value::Null).await.expect(204);
+        call(Method::PATCH, &parent, json!({ "interval": "30s" })).await.assert_status(200);
+        call(Method::DELETE, &child, Value::Null).await.assert_status(204);
+        call(Method::DELETE, &parent, Value::Null).await.assert_status(204);
     })
     .await;
 }

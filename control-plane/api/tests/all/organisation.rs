@@ -2,17 +2,17 @@
 
 use http::Method;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::editor::Editor;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::editor::EditorClient;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 const PATH: &str = "/api/v1/organisation";
 
 #[tokio::test]
 async fn rename_updates_account_and_audit_log() {
-    on_both(async |store| {
-        let owner = Editor::new(store).await;
+    on_both_databases(async |store| {
+        let owner = EditorClient::new(store).await;
         owner.rename(PATH, " Käse & Co ").await;
         assert_eq!(owner.get("/api/v1/me").await["organisation"]["name"], "Käse & Co");
         assert_eq!(
@@ -22,10 +22,10 @@ async fn rename_updates_account_and_audit_log() {
         for name in [" ", "a\u{0}b"] {
             owner
                 .app
-                .call(Method::PATCH, PATH, &owner.token, json!({ "name": name }))
+                .request(Method::PATCH, PATH, &owner.token, json!({ "name": name }))
                 .await
-                .expect(422)
-                .names("name");
+                .assert_status(422)
+                .assert_field_error("name");
         }
     })
     .await;
@@ -33,16 +33,16 @@ async fn rename_updates_account_and_audit_log() {
 
 #[tokio::test]
 async fn rename_cannot_release_or_claim_sso_organisation_name() {
-    let app = App::new().await;
-    let ((_, owner), (_, other_owner)) = (app.organisation().await, app.organisation().await);
+    let app = TestApp::new().await;
+    let ((_, owner), (_, other_owner)) = (app.create_organisation().await, app.create_organisation().await);
     let rename = async |token: &str, name: &str| {
-        app.call(Method::PATCH, PATH, token, json!({ "name": name })).await
+        app.request(Method::PATCH, PATH, token, json!({ "name": name })).await
     };
-    rename(&owner, "Shop").await.expect(200);
+    rename(&owner, "Shop").await.assert_status(200);
     let mut settings = Settings::clone(&app.shared.settings());
     settings.oidc.organisation = "shop".into();
     app.shared.set_settings(settings);
-    rename(&owner, "Store").await.expect(422).names("name");
-    rename(&other_owner, "SHOP").await.expect(422).names("name");
-    rename(&other_owner, "Store").await.expect(200);
+    rename(&owner, "Store").await.assert_status(422).assert_field_error("name");
+    rename(&other_owner, "SHOP").await.assert_status(422).assert_field_error("name");
+    rename(&other_owner, "Store").await.assert_status(200);
 }

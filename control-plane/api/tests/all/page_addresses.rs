@@ -2,21 +2,21 @@
 
 use http::Method;
 use hyperverge_control_store::limits::MAX_PAGE_REDIRECTS;
-use hyperverge_test_fixtures::editor::{Editor, page};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::editor::{EditorClient, status_page_json};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
 async fn old_url_redirects_until_name_is_reused() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        let (app, path) = (&editor.app, editor.create("status-pages", page(&[])).await);
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        let (app, path) = (&editor.app, editor.create("status-pages", status_page_json(&[])).await);
         for name in ["shop", "store", "market"] {
             editor.rename(&path, name).await;
         }
         for (old, new) in [("store", "market"), ("shop.atom", "market.atom")] {
             assert_eq!(
-                app.get(&format!("/status/{old}"), "").await.expect(308).headers["location"],
+                app.get(&format!("/status/{old}"), "").await.assert_status(308).headers["location"],
                 new
             );
         }
@@ -25,29 +25,29 @@ async fn old_url_redirects_until_name_is_reused() {
         let other_page = editor.create("status-pages", body).await;
         assert_eq!(editor.get("/status/store.json").await["title"], "Other");
         editor.delete(&other_page).await;
-        app.get("/status/store", "").await.expect(404);
+        app.get("/status/store", "").await.assert_status(404);
 
         for number in 0..MAX_PAGE_REDIRECTS {
             editor.rename(&path, &format!("name-{number}")).await;
         }
-        app.get("/status/shop", "").await.expect(404);
-        app.get("/status/market", "").await.expect(308);
+        app.get("/status/shop", "").await.assert_status(404);
+        app.get("/status/market", "").await.assert_status(308);
         editor.patch(&path, json!({ "published": false })).await;
-        app.get("/status/market", "").await.expect(404);
+        app.get("/status/market", "").await.assert_status(404);
     })
     .await;
 }
 
 #[tokio::test]
 async fn invalid_page_name_is_rejected_unless_already_stored() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
         let (app, token) = (&editor.app, &editor.token);
-        let path = editor.create("status-pages", page(&[])).await;
+        let path = editor.create("status-pages", status_page_json(&[])).await;
         for name in ["", "acme/status", "Müller Status"] {
             let body = json!({ "name": name, "title": "Acme" });
-            app.post("/api/v1/status-pages", token, body.clone()).await.expect(422).names("name");
-            app.call(Method::PATCH, &path, token, body).await.expect(422).names("name");
+            app.post("/api/v1/status-pages", token, body.clone()).await.assert_status(422).assert_field_error("name");
+            app.request(Method::PATCH, &path, token, body).await.assert_status(422).assert_field_error("name");
         }
 
         let mut tx = app.shared.store.begin().await.unwrap();

@@ -1,23 +1,23 @@
 //! Tests for status page branding and embedding, and for posts created from incidents.
 
 use http::Method;
-use hyperverge_test_fixtures::editor::{Editor, page};
-use hyperverge_test_fixtures::seed::opened;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::editor::{EditorClient, status_page_json};
+use hyperverge_test_fixtures::seed::insert_open_incident;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 const GIF: &str = "R0lGODlhAQABAAAAACH5BAEKAAEALAAAAAABAAEAAAICTAEAOw==";
 
 #[tokio::test]
 async fn apply_sets_appearance_and_resets_omitted_fields() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
         let mut file = json!([{ "kind": "StatusPage", "name": "store", "title": "Store", "published": true,
             "logo": GIF, "colour": "0A5", "links": [{ "title": "Help", "url": "help@example.com" }],
             "embed_in": ["Shop.example/status", "http://*.intranet.example:8080"] }]);
         editor.apply(file.clone()).await;
         assert_eq!(editor.apply(file.clone()).await, json!([]));
-        let html = editor.app.get("/status/store", "").await.expect(200);
+        let html = editor.app.get("/status/store", "").await.assert_status(200);
         for fragment in ["src=\"data:image/gif;base64,R0l", "#00aa55", "mailto:help@example.com"] {
             assert!(html.text.contains(fragment), "{fragment}: {}", html.text);
         }
@@ -29,7 +29,7 @@ async fn apply_sets_appearance_and_resets_omitted_fields() {
 
         file[0] = json!({ "kind": "StatusPage", "name": "store", "title": "Store", "published": true });
         editor.apply(file).await;
-        let html = editor.app.get("/status/store", "").await.expect(200);
+        let html = editor.app.get("/status/store", "").await.assert_status(200);
         assert!(["<img", "<style", "mailto"].iter().all(|fragment| !html.text.contains(fragment)));
         assert_eq!(html.headers["x-frame-options"], "DENY");
     })
@@ -38,9 +38,9 @@ async fn apply_sets_appearance_and_resets_omitted_fields() {
 
 #[tokio::test]
 async fn appearance_values_that_allow_injection_are_rejected() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        let path = editor.create("status-pages", page(&[])).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        let path = editor.create("status-pages", status_page_json(&[])).await;
         for (field, change) in [
             ("logo", json!({ "logo": "https://example.com/logo.png" })),
             ("logo", json!({ "logo": "data:text/html;base64,PHNjcmlwdD4=" })),
@@ -52,10 +52,10 @@ async fn appearance_values_that_allow_injection_are_rejected() {
         ] {
             editor
                 .app
-                .call(Method::PATCH, &path, &editor.token, change)
+                .request(Method::PATCH, &path, &editor.token, change)
                 .await
-                .expect(422)
-                .names(field);
+                .assert_status(422)
+                .assert_field_error(field);
         }
     })
     .await;
@@ -63,12 +63,12 @@ async fn appearance_values_that_allow_injection_are_rejected() {
 
 #[tokio::test]
 async fn incident_post_inherits_components_and_survives_their_removal() {
-    on_both(async |store| {
-        let editor = Editor::new(store.clone()).await;
-        opened(&editor.app, editor.organisation, "shop").await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store.clone()).await;
+        insert_open_incident(&editor.app, editor.organisation, "shop").await;
         let incident =
             editor.get("/api/v1/incidents").await["items"][0]["id"].as_str().unwrap().to_owned();
-        let path = editor.create("status-pages", page(&["shop"])).await;
+        let path = editor.create("status-pages", status_page_json(&["shop"])).await;
 
         let mut body = json!({ "page": "store", "kind": "incident", "title": "Orders fail" });
         editor.create("status-posts", body.clone()).await;
@@ -81,27 +81,27 @@ async fn incident_post_inherits_components_and_survives_their_removal() {
 
         editor.patch(&path, json!({ "groups": [] })).await;
         let resolution = json!({ "state": "over", "text": "They work." });
-        editor.app.post(&format!("{post}/updates"), &editor.token, resolution).await.expect(200);
+        editor.app.post(&format!("{post}/updates"), &editor.token, resolution).await.assert_status(200);
 
-        let other_editor = Editor::new(store).await;
+        let other_editor = EditorClient::new(store).await;
         other_editor.create("status-pages", json!({ "name": "other", "title": "Other" })).await;
         body["page"] = json!("other");
         other_editor
             .app
             .post("/api/v1/status-posts", &other_editor.token, body)
             .await
-            .expect(422)
-            .names("incident_id");
+            .assert_status(422)
+            .assert_field_error("incident_id");
     })
     .await;
 }
 
 #[tokio::test]
 async fn component_rename_updates_posts() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        editor.monitor("shop", json!({})).await;
-        let path = editor.create("status-pages", page(&["shop"])).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        editor.create_monitor("shop", json!({})).await;
+        let path = editor.create("status-pages", status_page_json(&["shop"])).await;
         let body =
             json!({ "page": "store", "kind": "incident", "title": "Down", "parts": ["Shop"] });
         let post = editor.create("status-posts", body).await;

@@ -1,16 +1,16 @@
 //! Tests for ungrouped components and response time charts on status pages.
 
-use hyperverge_test_fixtures::checked::Checked;
-use hyperverge_test_fixtures::editor::{Editor, page};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::checked::LatencyFixture;
+use hyperverge_test_fixtures::editor::{EditorClient, status_page_json};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
 async fn ungrouped_component_survives_monitor_rename_and_group_patch() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        let monitor = editor.monitor("site", json!({})).await;
-        let path = editor.create("status-pages", page(&[])).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        let monitor = editor.create_monitor("site", json!({})).await;
+        let path = editor.create("status-pages", status_page_json(&[])).await;
         for (field, component) in [
             ("parts[0].monitors[0]", json!({ "name": "Site", "monitors": ["no"] })),
             ("groups[0].parts[0].name", json!({ "name": "Shop" })),
@@ -18,10 +18,10 @@ async fn ungrouped_component_survives_monitor_rename_and_group_patch() {
             let change = json!({ "parts": [component] });
             editor
                 .app
-                .call(http::Method::PATCH, &path, &editor.token, change)
+                .request(http::Method::PATCH, &path, &editor.token, change)
                 .await
-                .expect(422)
-                .names(field);
+                .assert_status(422)
+                .assert_field_error(field);
         }
 
         editor.patch(&path, json!({ "parts": [{ "name": "Site", "monitors": ["site"] }] })).await;
@@ -40,15 +40,15 @@ async fn ungrouped_component_survives_monitor_rename_and_group_patch() {
 
 #[tokio::test]
 async fn response_times_show_labels_instead_of_region_names() {
-    on_both(async |store| {
-        let mut fixture = Checked::new(store).await;
-        fixture.slow(60, &[0], &[2]).await;
-        let mut body = page(&["cart"]);
+    on_both_databases(async |store| {
+        let mut fixture = LatencyFixture::new(store).await;
+        fixture.run_slow_checks(60, &[0], &[2]).await;
+        let mut body = status_page_json(&["cart"]);
         body["response_times"] = json!([{ "region": "nowhere", "label": "Moon" }]);
-        fixture.call("POST status-pages", body.clone(), 422).await;
+        fixture.request("POST status-pages", body.clone(), 422).await;
         body["response_times"] = json!([{ "region": "region-2", "label": "Asia" }, { "region": "region-1", "label": "Europe" }]);
-        fixture.call("POST status-pages", body, 201).await;
-        fixture.call("PATCH regions/region-2", json!({ "name": "region-far" }), 200).await;
+        fixture.request("POST status-pages", body, 201).await;
+        fixture.request("PATCH regions/region-2", json!({ "name": "region-far" }), 200).await;
 
         let status = fixture.app.get("/status/store.json", "").await.json();
         let response_times = status["groups"][0]["parts"][0]["response_times"].as_array().unwrap();
@@ -58,7 +58,7 @@ async fn response_times_show_labels_instead_of_region_names() {
         assert_eq!((response_times.len(), &response_times[0]["label"]), (2, &json!("Asia")));
         assert!((latest_value(0) - 2_620.0).abs() < 60.0 && latest_value(1) < 200.0, "{status}");
         for suffix in ["", ".json", ".atom", ".svg", ".shields.json"] {
-            let text = fixture.app.get(&format!("/status/store{suffix}"), "").await.expect(200).text;
+            let text = fixture.app.get(&format!("/status/store{suffix}"), "").await.assert_status(200).text;
             assert!(!text.contains("region") && !text.contains("cart"), "{text}");
             assert_eq!(text.contains("Asia"), ["", ".json"].contains(&suffix));
         }

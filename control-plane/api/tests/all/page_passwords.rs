@@ -9,9 +9,9 @@ use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::{UnsubscribeTicket, PendingSubscription};
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_fixtures::app::{Answer, App};
-use hyperverge_test_fixtures::editor::{Editor, id};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::{TestResponse, TestApp};
+use hyperverge_test_fixtures::editor::{EditorClient, id_from_path};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 const PASSWORD: &str = "open-sesame";
@@ -22,13 +22,13 @@ fn page_definition() -> Value {
     json!({ "name": "store", "title": TITLE, "published": true, "host": HOST_NAME, "password": PASSWORD })
 }
 
-async fn create_protected_page(store: Store) -> (Editor, String) {
-    let editor = Editor::new(store).await;
+async fn create_protected_page(store: Store) -> (EditorClient, String) {
+    let editor = EditorClient::new(store).await;
     let path = editor.create("status-pages", page_definition()).await;
     (editor, path)
 }
 
-async fn send_form(app: &App, request: http::request::Builder, form: &str) -> Answer {
+async fn send_form(app: &TestApp, request: http::request::Builder, form: &str) -> TestResponse {
     let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
     app.send(request.body(Body::from(form.to_owned())).unwrap()).await
 }
@@ -39,19 +39,19 @@ fn basic_auth_request(path: &str, password: &str) -> http::request::Builder {
 }
 
 /// Submits the password form and returns the access cookie.
-async fn unlock_page(app: &App) -> String {
+async fn unlock_page(app: &TestApp) -> String {
     let response = send_form(app, Request::post("/status/store"), &format!("password={PASSWORD}")).await;
-    let cookie = response.expect(303).headers["set-cookie"].to_str().unwrap().to_owned();
+    let cookie = response.assert_status(303).headers["set-cookie"].to_str().unwrap().to_owned();
     cookie.split(';').next().unwrap().to_owned()
 }
 
-fn has_private_cache_control(response: &Answer) -> bool {
+fn has_private_cache_control(response: &TestResponse) -> bool {
     response.headers["cache-control"].to_str().unwrap().starts_with("private")
 }
 
 #[tokio::test]
 async fn all_routes_except_subscriber_links_require_password() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (editor, path) = create_protected_page(store).await;
         let (app, shared) = (&editor.app, &editor.app.shared);
         let cookie = unlock_page(app).await;
@@ -63,45 +63,45 @@ async fn all_routes_except_subscriber_links_require_password() {
                     let path = format!("{prefix}/{name}{suffix}");
                     let status = if name == "shop" || suffix == "/subscribe" { 200 } else { 308 };
                     let rejected =
-                        send_form(app, Request::get(&path).header(HOST, host), "").await.expect(401);
+                        send_form(app, Request::get(&path).header(HOST, host), "").await.assert_status(401);
                     assert!(has_private_cache_control(&rejected) && !rejected.text.contains(TITLE), "{rejected:?}");
                     for request in
                         [basic_auth_request(&path, PASSWORD), Request::get(&path).header(COOKIE, &cookie)]
                     {
-                        let response = send_form(app, request.header(HOST, host), "").await.expect(status);
+                        let response = send_form(app, request.header(HOST, host), "").await.assert_status(status);
                         assert!(has_private_cache_control(&response), "{path}");
                     }
                 }
             }
         }
-        send_form(app, Request::get("/").header(HOST, HOST_NAME), "").await.expect(401);
+        send_form(app, Request::get("/").header(HOST, HOST_NAME), "").await.assert_status(401);
         send_form(app, Request::post("/status/shop/subscribe"), "address=a%40example.com")
             .await
-            .expect(401);
-        let feed = send_form(app, basic_auth_request("/status/shop.atom", "wrong"), "").await.expect(401);
+            .assert_status(401);
+        let feed = send_form(app, basic_auth_request("/status/shop.atom", "wrong"), "").await.assert_status(401);
         assert!(feed.headers["www-authenticate"].to_str().unwrap().starts_with("Basic"));
 
         let expires_at = hyperverge_control_base::clock::wall() + TimeDelta::from_days(1);
-        let subscription = PendingSubscription { page: id(&path), address: "a@example.com".into(), expires_at };
+        let subscription = PendingSubscription { page: id_from_path(&path), address: "a@example.com".into(), expires_at };
         let confirm_path = format!("/status/store/confirm/{}", subscription.encrypt(&shared.keys));
-        let unsubscribe = UnsubscribeTicket { organisation: editor.organisation, subscriber: id(&path) };
+        let unsubscribe = UnsubscribeTicket { organisation: editor.organisation, subscriber: id_from_path(&path) };
         for link in [&confirm_path, &format!("/status/shop/unsubscribe/{}", unsubscribe.encrypt(&shared.keys))]
         {
-            assert!(has_private_cache_control(&send_form(app, Request::post(link), "").await.expect(200)));
+            assert!(has_private_cache_control(&send_form(app, Request::post(link), "").await.assert_status(200)));
         }
 
         editor.patch(&path, json!({ "password": "another one" })).await;
-        send_form(app, Request::get("/status/shop").header(COOKIE, &cookie), "").await.expect(401);
-        send_form(app, basic_auth_request("/status/shop.json", PASSWORD), "").await.expect(401);
-        send_form(app, Request::post(&confirm_path), "").await.expect(410);
-        send_form(app, basic_auth_request("/status/shop.json", "another one"), "").await.expect(200);
+        send_form(app, Request::get("/status/shop").header(COOKIE, &cookie), "").await.assert_status(401);
+        send_form(app, basic_auth_request("/status/shop.json", PASSWORD), "").await.assert_status(401);
+        send_form(app, Request::post(&confirm_path), "").await.assert_status(410);
+        send_form(app, basic_auth_request("/status/shop.json", "another one"), "").await.assert_status(200);
     })
     .await;
 }
 
 #[tokio::test]
 async fn password_is_kept_until_explicitly_removed() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (editor, path) = create_protected_page(store).await;
         let (app, cookie) = (&editor.app, unlock_page(&editor.app).await);
         let mut page_json = editor.patch(&path, json!({ "title": "Other", "password": null })).await;
@@ -112,14 +112,14 @@ async fn password_is_kept_until_explicitly_removed() {
         assert_eq!(editor.apply(json!([file])).await, json!([]));
         file.as_object_mut().unwrap().remove("password");
         assert_eq!(editor.apply(json!([file])).await, json!([]));
-        app.get("/status/store", "").await.expect(401);
-        send_form(app, Request::get("/status/store").header(COOKIE, &cookie), "").await.expect(200);
+        app.get("/status/store", "").await.assert_status(401);
+        send_form(app, Request::get("/status/store").header(COOKIE, &cookie), "").await.assert_status(200);
 
         file["password"] = json!("a wrong guess");
-        let viewer = app.member(editor.organisation, Role::Viewer).await;
+        let viewer = app.create_member_token(editor.organisation, Role::Viewer).await;
         let dry_run = json!({ "source": "git", "dry_run": true, "resources": [file] });
         assert_eq!(
-            app.post("/api/v1/apply", &viewer, dry_run).await.expect(200).json()["items"],
+            app.post("/api/v1/apply", &viewer, dry_run).await.assert_status(200).json()["items"],
             json!([])
         );
         assert_eq!(editor.apply(json!([file])).await.as_array().unwrap().len(), 1);
@@ -127,18 +127,18 @@ async fn password_is_kept_until_explicitly_removed() {
         assert!(!responses.contains(PASSWORD) && !responses.contains("argon2"), "{responses}");
 
         (page_json["name"], page_json["host"]) = (json!("copy"), Value::Null);
-        app.post("/api/v1/status-pages", &editor.token, page_json).await.expect(422).names("password");
-        let response = app.call(Method::PATCH, &path, &editor.token, json!({ "password": "" })).await;
-        response.expect(422).names("password");
+        app.post("/api/v1/status-pages", &editor.token, page_json).await.assert_status(422).assert_field_error("password");
+        let response = app.request(Method::PATCH, &path, &editor.token, json!({ "password": "" })).await;
+        response.assert_status(422).assert_field_error("password");
         editor.patch(&path, json!({ "remove_password": true })).await;
-        app.get("/status/store", "").await.expect(200);
+        app.get("/status/store", "").await.assert_status(200);
     })
     .await;
 }
 
 #[tokio::test]
 async fn password_guesses_are_rate_limited_per_ip() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (editor, _) = create_protected_page(store).await;
         let app = &editor.app;
         let mut settings = Settings::clone(&app.shared.settings());
@@ -150,17 +150,17 @@ async fn password_guesses_are_rate_limited_per_ip() {
         };
 
         for _ in 0..5 {
-            send_from("203.0.113.1", basic_auth_request("/status/store.json", "a guess")).await.expect(401);
-            send_from("203.0.113.1", Request::post("/status/store")).await.expect(401);
+            send_from("203.0.113.1", basic_auth_request("/status/store.json", "a guess")).await.assert_status(401);
+            send_from("203.0.113.1", Request::post("/status/store")).await.assert_status(401);
         }
-        let throttled = send_from("203.0.113.1", basic_auth_request("/status/store.json", PASSWORD)).await.expect(429);
+        let throttled = send_from("203.0.113.1", basic_auth_request("/status/store.json", PASSWORD)).await.assert_status(429);
         assert!(throttled.headers.contains_key("retry-after"));
         send_from("203.0.113.1", Request::get("/status/store").header(COOKIE, &cookie))
             .await
-            .expect(200);
+            .assert_status(200);
 
         for _ in 0..20 {
-            send_from("203.0.113.2", basic_auth_request("/status/store.json", PASSWORD)).await.expect(200);
+            send_from("203.0.113.2", basic_auth_request("/status/store.json", PASSWORD)).await.assert_status(200);
         }
     })
     .await;
@@ -170,7 +170,7 @@ async fn password_guesses_are_rate_limited_per_ip() {
 /// column.
 #[tokio::test]
 async fn older_replica_cannot_serve_or_publish_protected_page() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (editor, path) = create_protected_page(store.clone()).await;
         assert_eq!(editor.get(&path).await["published"], true);
         let mut tx = store.begin().await.unwrap();

@@ -2,20 +2,20 @@
 
 use axum::body::Body;
 use http::{Method, Request};
-use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::app::TestApp;
 use serde_json::{Value, json};
 
 #[tokio::test]
 async fn trailing_slash_is_ignored() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     let create_monitor = async |path: &str, name: &str| {
         let request = Request::post(path)
             .header("authorization", format!("Bearer {token}"))
             .header("content-type", "application/json")
             .header("idempotency-key", name);
         let body = json!({ "name": name, "target": "https://example.com/" });
-        app.send(request.body(Body::from(body.to_string())).unwrap()).await.expect(201)
+        app.send(request.body(Body::from(body.to_string())).unwrap()).await.assert_status(201)
     };
 
     for prefix in ["", "/api/v1"] {
@@ -26,16 +26,16 @@ async fn trailing_slash_is_ignored() {
         assert_eq!(first.headers["location"], replayed.headers["location"]);
         let location = first.headers["location"].to_str().unwrap();
         assert!(location.starts_with(&format!("{prefix}/monitors/")) && !location.contains("//"));
-        let fetched = app.get(&format!("{location}/"), &token).await.expect(200);
+        let fetched = app.get(&format!("{location}/"), &token).await.assert_status(200);
         assert_eq!(fetched.json()["name"], json!(name));
     }
 
-    let page = app.get("/monitors/?limit=1", &token).await.expect(200);
+    let page = app.get("/monitors/?limit=1", &token).await.assert_status(200);
     let link = page.headers["link"].to_str().unwrap();
     assert!(link.starts_with("</monitors?limit=1&cursor="), "{link}");
     assert_eq!(page.text, app.get("/monitors?limit=1", &token).await.text);
     let monitor_path = format!("/monitors/{}/", page.json()["items"][0]["id"].as_str().unwrap());
-    app.call(Method::DELETE, &monitor_path, &token, Value::Null).await.expect(204);
-    app.get("/", "").await.expect(303);
-    app.get("/nowhere/", "").await.expect(404);
+    app.request(Method::DELETE, &monitor_path, &token, Value::Null).await.assert_status(204);
+    app.get("/", "").await.assert_status(303);
+    app.get("/nowhere/", "").await.assert_status(404);
 }

@@ -8,59 +8,59 @@ mod standing;
 use crate::support::people::{NEW_PASSWORD, sign_in, token_from_link};
 use http::Method;
 use hyperverge_control_core::people::Role;
-use hyperverge_test_fixtures::app::{App, PASSWORD};
+use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
 use serde_json::{Value, json};
 
 #[tokio::test]
 async fn only_latest_invitation_can_be_accepted_once() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
-    let admin = app.member(organisation, Role::Admin).await;
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
+    let admin = app.create_member_token(organisation, Role::Admin).await;
     let invite = async |token: &str, role: &str| {
         let body = json!({ "email": "Ann@Example.com", "role": role });
         app.post("/api/v1/people", token, body).await
     };
 
-    invite(&admin, "owner").await.expect(422).names("role");
-    let first = invite(&admin, "viewer").await.expect(201).json();
-    let second = invite(&owner, "editor").await.expect(201).json();
+    invite(&admin, "owner").await.assert_status(422).assert_field_error("role");
+    let first = invite(&admin, "viewer").await.assert_status(201).json();
+    let second = invite(&owner, "editor").await.assert_status(201).json();
     assert_eq!(second["mailed"], false, "the server hangs up, and the answer says so");
 
     let join = async |link: &Value| {
         let body = json!({ "token": token_from_link(&link["invitation"]), "password": PASSWORD });
         app.post("/api/v1/auth/join", "", body).await
     };
-    join(&first).await.expect(410);
-    let ann_token = join(&second).await.expect(200).json()["access_token"].as_str().unwrap().to_owned();
-    join(&second).await.expect(410);
-    let me = app.get("/api/v1/me", &ann_token).await.expect(200).json();
+    join(&first).await.assert_status(410);
+    let ann_token = join(&second).await.assert_status(200).json()["access_token"].as_str().unwrap().to_owned();
+    join(&second).await.assert_status(410);
+    let me = app.get("/api/v1/me", &ann_token).await.assert_status(200).json();
     assert_eq!((&me["email"], &me["role"]), (&json!("ann@example.com"), &json!("editor")));
-    invite(&owner, "viewer").await.expect(409).names("email");
+    invite(&owner, "viewer").await.assert_status(409).assert_field_error("email");
 }
 
 #[tokio::test]
 async fn removing_user_revokes_sessions_and_tokens_immediately() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
-    let admin = app.member(organisation, Role::Admin).await;
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
+    let admin = app.create_member_token(organisation, Role::Admin).await;
     let body = json!({ "name": "deploy", "role": "editor" });
-    let token = app.post("/api/v1/api-tokens", &admin, body).await.expect(201).json();
+    let token = app.post("/api/v1/api-tokens", &admin, body).await.assert_status(201).json();
     let token = token["token"].as_str().unwrap();
     let monitor = json!({ "name": "shop", "target": "https://example.com/" });
-    app.post("/api/v1/monitors", token, monitor).await.expect(201);
-    app.get("/api/v1/people", token).await.expect(403);
-    app.get("/api/v1/me/sessions", token).await.expect(403);
-    let identity = app.get("/api/v1/me", token).await.expect(200).json();
+    app.post("/api/v1/monitors", token, monitor).await.assert_status(201);
+    app.get("/api/v1/people", token).await.assert_status(403);
+    app.get("/api/v1/me/sessions", token).await.assert_status(403);
+    let identity = app.get("/api/v1/me", token).await.assert_status(200).json();
     assert_eq!((&identity["token"], &identity["role"]), (&json!("deploy"), &json!("editor")));
 
     let me = app.get("/api/v1/me", &admin).await.json();
     let path = format!("/api/v1/people/{}", me["id"].as_str().unwrap());
-    app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);
-    app.get("/api/v1/me", &admin).await.expect(401);
-    app.get("/api/v1/me", token).await.expect(401);
+    app.request(Method::DELETE, &path, &owner, Value::Null).await.assert_status(204);
+    app.get("/api/v1/me", &admin).await.assert_status(401);
+    app.get("/api/v1/me", token).await.assert_status(401);
 
     // The audit log still shows the names of the removed user and their token.
-    let log = app.get("/api/v1/audit-log", &owner).await.expect(200).json();
+    let log = app.get("/api/v1/audit-log", &owner).await.assert_status(200).json();
     let describe = |entry: &Value| {
         let text = |field: &str| entry[field].as_str().unwrap().to_owned();
         format!("{} {} {} {}", text("actor"), text("action"), text("kind"), text("subject"))
@@ -75,9 +75,9 @@ async fn removing_user_revokes_sessions_and_tokens_immediately() {
 
 #[tokio::test]
 async fn last_owner_is_protected_and_self_promotion_fails() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
-    let admin = app.member(organisation, Role::Admin).await;
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
+    let admin = app.create_member_token(organisation, Role::Admin).await;
     let user_path = async |token: &str| {
         let me = app.get("/api/v1/me", token).await.json();
         format!("/api/v1/people/{}", me["id"].as_str().unwrap())
@@ -85,46 +85,46 @@ async fn last_owner_is_protected_and_self_promotion_fails() {
     let (owner_path, admin_path) = (user_path(&owner).await, user_path(&admin).await);
     let role = |role: &str| json!({ "role": role });
 
-    app.call(Method::PATCH, &owner_path, &owner, role("admin")).await.expect(409);
-    app.call(Method::DELETE, &owner_path, &owner, Value::Null).await.expect(409);
-    app.call(Method::PATCH, &owner_path, &admin, role("viewer")).await.expect(403);
-    app.call(Method::PATCH, &admin_path, &admin, role("owner")).await.expect(422);
-    app.call(Method::PATCH, &admin_path, &owner, role("owner")).await.expect(204);
-    app.get("/api/v1/me", &admin).await.expect(401);
-    app.call(Method::DELETE, &owner_path, &owner, Value::Null).await.expect(204);
+    app.request(Method::PATCH, &owner_path, &owner, role("admin")).await.assert_status(409);
+    app.request(Method::DELETE, &owner_path, &owner, Value::Null).await.assert_status(409);
+    app.request(Method::PATCH, &owner_path, &admin, role("viewer")).await.assert_status(403);
+    app.request(Method::PATCH, &admin_path, &admin, role("owner")).await.assert_status(422);
+    app.request(Method::PATCH, &admin_path, &owner, role("owner")).await.assert_status(204);
+    app.get("/api/v1/me", &admin).await.assert_status(401);
+    app.request(Method::DELETE, &owner_path, &owner, Value::Null).await.assert_status(204);
 }
 
 #[tokio::test]
 async fn password_change_revokes_other_sessions() {
-    let app = App::new().await;
-    let (organisation, _) = app.organisation().await;
-    let (_, email) = app.person(organisation, Role::Viewer).await;
+    let app = TestApp::new().await;
+    let (organisation, _) = app.create_organisation().await;
+    let (_, email) = app.create_user(organisation, Role::Viewer).await;
     let current_session = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
     let other_session = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
-    let sessions = app.get("/api/v1/me/sessions", &current_session).await.expect(200).json();
+    let sessions = app.get("/api/v1/me/sessions", &current_session).await.assert_status(200).json();
     assert_eq!(sessions["items"].as_array().unwrap().len(), 2);
 
     let body = json!({ "old": PASSWORD, "new": NEW_PASSWORD });
-    app.post("/api/v1/me/password", &current_session, body.clone()).await.expect(204);
-    app.get("/api/v1/me", &other_session).await.expect(401);
-    app.get("/api/v1/me", &current_session).await.expect(200);
-    sign_in(&app, &email, NEW_PASSWORD, "").await.expect(200);
-    app.post("/api/v1/me/password", &current_session, body).await.expect(422).names("old");
+    app.post("/api/v1/me/password", &current_session, body.clone()).await.assert_status(204);
+    app.get("/api/v1/me", &other_session).await.assert_status(401);
+    app.get("/api/v1/me", &current_session).await.assert_status(200);
+    sign_in(&app, &email, NEW_PASSWORD, "").await.assert_status(200);
+    app.post("/api/v1/me/password", &current_session, body).await.assert_status(422).assert_field_error("old");
 }
 
 #[tokio::test]
 async fn audit_log_records_diffs_and_csv_escapes_formulas() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let create_request = app.post("/api/v1/monitors", &owner, json!({
         "name": "shop", "target": "https://example.com/", "http": { "auth": { "bearer": "s3cret" } },
     }));
     let path =
-        format!("/api/v1/monitors/{}", create_request.await.expect(201).json()["id"].as_str().unwrap());
+        format!("/api/v1/monitors/{}", create_request.await.assert_status(201).json()["id"].as_str().unwrap());
     let change = json!({ "interval": "30s", "labels": { "note": "=1+1" } });
-    app.call(Method::PATCH, &path, &owner, change).await.expect(200);
+    app.request(Method::PATCH, &path, &owner, change).await.assert_status(200);
 
-    let log = app.get("/api/v1/audit-log?kind=monitor&subject=shop", &owner).await.expect(200);
+    let log = app.get("/api/v1/audit-log?kind=monitor&subject=shop", &owner).await.assert_status(200);
     let items = log.json()["items"].clone();
     let expected = json!({ "interval": ["1m", "30s"], "labels.note": [null, "=1+1"] });
     assert_eq!(items[0]["changes"], expected);
@@ -133,21 +133,21 @@ async fn audit_log_records_diffs_and_csv_escapes_formulas() {
 
     let silence = json!({ "comment": "=2+2", "matchers": { "monitors": ["shop"] }, "ends_at": "2998-12-31T00:00:00Z",
         "starts_at": "2998-12-01T00:00:00Z" });
-    app.post("/api/v1/silences", &owner, silence).await.expect(201);
-    let csv = app.get("/api/v1/audit-log/export?format=csv", &owner).await.expect(200).text;
+    app.post("/api/v1/silences", &owner, silence).await.assert_status(201);
+    let csv = app.get("/api/v1/audit-log/export?format=csv", &owner).await.assert_status(200).text;
     assert!(csv.contains("\"'=2+2\"") && !csv.contains(",\"="), "{csv}");
-    let ndjson = app.get("/api/v1/audit-log/export", &owner).await.expect(200).text;
+    let ndjson = app.get("/api/v1/audit-log/export", &owner).await.assert_status(200).text;
     let entries = ndjson.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     assert_eq!(entries.filter(|entry| entry["kind"] != "sign-in").count(), 3);
 }
 
 #[tokio::test]
 async fn forgot_password_does_not_reveal_account_existence() {
-    let app = App::new().await;
-    let (organisation, _) = app.organisation().await;
-    let (_, email) = app.person(organisation, Role::Viewer).await;
+    let app = TestApp::new().await;
+    let (organisation, _) = app.create_organisation().await;
+    let (_, email) = app.create_user(organisation, Role::Viewer).await;
     for email in [email.as_str(), "nobody@example.com"] {
-        app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.expect(202);
+        app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.assert_status(202);
     }
-    app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.expect(429);
+    app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.assert_status(429);
 }

@@ -5,7 +5,7 @@ use super::named_secrets::SecretsFixture;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 fn monitor(name: &str, path: &str) -> Value {
@@ -14,16 +14,16 @@ fn monitor(name: &str, path: &str) -> Value {
 
 async fn apply(fixture: &SecretsFixture, source: &str, resources: Value, mut body: Value) -> Value {
     (body["source"], body["resources"]) = (json!(source), resources);
-    fixture.app.post("/api/v1/apply", &fixture.editor_token, body).await.expect(200).json()
+    fixture.app.post("/api/v1/apply", &fixture.editor_token, body).await.assert_status(200).json()
 }
 
 async fn get(fixture: &SecretsFixture, path: &str) -> Value {
-    fixture.app.get(&format!("/api/v1/{path}"), &fixture.admin_token).await.expect(200).json()
+    fixture.app.get(&format!("/api/v1/{path}"), &fixture.admin_token).await.assert_status(200).json()
 }
 
 #[tokio::test]
 async fn apply_rejects_resources_owned_by_other_source() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fixture, options) = (SecretsFixture::new(store).await, json!({ "take_over": false, "prune": true }));
         apply(&fixture, "payments", json!([monitor("api", "payments")]), options.clone()).await;
         let mut renamed = monitor("other", "search");
@@ -43,7 +43,7 @@ async fn apply_rejects_resources_owned_by_other_source() {
         );
 
         let rename = json!({ "from": "search", "to": "find" });
-        fixture.app.post("/api/v1/sources/rename", &fixture.admin_token, rename).await.expect(200);
+        fixture.app.post("/api/v1/sources/rename", &fixture.admin_token, rename).await.assert_status(200);
         assert_eq!(
             get(&fixture, "sources").await["items"],
             json!([{ "name": "find", "resources": 1 }])
@@ -54,7 +54,7 @@ async fn apply_rejects_resources_owned_by_other_source() {
 
 #[tokio::test]
 async fn repositories_sharing_source_name_own_separate_resources() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
         let send = async |repository: Option<&str>, name: &str, take_over: bool| {
             let body = json!({ "repository": repository, "take_over": take_over, "prune": true });
@@ -82,7 +82,7 @@ async fn repositories_sharing_source_name_own_separate_resources() {
 
 #[tokio::test]
 async fn omitting_templates_from_file_restores_defaults() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
         let plain = json!({ "kind": "Channel", "type": "pagerduty", "name": "a", "config": { "routing_key": "k" } });
         apply(&fixture, "git", json!([plain]), json!({})).await;
@@ -99,7 +99,7 @@ async fn omitting_templates_from_file_restores_defaults() {
 
 #[tokio::test]
 async fn renamed_from_preserves_monitor_id() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fixture, prune) = (SecretsFixture::new(store).await, json!({ "prune": true }));
         apply(&fixture, "git", json!([monitor("old", "")]), prune.clone()).await;
         let (id, mut renamed) = (get(&fixture, "monitors/old").await["id"].clone(), monitor("new", ""));
@@ -115,7 +115,7 @@ async fn renamed_from_preserves_monitor_id() {
 
 #[tokio::test]
 async fn prune_warns_about_resources_from_other_directory() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
         apply(&fixture, "git", json!([monitor("a", "")]), json!({ "paths": ["teams/a"] })).await;
         for (path, expect_warning) in [("teams/b", true), ("teams", false), (".", false)] {
@@ -129,9 +129,9 @@ async fn prune_warns_about_resources_from_other_directory() {
 
 #[tokio::test]
 async fn viewer_dry_run_does_not_leak_secrets() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
-        let viewer = fixture.app.member(fixture.organisation, Role::Viewer).await;
+        let viewer = fixture.app.create_member_token(fixture.organisation, Role::Viewer).await;
         let resources = |token: &str| {
             let mut monitor = monitor("a", "");
             monitor["http"] = json!({ "auth": { "bearer": token } });
@@ -141,7 +141,7 @@ async fn viewer_dry_run_does_not_leak_secrets() {
 
         for token in ["right", "wrong"] {
             let body = json!({ "source": "git", "resources": resources(token), "dry_run": true });
-            let result = fixture.app.post("/api/v1/apply", &viewer, body).await.expect(200).json();
+            let result = fixture.app.post("/api/v1/apply", &viewer, body).await.assert_status(200).json();
             assert_eq!(result, json!({ "applied": false, "unchanged": 2, "items": [] }));
         }
         assert_eq!(apply(&fixture, "git", resources("wrong"), json!({})).await["unchanged"], 0);
@@ -151,7 +151,7 @@ async fn viewer_dry_run_does_not_leak_secrets() {
 
 #[tokio::test]
 async fn reapplying_maintenance_windows_is_idempotent() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fixture, prune) = (SecretsFixture::new(store).await, json!({ "prune": true }));
         let in_one_hour = hyperverge_api_types::Timestamp::from(
             hyperverge_control_base::clock::wall() + TimeDelta::from_hours(1),
@@ -192,7 +192,7 @@ async fn reapplying_maintenance_windows_is_idempotent() {
 
 #[tokio::test]
 async fn deployment_test_does_not_send_secrets_to_other_host() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = SecretsFixture::new(store).await;
         let mut resources =
             json!([monitor("open", "x"), monitor("paused", ""), monitor("signed", "?token=abcd")]);
@@ -200,9 +200,9 @@ async fn deployment_test_does_not_send_secrets_to_other_host() {
         apply(&fixture, "git", resources, json!({})).await;
 
         let run_test = async |body: Value| fixture.app.post("/api/v1/tests", &fixture.editor_token, body).await;
-        run_test(json!({ "labels": { "tier": "2" } })).await.expect(422).names("labels");
+        run_test(json!({ "labels": { "tier": "2" } })).await.assert_status(422).assert_field_error("labels");
         let response = run_test(json!({ "labels": { "tier": "1" }, "base_url": "https://b.test" })).await;
-        let result = response.expect(200).json();
+        let result = response.assert_status(200).json();
         let item = |name: &str| {
             result["items"].as_array().unwrap().iter().find(|entry| entry["name"] == name).unwrap()
         };

@@ -4,28 +4,28 @@
 use hyperverge_control_scheduler::announcements;
 use hyperverge_control_services::notify::PendingSubscription;
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_fixtures::editor::{Editor, HOUR_MS, id, page, time};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::editor::{EditorClient, HOUR, id_from_path, status_page_json, timestamp_json};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 /// Creates a status page with one subscriber, and a daily maintenance window that covers its
 /// monitor. Returns the client and the paths of the page and the window.
-async fn setup_page_with_window(store: Store) -> (Editor, String, String) {
-    let editor = Editor::new(store).await;
-    editor.monitor("db", json!({ "labels": { "team": "data" } })).await;
-    let (path, now) = (editor.create("status-pages", page(&["db"])).await, editor.now().await);
+async fn setup_page_with_window(store: Store) -> (EditorClient, String, String) {
+    let editor = EditorClient::new(store).await;
+    editor.create_monitor("db", json!({ "labels": { "team": "data" } })).await;
+    let (path, now) = (editor.create("status-pages", status_page_json(&["db"])).await, editor.now().await);
     let subscription = PendingSubscription {
-        page: id(&path),
+        page: id_from_path(&path),
         address: "a@example.com".into(),
-        expires_at: now + HOUR_MS,
+        expires_at: now + HOUR,
     };
     let confirm_path = format!("/status/store/confirm/{}", subscription.encrypt(&editor.app.shared.keys));
-    editor.app.post(&confirm_path, "", Value::Null).await.expect(200);
+    editor.app.post(&confirm_path, "", Value::Null).await.assert_status(200);
 
     let mut window = String::new();
     for (team, hours) in [("other", 1), ("data", 2)] {
         let body = json!({ "name": "Internal name", "matchers": { "labels": { "team": team } },
-            "starts_at": time(now + hours * HOUR_MS), "ends_at": time(now + 3 * HOUR_MS), "repeats": { "time_zone": "UTC" } });
+            "starts_at": timestamp_json(now + hours * HOUR), "ends_at": timestamp_json(now + 3 * HOUR), "repeats": { "time_zone": "UTC" } });
         window = editor.create("maintenance-windows", body).await;
     }
     (editor, path, window)
@@ -33,7 +33,7 @@ async fn setup_page_with_window(store: Store) -> (Editor, String, String) {
 
 /// Runs the announcement task twice concurrently, to simulate two replicas. Returns the public
 /// posts and the number of queued subscriber messages.
-async fn run_announcements(editor: &Editor) -> (Vec<Value>, usize) {
+async fn run_announcements(editor: &EditorClient) -> (Vec<Value>, usize) {
     let shared = &editor.app.shared;
     tokio::try_join!(announcements::run_once(shared), announcements::run_once(shared)).unwrap();
     let posts = editor.get("/status/store.json").await["posts"].as_array().unwrap().clone();
@@ -43,7 +43,7 @@ async fn run_announcements(editor: &Editor) -> (Vec<Value>, usize) {
 
 #[tokio::test]
 async fn maintenance_is_announced_once_and_cancelled_on_delete() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (editor, path, window) = setup_page_with_window(store).await;
         assert_eq!(run_announcements(&editor).await, (Vec::new(), 0));
         for (visibility, title) in [
@@ -66,13 +66,13 @@ async fn maintenance_is_announced_once_and_cancelled_on_delete() {
 
 #[tokio::test]
 async fn rescheduling_window_updates_existing_post() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (editor, path, mut window) = setup_page_with_window(store).await;
         editor.patch(&path, json!({ "maintenance": "named" })).await;
         let (initial_posts, _) = run_announcements(&editor).await;
         let now = editor.now().await;
         for (from, until, updates) in [(2, 4, 2), (6, 7, 3)] {
-            let (from, until) = (time(now + from * HOUR_MS), time(now + until * HOUR_MS));
+            let (from, until) = (timestamp_json(now + from * HOUR), timestamp_json(now + until * HOUR));
             let mut body = editor.get(&window).await;
             (body["starts_at"], body["ends_at"]) = (json!(from), json!(until));
             let replacement =
@@ -92,7 +92,7 @@ async fn rescheduling_window_updates_existing_post() {
 
 #[tokio::test]
 async fn next_occurrence_replaces_old_post_and_deletion_persists() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (editor, path, _) = setup_page_with_window(store.clone()).await;
         editor.patch(&path, json!({ "maintenance": "unnamed" })).await;
         let (initial_posts, _) = run_announcements(&editor).await;
@@ -117,14 +117,14 @@ async fn next_occurrence_replaces_old_post_and_deletion_persists() {
 
 #[tokio::test]
 async fn maintenance_is_cancelled_by_flag_or_early_resolution() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        editor.create("status-pages", page(&[])).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        editor.create("status-pages", status_page_json(&[])).await;
         let now = editor.now().await;
         for (hours, cancelled_flag, is_cancelled) in [(1, false, true), (-1, true, true), (-1, false, false)]
         {
             let maintenance = json!({ "page": "store", "kind": "maintenance", "title": "Move",
-                "starts_at": time(now + hours * HOUR_MS), "ends_at": time(now + 2 * HOUR_MS) });
+                "starts_at": timestamp_json(now + hours * HOUR), "ends_at": timestamp_json(now + 2 * HOUR) });
             let post = editor.create("status-posts", maintenance).await;
             let mut update = json!({ "state": "planned", "cancelled": true, "text": "Sorry." });
             let updates_path = format!("{post}/updates");
@@ -132,11 +132,11 @@ async fn maintenance_is_cancelled_by_flag_or_early_resolution() {
                 .app
                 .post(&updates_path, &editor.token, update.clone())
                 .await
-                .expect(422)
-                .names("cancelled");
+                .assert_status(422)
+                .assert_field_error("cancelled");
 
             (update["state"], update["cancelled"]) = (json!("over"), json!(cancelled_flag));
-            editor.app.post(&updates_path, &editor.token, update).await.expect(200);
+            editor.app.post(&updates_path, &editor.token, update).await.assert_status(200);
             for path in ["/status/store", "/status/store.atom"] {
                 let text = editor.app.get(path, "").await.text;
                 assert_eq!(

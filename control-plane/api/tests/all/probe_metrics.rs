@@ -10,8 +10,8 @@ use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp};
 use hyperverge_control_store::assignments::{self, Assignment};
 use hyperverge_control_store::regions;
 use hyperverge_control_store::results::{self, NewResult, Origin};
-use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
-use hyperverge_test_fixtures::seed::enrolled;
+use hyperverge_test_fixtures::app::{TestResponse, TestApp, PASSWORD};
+use hyperverge_test_fixtures::seed::insert_enrolled_agent;
 use serde_json::json;
 
 const PATH: &str = "/api/v1/metrics/probes";
@@ -19,13 +19,13 @@ const HOUR: TimeDelta = TimeDelta::from_hours(1);
 
 /// Stores a failed check that started `age_ms` ago in `region`.
 async fn store_result(
-    app: &App,
+    app: &TestApp,
     organisation_id: OrganisationId,
     monitor_id: MonitorId,
     region: &str,
     age: TimeDelta,
 ) {
-    let agent_id = enrolled(app, organisation_id, region).await;
+    let agent_id = insert_enrolled_agent(app, organisation_id, region).await;
     let mut tx = app.shared.store.begin().await.unwrap();
     let region = regions::find_by_name(&mut tx, organisation_id, region).await.unwrap().unwrap();
     let now = tx.now().await.unwrap();
@@ -71,7 +71,7 @@ async fn store_result(
     tx.commit().await.unwrap();
 }
 
-async fn scrape_with_password(app: &App, email: &str, password: &str) -> Answer {
+async fn scrape_with_password(app: &TestApp, email: &str, password: &str) -> TestResponse {
     let credentials = STANDARD.encode(format!("{email}:{password}"));
     let request = Request::get(PATH).header(AUTHORIZATION, format!("Basic {credentials}"));
     app.send(request.body(Body::empty()).unwrap()).await
@@ -79,15 +79,15 @@ async fn scrape_with_password(app: &App, email: &str, password: &str) -> Answer 
 
 #[tokio::test]
 async fn stale_results_are_not_exported() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
     let monitor = json!({ "name": "checkout", "target": "https://example.com/" });
-    let created = app.post("/monitors", &token, monitor).await.expect(201).json();
+    let created = app.post("/monitors", &token, monitor).await.assert_status(201).json();
     let monitor: MonitorId = created["id"].as_str().unwrap().parse().unwrap();
     store_result(&app, organisation, monitor, "eu-west", TimeDelta::from_secs(1)).await;
     store_result(&app, organisation, monitor, "us-east", HOUR).await;
 
-    let response = app.get(PATH, &token).await.expect(200);
+    let response = app.get(PATH, &token).await.assert_status(200);
     assert_eq!(response.headers["content-type"], "text/plain; version=0.0.4; charset=utf-8");
     let labels = "monitor=\"checkout\",region=\"eu-west\"";
     for line in [
@@ -99,23 +99,23 @@ async fn stale_results_are_not_exported() {
     }
     assert!(!response.text.contains("us-east"), "{}", response.text);
 
-    let (_, other_token) = app.organisation().await;
-    let other_response = app.get(PATH, &other_token).await.expect(200);
+    let (_, other_token) = app.create_organisation().await;
+    let other_response = app.get(PATH, &other_token).await.assert_status(200);
     assert!(!other_response.text.contains("checkout"), "{}", other_response.text);
 }
 
 #[tokio::test]
 async fn scrape_accepts_basic_auth() {
-    let app = App::new().await;
+    let app = TestApp::new().await;
     let credentials = json!({ "email": "ann@example.com", "password": PASSWORD });
-    app.post("/auth/register", "", credentials).await.expect(201);
-    scrape_with_password(&app, "ann@example.com", PASSWORD).await.expect(200);
-    scrape_with_password(&app, "ann@example.com", PASSWORD).await.expect(200);
-    scrape_with_password(&app, "ann@example.com", "something else").await.expect(401);
-    scrape_with_password(&app, "ann@example.com", "something else").await.expect(429);
-    scrape_with_password(&app, "", "").await.expect(401);
+    app.post("/auth/register", "", credentials).await.assert_status(201);
+    scrape_with_password(&app, "ann@example.com", PASSWORD).await.assert_status(200);
+    scrape_with_password(&app, "ann@example.com", PASSWORD).await.assert_status(200);
+    scrape_with_password(&app, "ann@example.com", "something else").await.assert_status(401);
+    scrape_with_password(&app, "ann@example.com", "something else").await.assert_status(429);
+    scrape_with_password(&app, "", "").await.assert_status(401);
 
     // Failed scrapes with an outdated password must not lock the user out of normal sign-in.
     let credentials = json!({ "email": "ann@example.com", "password": PASSWORD });
-    app.post("/auth/login", "", credentials).await.expect(200);
+    app.post("/auth/login", "", credentials).await.assert_status(200);
 }

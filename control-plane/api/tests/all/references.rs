@@ -1,29 +1,29 @@
 //! Tests for listing the resources that reference a monitor, and for how they behave once it is
 //! deleted.
 
-use hyperverge_test_fixtures::editor::{Editor, id, page};
-use hyperverge_test_fixtures::seed::opened;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::editor::{EditorClient, id_from_path, status_page_json};
+use hyperverge_test_fixtures::seed::insert_open_incident;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 use uuid::Uuid;
 
 #[tokio::test]
 async fn references_endpoint_lists_all_referencing_resources() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        let monitor = editor.monitor("shop", json!({})).await;
-        let page = editor.create("status-pages", page(&["shop"])).await;
-        let window = editor.window(json!({ "monitors": ["shop"] })).await;
-        let silence = editor.silence(&["shop"]).await;
-        let child = editor.monitor("cart", json!({ "depends_on": ["shop"] })).await;
-        editor.window(json!({ "labels": { "team": "shop" } })).await;
-        editor.delete(&editor.silence(&["shop"]).await).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        let monitor = editor.create_monitor("shop", json!({})).await;
+        let page = editor.create("status-pages", status_page_json(&["shop"])).await;
+        let window = editor.create_maintenance_window(json!({ "monitors": ["shop"] })).await;
+        let silence = editor.create_silence(&["shop"]).await;
+        let child = editor.create_monitor("cart", json!({ "depends_on": ["shop"] })).await;
+        editor.create_maintenance_window(json!({ "labels": { "team": "shop" } })).await;
+        editor.delete(&editor.create_silence(&["shop"]).await).await;
 
         let expected = json!({ "truncated": false, "items": [
-            { "kind": "status-page", "id": id::<Uuid>(&page), "name": "store" },
-            { "kind": "maintenance-window", "id": id::<Uuid>(&window), "name": "work" },
-            { "kind": "silence", "id": id::<Uuid>(&silence), "name": "known" },
-            { "kind": "monitor", "id": id::<Uuid>(&child), "name": "cart" },
+            { "kind": "status-page", "id": id_from_path::<Uuid>(&page), "name": "store" },
+            { "kind": "maintenance-window", "id": id_from_path::<Uuid>(&window), "name": "work" },
+            { "kind": "silence", "id": id_from_path::<Uuid>(&silence), "name": "known" },
+            { "kind": "monitor", "id": id_from_path::<Uuid>(&child), "name": "cart" },
         ] });
         assert_eq!(editor.get(&format!("{monitor}/references")).await, expected);
     })
@@ -32,10 +32,10 @@ async fn references_endpoint_lists_all_referencing_resources() {
 
 #[tokio::test]
 async fn status_page_flags_deleted_monitor_until_recreated() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        let (_, monitor) = opened(&editor.app, editor.organisation, "shop").await;
-        let page = editor.create("status-pages", page(&["shop"])).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        let (_, monitor) = insert_open_incident(&editor.app, editor.organisation, "shop").await;
+        let page = editor.create("status-pages", status_page_json(&["shop"])).await;
         assert_eq!(editor.get("/status/store.json").await["headline"], "Shop is disrupted");
         let before_delete = editor.app.get(&page, &editor.token).await;
 
@@ -52,7 +52,7 @@ async fn status_page_flags_deleted_monitor_until_recreated() {
         assert_eq!(retitled["unknown_monitors"], json!(["shop"]));
         let after_delete = editor.app.get(&page, &editor.token).await;
 
-        editor.monitor("shop", json!({ "enabled": false })).await;
+        editor.create_monitor("shop", json!({ "enabled": false })).await;
         assert_eq!(editor.patch(&page, after_delete.json()).await["unknown_monitors"], json!([]));
         assert_eq!(editor.get("/status/store.json").await["state"], "unknown", "it is paused");
     })
@@ -61,14 +61,14 @@ async fn status_page_flags_deleted_monitor_until_recreated() {
 
 #[tokio::test]
 async fn prune_warns_only_about_remaining_references() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
         let monitor =
             |name| json!({ "kind": "Monitor", "name": name, "target": "https://example.com/" });
-        let mut page = page(&["shop"]);
+        let mut page = status_page_json(&["shop"]);
         page["kind"] = json!("StatusPage");
         editor.apply(json!([monitor("shop"), monitor("kept"), page])).await;
-        editor.silence(&["shop"]).await;
+        editor.create_silence(&["shop"]).await;
         let items = editor.apply(json!([monitor("kept")])).await;
         assert_eq!((&items[0]["name"], &items[1]["name"]), (&json!("store"), &json!("shop")));
         assert_eq!(items[1]["warnings"], json!(["the silence \"known\" still names this monitor"]));

@@ -3,33 +3,33 @@
 use http::Method;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_store::{monitors, params};
-use hyperverge_test_fixtures::editor::{Editor, HOUR_MS, id, page, time};
-use hyperverge_test_fixtures::seed::opened;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::editor::{EditorClient, HOUR, id_from_path, status_page_json, timestamp_json};
+use hyperverge_test_fixtures::seed::insert_open_incident;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-async fn matched_monitors(editor: &Editor, suppression_path: &str) -> Value {
+async fn matched_monitors(editor: &EditorClient, suppression_path: &str) -> Value {
     editor.get(suppression_path).await["matchers"]["monitors"].clone()
 }
 
 #[tokio::test]
 async fn monitor_rename_updates_pages_suppressions_and_dependents() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        let monitor = editor.monitor("old", json!({})).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        let monitor = editor.create_monitor("old", json!({})).await;
         let http = json!({ "auth": { "bearer": "a-secret-token" } });
-        let child = editor.monitor("child", json!({ "depends_on": ["old"], "http": http })).await;
-        let unrelated = editor.monitor("other", json!({ "labels": { "team": "old" } })).await;
-        let page = editor.create("status-pages", page(&["old", "other"])).await;
-        let window = editor.window(json!({ "monitors": ["old", "other"] })).await;
-        let silence = editor.silence(&["old", "new", "later"]).await;
-        let expired_silence = editor.silence(&["old"]).await;
+        let child = editor.create_monitor("child", json!({ "depends_on": ["old"], "http": http })).await;
+        let unrelated = editor.create_monitor("other", json!({ "labels": { "team": "old" } })).await;
+        let page = editor.create("status-pages", status_page_json(&["old", "other"])).await;
+        let window = editor.create_maintenance_window(json!({ "monitors": ["old", "other"] })).await;
+        let silence = editor.create_silence(&["old", "new", "later"]).await;
+        let expired_silence = editor.create_silence(&["old"]).await;
         editor.delete(&expired_silence).await;
-        let (other_organisation, token) = editor.app.organisation().await;
-        let app = hyperverge_test_fixtures::app::App::beside(&editor.app);
-        let other_editor = Editor { app, organisation: other_organisation, token };
-        let other_silence = other_editor.silence(&["old"]).await;
+        let (other_organisation, token) = editor.app.create_organisation().await;
+        let app = hyperverge_test_fixtures::app::TestApp::replica_of(&editor.app);
+        let other_editor = EditorClient { app, organisation: other_organisation, token };
+        let other_silence = other_editor.create_silence(&["old"]).await;
 
         editor.rename(&monitor, "new").await;
         let updated_page = editor.get(&page).await;
@@ -42,13 +42,13 @@ async fn monitor_rename_updates_pages_suppressions_and_dependents() {
         assert_eq!(editor.get(&unrelated).await["revision"], 1);
         for path in [&page, &window, &silence, &child] {
             assert_eq!(editor.get(path).await["revision"], 2, "{path}");
-            let log = editor.get(&format!("/api/v1/audit-log?subject={}", id::<Uuid>(path))).await;
+            let log = editor.get(&format!("/api/v1/audit-log?subject={}", id_from_path::<Uuid>(path))).await;
             assert_eq!(log["items"][0]["action"], "changed", "{path}: {log}");
         }
 
         let shared = &editor.app.shared;
         let mut tx = shared.store.read().await.unwrap();
-        let child = monitors::get(&mut tx, editor.organisation, id(&child)).await.unwrap().unwrap();
+        let child = monitors::get(&mut tx, editor.organisation, id_from_path(&child)).await.unwrap().unwrap();
         let decrypted_spec = json!(child.decrypt_spec(&shared.keys, editor.organisation).unwrap());
         assert_eq!(decrypted_spec["http"]["auth"], http["auth"]);
     })
@@ -57,11 +57,11 @@ async fn monitor_rename_updates_pages_suppressions_and_dependents() {
 
 #[tokio::test]
 async fn references_track_monitors_through_name_swap() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        let (monitor_a, monitor_b) = (editor.monitor("a", json!({})).await, editor.monitor("b", json!({})).await);
-        let window = editor.window(json!({ "monitors": ["a"] })).await;
-        let page = editor.create("status-pages", page(&["a", "b"])).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        let (monitor_a, monitor_b) = (editor.create_monitor("a", json!({})).await, editor.create_monitor("b", json!({})).await);
+        let window = editor.create_maintenance_window(json!({ "monitors": ["a"] })).await;
+        let page = editor.create("status-pages", status_page_json(&["a", "b"])).await;
         for (monitor, name) in [(&monitor_a, "aside"), (&monitor_b, "a"), (&monitor_a, "b")] {
             editor.rename(monitor, name).await;
         }
@@ -72,8 +72,8 @@ async fn references_track_monitors_through_name_swap() {
             (json!({ "name": "a" }), 409, "name"),
             (json!({ "name": "c", "depends_on": ["b"] }), 422, "depends_on[0]"),
         ] {
-            let response = editor.app.call(Method::PATCH, &monitor_a, &editor.token, change).await;
-            response.expect(status).names(field);
+            let response = editor.app.request(Method::PATCH, &monitor_a, &editor.token, change).await;
+            response.assert_status(status).assert_field_error(field);
         }
         assert_eq!(matched_monitors(&editor, &window).await, json!(["b"]));
     })
@@ -87,11 +87,11 @@ async fn rename_updates_open_incident_and_group_only() {
             newest_started_at, interval_ms)
         VALUES ($1, $2, 'parent', 'old', '2 monitors that depend on old are down', $2, 'open', 1,
             TRUE, FALSE, FALSE, 1, 1)";
-    on_both(async |store| {
-        let editor = Editor::new(store.clone()).await;
-        let (incident, monitor) = opened(&editor.app, editor.organisation, "old").await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store.clone()).await;
+        let (incident, monitor) = insert_open_incident(&editor.app, editor.organisation, "old").await;
         let mut tx = store.begin().await.unwrap();
-        tx.execute(INSERT_GROUP, params![editor.organisation, id::<IncidentId>(&incident)]).await.unwrap();
+        tx.execute(INSERT_GROUP, params![editor.organisation, id_from_path::<IncidentId>(&incident)]).await.unwrap();
         tx.commit().await.unwrap();
 
         let incident = format!("/api/v1/incidents/{incident}");
@@ -115,11 +115,11 @@ async fn rename_updates_open_incident_and_group_only() {
 
 #[tokio::test]
 async fn apply_accepts_old_name_of_renamed_monitor() {
-    on_both(async |store| {
-        let editor = Editor::new(store).await;
-        let monitor = editor.monitor("old", json!({})).await;
+    on_both_databases(async |store| {
+        let editor = EditorClient::new(store).await;
+        let monitor = editor.create_monitor("old", json!({})).await;
         let window = json!({ "kind": "MaintenanceWindow", "name": "work",
-            "matchers": { "monitors": ["old"] }, "ends_at": time(editor.now().await + HOUR_MS) });
+            "matchers": { "monitors": ["old"] }, "ends_at": timestamp_json(editor.now().await + HOUR) });
         editor.apply(json!([window])).await;
         let window_monitors = async || {
             editor.get("/api/v1/maintenance-windows").await["items"][0]["matchers"]["monitors"]

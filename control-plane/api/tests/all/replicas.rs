@@ -6,19 +6,19 @@ use futures_util::future::join_all;
 use http::Request;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::Store;
-use hyperverge_test_fixtures::app::{App, PASSWORD};
-use hyperverge_test_fixtures::seed::{enrolled, opened};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_fixtures::seed::{insert_enrolled_agent, insert_open_incident};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 /// Creates two replicas that share a database.
-fn replicas(store: &Store) -> [App; 2] {
-    let first = App::over(store.clone());
-    let second = App::beside(&first);
+fn replicas(store: &Store) -> [TestApp; 2] {
+    let first = TestApp::with_store(store.clone());
+    let second = TestApp::replica_of(&first);
     [first, second]
 }
 
-async fn register_owner_concurrently(apps: &[App; 2]) -> String {
+async fn register_owner_concurrently(apps: &[TestApp; 2]) -> String {
     let registrations = (0..6).map(|n| {
         let body = json!({ "email": format!("u{n}@example.com"), "password": PASSWORD });
         let app = &apps[n % 2];
@@ -32,7 +32,7 @@ async fn register_owner_concurrently(apps: &[App; 2]) -> String {
 }
 
 async fn send_with_header(
-    app: &App,
+    app: &TestApp,
     token: &str,
     method: &str,
     path: &str,
@@ -51,7 +51,7 @@ async fn send_with_header(
 
 #[tokio::test]
 async fn concurrent_writes_across_replicas_stay_consistent() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let apps = replicas(&store);
         let token = register_owner_concurrently(&apps).await;
         let (token, apps) = (token.as_str(), &apps);
@@ -81,23 +81,23 @@ async fn concurrent_writes_across_replicas_stay_consistent() {
         )
         .await;
         assert!(tokens.iter().all(|response| response.status == 201), "{tokens:?}");
-        let regions = apps[1].get("/api/v1/regions", token).await.expect(200).json();
+        let regions = apps[1].get("/api/v1/regions", token).await.assert_status(200).json();
         assert_eq!(regions["items"].as_array().unwrap().len(), 1);
 
         // Signing out on one replica also invalidates the session on the other.
-        apps[0].post("/auth/logout", token, Value::Null).await.expect(204);
-        apps[1].get("/monitors", token).await.expect(401);
+        apps[0].post("/auth/logout", token, Value::Null).await.assert_status(204);
+        apps[1].get("/monitors", token).await.assert_status(401);
     })
     .await;
 }
 
 #[tokio::test]
 async fn read_endpoints_work_on_both_databases() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, token) = app.organisation().await;
-        let (incident, monitor) = opened(&app, organisation, "checkout").await;
-        let agent = enrolled(&app, organisation, "eu-west").await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, token) = app.create_organisation().await;
+        let (incident, monitor) = insert_open_incident(&app, organisation, "checkout").await;
+        let agent = insert_enrolled_agent(&app, organisation, "eu-west").await;
         for path in [
             "monitors".to_owned(),
             "overview".to_owned(),
@@ -118,12 +118,12 @@ async fn read_endpoints_work_on_both_databases() {
             format!("monitors/{monitor}/results?region=eu-west"),
             format!("agents/{agent}"),
         ] {
-            app.get(&format!("/api/v1/{path}"), &token).await.expect(200);
+            app.get(&format!("/api/v1/{path}"), &token).await.assert_status(200);
         }
         let path = format!("/api/v1/incidents/{incident}/acknowledge");
-        app.post(&path, &token, Value::Null).await.expect(200);
+        app.post(&path, &token, Value::Null).await.assert_status(200);
         let path = format!("/monitors/{monitor}");
-        app.call(http::Method::DELETE, &path, &token, Value::Null).await.expect(204);
+        app.request(http::Method::DELETE, &path, &token, Value::Null).await.assert_status(204);
     })
     .await;
 }
@@ -131,7 +131,7 @@ async fn read_endpoints_work_on_both_databases() {
 /// Whichever request wins the race, no route or monitor may be left referencing a deleted channel.
 #[tokio::test]
 async fn concurrent_channel_delete_leaves_no_dangling_references() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let apps = replicas(&store);
         let token = register_owner_concurrently(&apps).await;
         let (token, apps) = (token.as_str(), &apps);
@@ -139,14 +139,14 @@ async fn concurrent_channel_delete_leaves_no_dangling_references() {
             let name = format!("c{round}");
             let channel = json!({ "name": name, "kind": "webhook",
                 "config": { "url": "https://example.com/" } });
-            let created = apps[0].post("/api/v1/channels", token, channel).await.expect(201).json();
+            let created = apps[0].post("/api/v1/channels", token, channel).await.assert_status(201).json();
             let channel = format!("/api/v1/channels/{}", created["id"].as_str().unwrap());
             let route = json!({ "name": name, "channels": [name] });
             let monitor =
                 json!({ "name": name, "target": "https://example.com/", "notify": [name] });
 
             let (delete_response, route_response, monitor_response) = futures_util::join!(
-                apps[0].call(http::Method::DELETE, &channel, token, Value::Null),
+                apps[0].request(http::Method::DELETE, &channel, token, Value::Null),
                 apps[1].post("/api/v1/routes", token, route),
                 apps[1].post("/monitors", token, monitor),
             );
@@ -159,11 +159,11 @@ async fn concurrent_channel_delete_leaves_no_dangling_references() {
 
 #[tokio::test]
 async fn concurrent_acknowledgements_and_comments_keep_timeline_consistent() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let apps = replicas(&store);
-        let (organisation, token) = apps[0].organisation().await;
-        let other_token = apps[0].member(organisation, Role::Editor).await;
-        let (incident, _) = opened(&apps[0], organisation, "checkout").await;
+        let (organisation, token) = apps[0].create_organisation().await;
+        let other_token = apps[0].create_member_token(organisation, Role::Editor).await;
+        let (incident, _) = insert_open_incident(&apps[0], organisation, "checkout").await;
         let path = format!("/api/v1/incidents/{incident}");
         let (acknowledge_path, comments_path) = (format!("{path}/acknowledge"), format!("{path}/comments"));
 
@@ -180,10 +180,10 @@ async fn concurrent_acknowledgements_and_comments_keep_timeline_consistent() {
         let acknowledged_by = ack_responses[0].json()["acknowledged_by"].clone();
         assert!(acknowledged_by["id"].is_string());
         for response in ack_responses {
-            assert_eq!(response.expect(200).json()["acknowledged_by"], acknowledged_by);
+            assert_eq!(response.assert_status(200).json()["acknowledged_by"], acknowledged_by);
         }
 
-        let timeline = apps[1].get(&format!("{path}/timeline"), &token).await.expect(200).json();
+        let timeline = apps[1].get(&format!("{path}/timeline"), &token).await.assert_status(200).json();
         let numbers: Vec<i64> = timeline["items"]
             .as_array()
             .unwrap()

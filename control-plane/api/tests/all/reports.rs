@@ -4,29 +4,29 @@ use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::compaction;
 use hyperverge_control_store::Store;
-use hyperverge_test_fixtures::checked::{Checked, STEP_MS};
-use hyperverge_test_fixtures::editor::{HOUR_MS, page};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::checked::{LatencyFixture, CHECK_INTERVAL};
+use hyperverge_test_fixtures::editor::{HOUR, status_page_json};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 /// Sets up 100 hours of history in which `cart` is down during hours 10 and 11, and has no data for
 /// the last 20 hours. Returns the fixture, the start time and a query string for the period.
-async fn setup_with_outage(store: Store) -> (Checked, Timestamp, String) {
-    let fixture = Checked::new(store).await;
-    let start = fixture.now().await.floor(24 * HOUR_MS) - 6 * 24 * HOUR_MS + HOUR_MS;
+async fn setup_with_outage(store: Store) -> (LatencyFixture, Timestamp, String) {
+    let fixture = LatencyFixture::new(store).await;
+    let start = fixture.now().await.floor(24 * HOUR) - 6 * 24 * HOUR + HOUR;
     let verdicts = [(-5, "up"), (10, "down"), (12, "up"), (80, "unknown")];
-    fixture.record(0, &verdicts.map(|(hour, verdict)| (start + hour * HOUR_MS, verdict))).await;
-    fixture.record(2, &[(start, "up")]).await;
-    (fixture, start, format!("from={start}&to={}", start + 100 * HOUR_MS))
+    fixture.set_verdicts(0, &verdicts.map(|(hour, verdict)| (start + hour * HOUR, verdict))).await;
+    fixture.set_verdicts(2, &[(start, "up")]).await;
+    (fixture, start, format!("from={start}&to={}", start + 100 * HOUR))
 }
 
 #[tokio::test]
 async fn past_report_is_unaffected_by_rename_relabel_and_deletion() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fixture, start, period) = setup_with_outage(store).await;
         for team in ["shop", "docs"] {
             fixture
-                .call(
+                .request(
                     "POST objectives",
                     json!({ "name": team, "labels": { "team": team }, "target": 99 }),
                     201,
@@ -47,18 +47,18 @@ async fn past_report_is_unaffected_by_rename_relabel_and_deletion() {
             json!(["missed", null])
         );
         assert_eq!(before["labels"][0]["figures"], *total);
-        let page = fixture.call(&format!("GET {path}&format=html"), Value::Null, 200).await;
+        let page = fixture.request(&format!("GET {path}&format=html"), Value::Null, 200).await;
         assert!(page.contains("judged on 3d 8h of 4d 4h"), "{page}");
 
         fixture
-            .call(
+            .request(
                 "PATCH monitors/cart",
                 json!({ "name": "basket", "labels": { "team": "docs" } }),
                 200,
             )
             .await;
-        fixture.call("PATCH monitors/wiki", json!({ "labels": { "team": "shop" } }), 200).await;
-        fixture.call("DELETE monitors/basket", Value::Null, 204).await;
+        fixture.request("PATCH monitors/wiki", json!({ "labels": { "team": "shop" } }), 200).await;
+        fixture.request("DELETE monitors/basket", Value::Null, 204).await;
         let mut after = fixture.get(&path).await;
         assert!(after["monitors"][0]["deleted_at"].take().is_string());
         assert_eq!(after, before);
@@ -76,11 +76,11 @@ async fn past_report_is_unaffected_by_rename_relabel_and_deletion() {
 
 #[tokio::test]
 async fn boundary_check_counts_are_unchanged_by_compaction() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (mut fixture, start, period) = setup_with_outage(store).await;
         for (hour, slow_monitors) in [(0, &[][..]), (50, &[]), (100, &[0])] {
-            fixture.next_at = start + hour * HOUR_MS - 3 * STEP_MS;
-            fixture.slow(10, slow_monitors, &[0]).await;
+            fixture.next_check_at = start + hour * HOUR - 3 * CHECK_INTERVAL;
+            fixture.run_slow_checks(10, slow_monitors, &[0]).await;
         }
 
         for _ in 0..2 {
@@ -91,7 +91,7 @@ async fn boundary_check_counts_are_unchanged_by_compaction() {
                 assert!((checks[quantile].as_f64().unwrap() / expected_ms - 1.0).abs() < 0.02, "{checks}");
             }
 
-            let mut tx = fixture.scene.begin().await;
+            let mut tx = fixture.regions.begin().await;
             tx.execute("UPDATE series SET compacted_at = 0", Vec::new()).await.unwrap();
             tx.commit().await.unwrap();
             compaction::run_once(&fixture.app.shared, ProcessId::nil(), &Default::default())
@@ -105,15 +105,15 @@ async fn boundary_check_counts_are_unchanged_by_compaction() {
 
 #[tokio::test]
 async fn corrections_are_shown_alongside_measured_uptime() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fixture, start, period) = setup_with_outage(store).await;
-        fixture.call("POST status-pages", page(&["cart"]), 201).await;
+        fixture.request("POST status-pages", status_page_json(&["cart"]), 201).await;
         for (kind, from, to) in [("exclude", 0, 41), ("outage", 90, 101)] {
             let correction = json!({ "kind": kind, "labels": { "team": "shop" }, "reason": "<i>why",
-                "starts_at": start + from * HOUR_MS, "ends_at": start + to * HOUR_MS });
-            fixture.call("POST corrections", correction, 201).await;
+                "starts_at": start + from * HOUR, "ends_at": start + to * HOUR });
+            fixture.request("POST corrections", correction, 201).await;
         }
-        fixture.call("PATCH monitors/cart", json!({ "name": "basket", "labels": null }), 200).await;
+        fixture.request("PATCH monitors/cart", json!({ "name": "basket", "labels": null }), 200).await;
 
         let path = format!("history?{period}&monitor={}", fixture.monitors[0]);
         let history = fixture.get(&path).await["items"][0].take();
@@ -134,14 +134,14 @@ async fn corrections_are_shown_alongside_measured_uptime() {
             .map(|outage| json!([outage["counted_seconds"], outage["added"]]));
         assert_eq!(Value::from_iter(outages), json!([[0.0, false], [36_000.0, true]]));
 
-        let page = fixture.app.get("/status/store", "").await.expect(200).text;
+        let page = fixture.app.get("/status/store", "").await.assert_status(200).text;
         for expected in ["80.00%", "Measured uptime: 97.64%", "&lt;i&gt;why"] {
             assert!(page.contains(expected), "{expected} is missing in {page}");
         }
 
         for correction in history["corrections"].as_array().unwrap() {
             fixture
-                .call(
+                .request(
                     &format!("DELETE corrections/{}", correction["id"].as_str().unwrap()),
                     Value::Null,
                     204,
@@ -157,20 +157,20 @@ async fn corrections_are_shown_alongside_measured_uptime() {
 
 #[tokio::test]
 async fn public_report_escapes_text_and_hides_internal_names() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fixture, start, _) = setup_with_outage(store).await;
         let text = "=1+1,\"<script>";
-        fixture.call("PATCH monitors/cart", json!({ "title": text, "labels": { "tier": text } }), 200).await;
-        fixture.call("POST objectives", json!({ "name": "cart-up", "title": text, "monitors": ["cart"], "target": 99 }), 201).await;
+        fixture.request("PATCH monitors/cart", json!({ "title": text, "labels": { "tier": text } }), 200).await;
+        fixture.request("POST objectives", json!({ "name": "cart-up", "title": text, "monitors": ["cart"], "target": 99 }), 201).await;
         let correction = json!({ "kind": "outage", "monitors": ["wiki"], "reason": text, "starts_at": start, "ends_at": start + TimeDelta::from_millis(1) });
-        fixture.call("POST corrections", correction, 201).await;
+        fixture.request("POST corrections", correction, 201).await;
 
         let tables = ["monitors", "labels", "regions", "objectives", "outages", "corrections"];
         let csv_formats = tables.map(|table| (format!("csv&table={table}"), "\"'=1+1,\"\"<script>\""));
         let other_formats = [("html".to_owned(), "=1+1,&quot;&lt;script&gt;"), ("json".to_owned(), "=1+1,\\\"<script>")];
         for (format, escaped) in csv_formats.into_iter().chain(other_formats) {
             let request = format!("GET reports?from={start}&public=true&group_by=tier&format={format}");
-            let report = fixture.call(&request, Value::Null, 200).await;
+            let report = fixture.request(&request, Value::Null, 200).await;
             assert!(report.contains(escaped), "{format}: {report}");
             for hidden in ["=1+1", "cart", "wiki", "eu-west", ".example", "team"] {
                 assert!(!report.replace(escaped, "").contains(hidden), "{format} has {hidden}: {report}");

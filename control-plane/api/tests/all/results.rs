@@ -5,20 +5,20 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::{regions, states};
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::seed::enrolled;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::insert_enrolled_agent;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 const FIRST_DUE: TimestampMicros = TimestampMicros::from_micros(1_769_860_800_000_000);
 
 /// Creates a monitor with three results in each of two regions, and returns its ID.
-pub(crate) async fn create_monitor_with_results(app: &App, organisation: OrganisationId, token: &str) -> String {
+pub(crate) async fn create_monitor_with_results(app: &TestApp, organisation: OrganisationId, token: &str) -> String {
     let monitor = json!({ "name": "checkout", "target": "https://example.com/" });
-    let created = app.post("/monitors", token, monitor).await.expect(201).json();
+    let created = app.post("/monitors", token, monitor).await.assert_status(201).json();
     let monitor_id: MonitorId = created["id"].as_str().unwrap().parse().unwrap();
     for name in ["eu-west", "us-east"] {
-        let agent_id = enrolled(app, organisation, name).await;
+        let agent_id = insert_enrolled_agent(app, organisation, name).await;
         let mut tx = app.shared.store.begin().await.unwrap();
         let region_id = regions::find_by_name(&mut tx, organisation, name).await.unwrap().unwrap().id;
         let received_at = tx.now().await.unwrap();
@@ -61,13 +61,13 @@ fn failed_result(monitor_id: MonitorId, slot: i64) -> NewResult {
 
 #[tokio::test]
 async fn results_are_paginated_newest_first_and_filtered_by_region() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
     let id = create_monitor_with_results(&app, organisation, &token).await;
     let mut path = format!("/api/v1/monitors/{id}/results?limit=4");
     let mut entries = Vec::new();
     loop {
-        let page = app.get(&path, &token).await.expect(200).json();
+        let page = app.get(&path, &token).await.assert_status(200).json();
         for item in page["items"].as_array().unwrap() {
             entries.push((
                 item["slot"].as_i64().unwrap(),
@@ -84,7 +84,7 @@ async fn results_are_paginated_newest_first_and_filtered_by_region() {
     assert_eq!(entries.len(), 6, "each once: {entries:?}");
 
     let path = format!("/api/v1/monitors/{id}/results?region=us-east");
-    let page = app.get(&path, &token).await.expect(200).json();
+    let page = app.get(&path, &token).await.assert_status(200).json();
     let items = page["items"].as_array().unwrap();
     assert_eq!(items.len(), 3);
     assert!(items.iter().all(|item| item["region"] == "us-east"));
@@ -95,21 +95,21 @@ async fn results_are_paginated_newest_first_and_filtered_by_region() {
     assert!(latest["phases"]["tls"].is_null());
     assert_eq!(latest["sample"], "oops \u{fffd}");
 
-    app.call(Method::DELETE, &format!("/monitors/{id}"), &token, Value::Null).await.expect(204);
-    let after_delete = app.get(&path, &token).await.expect(200).json();
+    app.request(Method::DELETE, &format!("/monitors/{id}"), &token, Value::Null).await.assert_status(204);
+    let after_delete = app.get(&path, &token).await.assert_status(200).json();
     assert_eq!(after_delete["items"].as_array().unwrap().len(), 3, "history outlives the monitor");
     let unknown_path = format!("/api/v1/monitors/{}/results", Uuid::from_u128(1));
-    app.get(&unknown_path, &token).await.expect(404);
+    app.get(&unknown_path, &token).await.assert_status(404);
     let invalid_cursor_path = format!("/api/v1/monitors/{id}/results?cursor=a");
-    app.get(&invalid_cursor_path, &token).await.expect(422).names("cursor");
+    app.get(&invalid_cursor_path, &token).await.assert_status(422).assert_field_error("cursor");
 }
 
 #[tokio::test]
 async fn unassigned_region_is_reported_as_unknown() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
     let id = create_monitor_with_results(&app, organisation, &token).await;
-    let region_states = app.get(&format!("/api/v1/monitors/{id}/regions"), &token).await.expect(200).json();
+    let region_states = app.get(&format!("/api/v1/monitors/{id}/regions"), &token).await.assert_status(200).json();
     assert_eq!((&region_states["verdict"], &region_states["scope"]), (&json!("unknown"), &Value::Null));
     let items = region_states["items"].as_array().unwrap();
     let names: Vec<_> = items.iter().map(|item| item["region"].as_str().unwrap()).collect();
@@ -121,7 +121,7 @@ async fn unassigned_region_is_reported_as_unknown() {
         }
     }
 
-    let overview = app.get("/api/v1/overview", &token).await.expect(200).json();
+    let overview = app.get("/api/v1/overview", &token).await.assert_status(200).json();
     let row = &overview["items"][0];
     assert_eq!((&row["id"], &row["name"]), (&json!(id), &json!("checkout")));
     assert_eq!(row["items"], region_states["items"]);

@@ -5,24 +5,24 @@ use axum::body::Body;
 use http::{Method, Request};
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_store::routes;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
-async fn create_channel(app: &App, token: &str, name: &str, default: bool) -> String {
+async fn create_channel(app: &TestApp, token: &str, name: &str, default: bool) -> String {
     let body = json!({ "name": name, "kind": "webhook", "default": default,
         "config": { "url": "https://example.com/hook" } });
-    let created = app.post("/api/v1/channels", token, body).await.expect(201).json();
+    let created = app.post("/api/v1/channels", token, body).await.assert_status(201).json();
     format!("/api/v1/channels/{}", created["id"].as_str().unwrap())
 }
 
-async fn create_route(app: &App, token: &str, body: Value) -> String {
-    let created = app.post("/api/v1/routes", token, body).await.expect(201).json();
+async fn create_route(app: &TestApp, token: &str, body: Value) -> String {
+    let created = app.post("/api/v1/routes", token, body).await.assert_status(201).json();
     format!("/api/v1/routes/{}", created["id"].as_str().unwrap())
 }
 
 /// Sends a request with an `If-Match` header and returns the status code.
-async fn send_if_match(app: &App, method: &str, path: &str, token: &str, etag: &str, body: Value) -> u16 {
+async fn send_if_match(app: &TestApp, method: &str, path: &str, token: &str, etag: &str, body: Value) -> u16 {
     let request = Request::builder()
         .method(method)
         .uri(path)
@@ -35,14 +35,14 @@ async fn send_if_match(app: &App, method: &str, path: &str, token: &str, etag: &
 
 #[tokio::test]
 async fn route_can_be_created_updated_and_deleted() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, token) = app.organisation().await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, token) = app.create_organisation().await;
         let channel_path = create_channel(&app, &token, "on-call", false).await;
         let body =
             json!({ "name": "near", "match": { "scope": ["local"] }, "channels": ["on-call"] });
         let path = create_route(&app, &token, body).await;
-        let response = app.get(&path, &token).await.expect(200);
+        let response = app.get(&path, &token).await.assert_status(200);
         assert_eq!(response.headers["etag"], "\"1\"");
         let expected_match = json!({ "labels": {}, "severity": [], "scope": ["local"], "subject": [] });
         assert_eq!(response.json()["match"], expected_match);
@@ -50,44 +50,44 @@ async fn route_can_be_created_updated_and_deleted() {
         let critical_only = json!({ "match": { "severity": ["critical"] } });
         assert_eq!(send_if_match(&app, "PATCH", &path, &token, "\"1\"", critical_only.clone()).await, 200);
         assert_eq!(send_if_match(&app, "PATCH", &path, &token, "\"1\"", critical_only.clone()).await, 412);
-        let unchanged = app.call(Method::PATCH, &path, &token, critical_only).await.expect(200);
+        let unchanged = app.request(Method::PATCH, &path, &token, critical_only).await.assert_status(200);
         assert_eq!(unchanged.headers["etag"], "\"2\"", "what changes nothing makes no revision");
         assert_eq!(unchanged.json()["match"]["scope"], json!([]), "the match as a whole");
         assert_eq!(unchanged.json()["channels"], json!(["on-call"]));
         let replacement = json!({ "name": "far", "match": { "labels": { "team": "*" } },
             "channels": ["on-call"] });
-        app.call(Method::PUT, &path, &token, replacement).await.expect(200);
+        app.request(Method::PUT, &path, &token, replacement).await.assert_status(200);
         let mut tx = app.shared.store.read().await.unwrap();
         let stored = routes::list_all(&mut tx, organisation).await.unwrap().remove(0);
         assert_eq!((stored.name.as_str(), stored.matcher.labels["team"].as_str()), ("far", "*"));
         drop(tx);
 
         let invalid = json!({ "match": [] });
-        app.call(Method::PATCH, &path, &token, invalid).await.expect(422).names("match");
+        app.request(Method::PATCH, &path, &token, invalid).await.assert_status(422).assert_field_error("match");
         let duplicate = json!({ "name": "far", "channels": ["on-call"] });
-        app.post("/api/v1/routes", &token, duplicate).await.expect(409).names("name");
-        let rejected = app.call(Method::DELETE, &channel_path, &token, Value::Null).await.expect(409);
+        app.post("/api/v1/routes", &token, duplicate).await.assert_status(409).assert_field_error("name");
+        let rejected = app.request(Method::DELETE, &channel_path, &token, Value::Null).await.assert_status(409);
         assert_eq!(
             rejected.json()["detail"],
             "routes name this channel, so it cannot be deleted: far"
         );
         assert_eq!(send_if_match(&app, "DELETE", &path, &token, "\"2\"", json!({})).await, 412);
-        app.call(Method::DELETE, &path, &token, Value::Null).await.expect(204);
-        app.get(&path, &token).await.expect(404);
-        app.call(Method::DELETE, &channel_path, &token, Value::Null).await.expect(204);
+        app.request(Method::DELETE, &path, &token, Value::Null).await.assert_status(204);
+        app.get(&path, &token).await.assert_status(404);
+        app.request(Method::DELETE, &channel_path, &token, Value::Null).await.assert_status(204);
     })
     .await;
 }
 
 #[tokio::test]
 async fn routes_are_paginated() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     create_channel(&app, &token, "c", false).await;
     for name in ["c", "b", "a"] {
         create_route(&app, &token, json!({ "name": name, "channels": ["c"] })).await;
     }
-    let page = app.get("/api/v1/routes?limit=2", &token).await.expect(200).json();
+    let page = app.get("/api/v1/routes?limit=2", &token).await.assert_status(200).json();
     let cursor = page["next_cursor"].as_str().unwrap();
     let second_page = app.get(&format!("/api/v1/routes?limit=2&cursor={cursor}"), &token).await.json();
     let names: Vec<_> = [&page, &second_page]
@@ -100,8 +100,8 @@ async fn routes_are_paginated() {
 
 #[tokio::test]
 async fn invalid_routes_are_rejected_and_not_stored() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     create_channel(&app, &token, "c", false).await;
     let route_matching = |matches: Value| json!({ "name": "r", "channels": ["c"], "match": matches });
     for (body, field) in [
@@ -119,7 +119,7 @@ async fn invalid_routes_are_rejected_and_not_stored() {
         (route_matching(json!({ "subject": ["monitor", "monitor"] })), "match.subject[1]"),
         (route_matching(json!({ "labels": { "team": "" } })), "match.labels.team"),
     ] {
-        app.post("/api/v1/routes", &token, body).await.expect(422).names(field);
+        app.post("/api/v1/routes", &token, body).await.assert_status(422).assert_field_error(field);
     }
     let scope_error = app.post("/api/v1/routes", &token, route_matching(json!({ "scope": ["near"] }))).await.json();
     assert_eq!(scope_error["errors"][0]["rule"], "must be one of local, regional, global");
@@ -128,20 +128,20 @@ async fn invalid_routes_are_rejected_and_not_stored() {
 
 #[tokio::test]
 async fn route_test_reports_recipients_and_reasons() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
     for (name, default) in [("phone", false), ("chat", false), ("mail", true)] {
         create_channel(&app, &token, name, default).await;
     }
     let monitor = json!({ "name": "shop", "target": "https://example.com/", "notify": ["phone"],
         "labels": { "team": "web", "severity": "warning" } });
-    app.post("/api/v1/monitors", &token, monitor).await.expect(201);
+    app.post("/api/v1/monitors", &token, monitor).await.assert_status(201);
     let web_match = json!({ "labels": { "team": "web" } });
     create_route(&app, &token, json!({ "name": "web", "match": web_match, "channels": ["chat"] })).await;
     let local_match = json!({ "scope": [Scope::Local] });
     create_route(&app, &token, json!({ "name": "near", "match": local_match, "channels": ["mail"] })).await;
     let test_routes =
-        async |body: Value| app.post("/api/v1/routes/test", &token, body).await.expect(200).json();
+        async |body: Value| app.post("/api/v1/routes/test", &token, body).await.assert_status(200).json();
 
     let result = test_routes(json!({ "monitor": "shop" })).await;
     assert_eq!(
@@ -174,21 +174,21 @@ async fn route_test_reports_recipients_and_reasons() {
         (json!({ "verdict": "up" }), "verdict"),
         (json!({ "team": "web" }), "team"),
     ] {
-        app.post("/api/v1/routes/test", &token, body).await.expect(422).names(field);
+        app.post("/api/v1/routes/test", &token, body).await.assert_status(422).assert_field_error(field);
     }
 }
 
 #[tokio::test]
 async fn routes_are_isolated_between_organisations() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
-    let (_, other_token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
+    let (_, other_token) = app.create_organisation().await;
     let channel_path = create_channel(&app, &token, "c", true).await;
     let body = json!({ "name": "r", "channels": ["c"] });
-    app.post("/api/v1/routes", &other_token, body.clone()).await.expect(422).names("channels[0]");
+    app.post("/api/v1/routes", &other_token, body.clone()).await.assert_status(422).assert_field_error("channels[0]");
     create_channel(&app, &other_token, "c", true).await;
     create_route(&app, &other_token, body).await;
-    let result = app.post("/api/v1/routes/test", &token, json!({})).await.expect(200).json();
+    let result = app.post("/api/v1/routes/test", &token, json!({})).await.assert_status(200).json();
     assert_eq!((&result["told"], &result["routes"]), (&json!("defaults"), &json!([])));
-    app.call(Method::DELETE, &channel_path, &token, Value::Null).await.expect(204);
+    app.request(Method::DELETE, &channel_path, &token, Value::Null).await.assert_status(204);
 }

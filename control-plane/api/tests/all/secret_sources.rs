@@ -5,7 +5,7 @@ use super::named_secrets::{SECRET_PATH, SecretsFixture};
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_scheduler::secrets::run_once;
 use hyperverge_control_store::params;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
@@ -22,7 +22,7 @@ fn file_secret_body(file: &Path) -> Value {
 
 #[tokio::test]
 async fn secret_source_is_restricted_to_allowed_directory() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fixture, root) = (SecretsFixture::new(store).await, tempfile::tempdir().unwrap());
         let (allowed_dir, outside_file) = (root.path().join("own"), root.path().join("other"));
         fs::create_dir(&allowed_dir).unwrap();
@@ -37,26 +37,26 @@ async fn secret_source_is_restricted_to_allowed_directory() {
         for file in
             [outside_file, allowed_dir.join("../other"), allowed_dir.join("link"), allowed_dir.join("missing"), allowed_dir.clone()]
         {
-            create(&fixture.admin_token, &file).await.expect(422).names("source");
+            create(&fixture.admin_token, &file).await.assert_status(422).assert_field_error("source");
         }
 
-        let (_, other_token) = fixture.app.organisation().await;
-        create(&other_token, &allowed_dir.join("token")).await.expect(422).names("source");
-        create(&fixture.admin_token, &allowed_dir.join("token")).await.expect(201);
-        fixture.patch(SECRET_PATH, &fixture.editor_token, json!({ "source": null })).await.expect(403);
-        fixture.patch(SECRET_PATH, &fixture.editor_token, json!({ "value": "c" })).await.expect(422).names("value");
+        let (_, other_token) = fixture.app.create_organisation().await;
+        create(&other_token, &allowed_dir.join("token")).await.assert_status(422).assert_field_error("source");
+        create(&fixture.admin_token, &allowed_dir.join("token")).await.assert_status(201);
+        fixture.patch(SECRET_PATH, &fixture.editor_token, json!({ "source": null })).await.assert_status(403);
+        fixture.patch(SECRET_PATH, &fixture.editor_token, json!({ "value": "c" })).await.assert_status(422).assert_field_error("value");
     })
     .await;
 }
 
 #[tokio::test]
 async fn last_value_is_kept_while_source_is_unavailable() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fixture, dir) = (SecretsFixture::new(store).await, tempfile::tempdir().unwrap());
         let (file, shared) = (dir.path().join("token"), &fixture.app.shared);
         fs::write(&file, "first\n").unwrap();
         allow_secret_dir(&fixture, dir.path());
-        fixture.app.post("/api/v1/secrets", &fixture.admin_token, file_secret_body(&file)).await.expect(201);
+        fixture.app.post("/api/v1/secrets", &fixture.admin_token, file_secret_body(&file)).await.assert_status(201);
         let id = fixture.create_monitor("orders").await;
         let refresh_and_list_incidents = async || {
             run_once(shared).await.unwrap();
@@ -83,7 +83,7 @@ async fn last_value_is_kept_while_source_is_unavailable() {
             assert!(open_incidents[0]["summary"].as_str().unwrap().contains("SHOP_TOKEN"), "{open_incidents}");
         }
         assert_eq!(fixture.assigned_revision_and_token(id).await, (1, json!("first")));
-        fixture.patch(SECRET_PATH, &fixture.admin_token, json!({ "name": "shop_token" })).await.expect(200);
+        fixture.patch(SECRET_PATH, &fixture.admin_token, json!({ "name": "shop_token" })).await.assert_status(200);
         assert!(refresh_and_list_incidents().await[0]["summary"].as_str().unwrap().contains("shop_token"));
 
         fs::write(&file, "second").unwrap();

@@ -6,7 +6,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::channel_secrets::decrypt_config;
 use hyperverge_control_store::channels;
-use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::app::TestApp;
 use serde_json::{Value, json};
 
 const SECRET: &str = "pl4nted-s3cret";
@@ -26,7 +26,7 @@ fn monitor_with_secrets() -> Value {
 }
 
 struct MonitorFixture {
-    app: App,
+    app: TestApp,
     organisation: OrganisationId,
     editor_token: String,
     path: String,
@@ -34,10 +34,10 @@ struct MonitorFixture {
 }
 
 async fn setup(monitor: Value) -> MonitorFixture {
-    let app = App::new().await;
-    let (organisation, _) = app.organisation().await;
-    let editor_token = app.member(organisation, Role::Editor).await;
-    let created = app.post("/monitors", &editor_token, monitor).await.expect(201).json();
+    let app = TestApp::new().await;
+    let (organisation, _) = app.create_organisation().await;
+    let editor_token = app.create_member_token(organisation, Role::Editor).await;
+    let created = app.post("/monitors", &editor_token, monitor).await.assert_status(201).json();
     let path = format!("/monitors/{}", created["id"].as_str().unwrap());
     MonitorFixture { app, organisation, editor_token, path, created }
 }
@@ -89,24 +89,24 @@ async fn resubmitting_redacted_spec_preserves_secrets() {
     let fixture = setup(monitor_with_secrets()).await;
     let stored = fixture.stored_spec().await;
     let mut spec = fixture.redacted_spec();
-    let response = fixture.app.call(Method::PUT, &fixture.path, &fixture.editor_token, spec.clone()).await;
-    assert_eq!(response.expect(200).json()["revision"], 1, "nothing changed");
+    let response = fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, spec.clone()).await;
+    assert_eq!(response.assert_status(200).json()["revision"], 1, "nothing changed");
 
     spec["interval"] = json!("30s");
-    fixture.app.call(Method::PUT, &fixture.path, &fixture.editor_token, spec).await.expect(200);
+    fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, spec).await.assert_status(200);
     let patch = json!({"http": {"headers": {"Accept": "text/html"}, "auth": {"basic": {"password": REDACTED}}}});
-    fixture.app.call(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.expect(200);
+    fixture.app.request(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.assert_status(200);
     let mut expected = stored;
     expected["interval"] = json!("30s");
     expected["http"]["headers"]["Accept"] = json!("text/html");
     assert_eq!(fixture.stored_spec().await, expected);
 
     let patch = json!({"http": {"auth": {"basic": {"password": "another"}}}});
-    fixture.app.call(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.expect(200);
+    fixture.app.request(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.assert_status(200);
     assert_eq!(fixture.stored_spec().await["http"]["auth"]["basic"]["password"], "another");
 
     let patch = json!({"http": {"auth": {"bearer": "a-token"}}});
-    fixture.app.call(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.expect(200);
+    fixture.app.request(Method::PATCH, &fixture.path, &fixture.editor_token, patch).await.assert_status(200);
     assert_eq!(fixture.stored_spec().await["http"]["auth"], json!({"bearer": "a-token"}));
 }
 
@@ -115,8 +115,8 @@ async fn new_monitor_rejects_redacted_placeholders() {
     let fixture = setup(monitor_with_secrets()).await;
     let mut spec = fixture.redacted_spec();
     spec["name"] = json!("copy");
-    let response = fixture.app.post("/monitors", &fixture.editor_token, spec).await.expect(422);
-    response.names("http.auth.basic.password").names("target").names("http.body");
+    let response = fixture.app.post("/monitors", &fixture.editor_token, spec).await.assert_status(422);
+    response.assert_field_error("http.auth.basic.password").assert_field_error("target").assert_field_error("http.body");
 }
 
 /// An editor who doesn't know a secret must not be able to redirect it to a new destination.
@@ -136,8 +136,8 @@ async fn changing_destination_requires_reentering_secrets() {
         json!({"tls": {"min_version": "1.3"}}),
         json!({"tls": {"pins": ["0".repeat(64)]}}),
     ] {
-        let response = fixture.app.call(Method::PATCH, &fixture.path, &fixture.editor_token, patch.clone()).await;
-        response.expect(422).names("http.auth.basic.password").names("http.headers.X-Api-Key");
+        let response = fixture.app.request(Method::PATCH, &fixture.path, &fixture.editor_token, patch.clone()).await;
+        response.assert_status(422).assert_field_error("http.auth.basic.password").assert_field_error("http.headers.X-Api-Key");
 
         let mut spec = fixture.redacted_spec();
         for (section, value) in patch.as_object().unwrap() {
@@ -148,17 +148,17 @@ async fn changing_destination_requires_reentering_secrets() {
                 _ => spec[section] = value.clone(),
             }
         }
-        let response = fixture.app.call(Method::PUT, &fixture.path, &fixture.editor_token, spec).await;
-        response.expect(422).names("http.auth.basic.password");
+        let response = fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, spec).await;
+        response.assert_status(422).assert_field_error("http.auth.basic.password");
         assert_eq!(fixture.stored_spec().await, before, "{patch}");
     }
 
     // The destination can be changed if the secrets are supplied again or removed.
     let mut retargeted = monitor_with_secrets();
     retargeted["target"] = json!("https://example.org/health");
-    fixture.app.call(Method::PUT, &fixture.path, &fixture.editor_token, retargeted).await.expect(200);
+    fixture.app.request(Method::PUT, &fixture.path, &fixture.editor_token, retargeted).await.assert_status(200);
     let without_secrets = json!({"target": "http://example.net/", "http": {"auth": null, "headers": null, "body": null, "method": null}});
-    fixture.app.call(Method::PATCH, &fixture.path, &fixture.editor_token, without_secrets).await.expect(200);
+    fixture.app.request(Method::PATCH, &fixture.path, &fixture.editor_token, without_secrets).await.assert_status(200);
 }
 
 #[tokio::test]
@@ -166,17 +166,17 @@ async fn webhook_token_is_redacted_and_bound_to_host() {
     let fixture = setup(json!({"name": "a", "target": "https://example.com/"})).await;
     let url = format!("https://example.com/in?token={SECRET}");
     let channel = json!({"name": "hook", "kind": "webhook", "config": {"url": url}});
-    let channel = fixture.app.post("/api/v1/channels", &fixture.editor_token, channel).await.expect(201).json();
+    let channel = fixture.app.post("/api/v1/channels", &fixture.editor_token, channel).await.assert_status(201).json();
     let redacted_url = format!("https://example.com/in?token={REDACTED}");
     assert_eq!(channel["config"]["url"], redacted_url);
 
     let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
     let same_config = json!({"config": channel["config"]});
-    fixture.app.call(Method::PATCH, &path, &fixture.editor_token, same_config).await.expect(200);
+    fixture.app.request(Method::PATCH, &path, &fixture.editor_token, same_config).await.assert_status(200);
     let other_host = json!({"config": {"url": redacted_url.replace("example.com", "example.org")}});
-    let response = fixture.app.call(Method::PATCH, &path, &fixture.editor_token, other_host).await.expect(422);
-    response.names("config.url");
-    let list = fixture.app.get("/api/v1/channels", &fixture.editor_token).await.expect(200).json();
+    let response = fixture.app.request(Method::PATCH, &path, &fixture.editor_token, other_host).await.assert_status(422);
+    response.assert_field_error("config.url");
+    let list = fixture.app.get("/api/v1/channels", &fixture.editor_token).await.assert_status(200).json();
     assert!(!list.to_string().contains(SECRET), "{list}");
 }
 
@@ -185,12 +185,12 @@ async fn slack_webhook_path_is_fully_redacted() {
     let fixture = setup(json!({"name": "a", "target": "https://example.com/"})).await;
     let url = format!("https://hooks.slack.com/services/T0123/B0456/{SECRET}");
     let new_channel = json!({"name": "slack", "kind": "slack_webhook", "config": {"url": url}});
-    let channel = fixture.app.post("/api/v1/channels", &fixture.editor_token, new_channel).await.expect(201).json();
+    let channel = fixture.app.post("/api/v1/channels", &fixture.editor_token, new_channel).await.assert_status(201).json();
     let redacted_url = format!("https://hooks.slack.com/{REDACTED}");
     assert_eq!((&channel["config"]["url"], &channel["secret"]), (&json!(redacted_url), &Value::Null));
     let path = format!("/api/v1/channels/{}", channel["id"].as_str().unwrap());
-    let fetched = fixture.app.get(&path, &fixture.editor_token).await.expect(200).json();
-    let list = fixture.app.get("/api/v1/channels", &fixture.editor_token).await.expect(200).json();
+    let fetched = fixture.app.get(&path, &fixture.editor_token).await.assert_status(200).json();
+    let list = fixture.app.get("/api/v1/channels", &fixture.editor_token).await.assert_status(200).json();
     for response in [&channel, &fetched, &list["items"][0]] {
         assert_eq!(
             (&response["kind"], &response["config"]["url"]),
@@ -199,8 +199,8 @@ async fn slack_webhook_path_is_fully_redacted() {
         assert!(!response.to_string().contains("T0123"), "{response}");
     }
 
-    let patch = async |body| fixture.app.call(Method::PATCH, &path, &fixture.editor_token, body).await;
-    assert_eq!(patch(fetched.clone()).await.expect(200).json()["revision"], 1, "nothing changed");
+    let patch = async |body| fixture.app.request(Method::PATCH, &path, &fixture.editor_token, body).await;
+    assert_eq!(patch(fetched.clone()).await.assert_status(200).json()["revision"], 1, "nothing changed");
     let stored_config = async || {
         let (id, organisation) = (fetched["id"].as_str().unwrap().parse().unwrap(), fixture.organisation);
         let mut tx = fixture.app.shared.store.read().await.unwrap();
@@ -213,13 +213,13 @@ async fn slack_webhook_path_is_fully_redacted() {
         ["https://chat.example.com", "http://hooks.slack.com", "https://hooks.slack.com/services"]
     {
         let retargeted = json!({"config": {"url": format!("{other_base}/{REDACTED}")}});
-        patch(retargeted).await.expect(422).names("config.url");
+        patch(retargeted).await.assert_status(422).assert_field_error("config.url");
     }
 
     let mut copy = fetched.clone();
     copy["name"] = json!("copy");
-    fixture.app.post("/api/v1/channels", &fixture.editor_token, copy).await.expect(422).names("config.url");
+    fixture.app.post("/api/v1/channels", &fixture.editor_token, copy).await.assert_status(422).assert_field_error("config.url");
     let new_config = json!({"url": "https://hooks.slack.com/services/T0123/B0456/other"});
-    patch(json!({"config": new_config})).await.expect(200);
+    patch(json!({"config": new_config})).await.assert_status(200);
     assert_eq!(stored_config().await, new_config);
 }

@@ -5,7 +5,7 @@ use axum::extract::ConnectInfo;
 use http::Request;
 use http::header::CONTENT_TYPE;
 use hyperverge_control_base::settings::Settings;
-use hyperverge_test_fixtures::app::{App, PASSWORD};
+use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
 use serde_json::json;
 use std::net::{IpAddr, SocketAddr};
 
@@ -16,18 +16,18 @@ const ATTACKER_IP: &str = "198.51.100.1";
 const GUESS_COUNT: u32 = 20;
 
 /// Creates an app that trusts the given proxies, and registers `ann@example.com` as its owner.
-async fn app_with_trusted_proxies(trusted_proxies: &[&str]) -> App {
-    let app = App::new().await;
+async fn app_with_trusted_proxies(trusted_proxies: &[&str]) -> TestApp {
+    let app = TestApp::new().await;
     let mut settings = Settings::clone(&app.shared.settings());
     settings.server.trusted_proxies = trusted_proxies.iter().map(ToString::to_string).collect();
     app.shared.set_settings(settings);
     let body = json!({ "email": "ann@example.com", "password": PASSWORD });
-    app.post("/auth/register", "", body).await.expect(201);
+    app.post("/auth/register", "", body).await.assert_status(201);
     app
 }
 
 /// Signs in from `peer` with `X-Forwarded-For` set to `client`, and returns the status code.
-async fn sign_in(app: &App, peer: &str, client: &str, email: &str, password: &str) -> u16 {
+async fn sign_in(app: &TestApp, peer: &str, client: &str, email: &str, password: &str) -> u16 {
     let peer = SocketAddr::new(peer.parse::<IpAddr>().unwrap(), 4711);
     let body = json!({ "email": email, "password": password }).to_string();
     let request = Request::post("/auth/login")
@@ -39,7 +39,7 @@ async fn sign_in(app: &App, peer: &str, client: &str, email: &str, password: &st
 
 /// Tries a wrong password against `GUESS_COUNT` accounts, and asserts that the rate limit is
 /// reached.
-async fn exhaust_rate_limit(app: &App, peer: &str, client: impl Fn(u32) -> String) {
+async fn exhaust_rate_limit(app: &TestApp, peer: &str, client: impl Fn(u32) -> String) {
     let mut statuses = Vec::new();
     for n in 0..GUESS_COUNT {
         let email = format!("user{n}@example.com");
@@ -76,7 +76,7 @@ async fn distributed_guessing_does_not_block_known_ip() {
     assert_eq!(sign_in(&app, PROXY_IP, USER_IP, "ann@example.com", PASSWORD).await, 200);
     // Repeat on a replica, which shares the database but has fresh in-memory state, like a
     // restarted process.
-    for app in [&app, &App::beside(&app)] {
+    for app in [&app, &TestApp::replica_of(&app)] {
         let mut statuses = Vec::new();
         for n in 0..2 * GUESS_COUNT {
             let client = format!("203.0.113.{n}");

@@ -4,8 +4,8 @@
 use axum::body::Body;
 use http::Request;
 use hyperverge_control_store::params;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::seed::enrolled;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::insert_enrolled_agent;
 use serde_json::{Value, json};
 
 fn monitor_body() -> Value {
@@ -14,10 +14,10 @@ fn monitor_body() -> Value {
 
 #[tokio::test]
 async fn unavailable_region_reports_reason() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
     for region in ["away", "old"] {
-        enrolled(&app, organisation, region).await;
+        insert_enrolled_agent(&app, organisation, region).await;
     }
     let mut tx = app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
@@ -27,7 +27,7 @@ async fn unavailable_region_reports_reason() {
     tx.execute(sql, params![now]).await.unwrap();
     tx.commit().await.unwrap();
 
-    let result = app.post("/api/v1/checks", &token, monitor_body()).await.expect(200).json();
+    let result = app.post("/api/v1/checks", &token, monitor_body()).await.assert_status(200).json();
     let missing_region = |name, reason| json!({ "region": name, "why": reason });
     let missing = [
         missing_region("away", "it has no agent online"),
@@ -41,16 +41,16 @@ async fn unavailable_region_reports_reason() {
 
 #[tokio::test]
 async fn check_results_stream_as_ndjson() {
-    let app = App::new().await;
-    let (organisation, token) = app.organisation().await;
-    enrolled(&app, organisation, "away").await;
-    let full_result = app.post("/api/v1/checks", &token, monitor_body()).await.expect(200).json();
+    let app = TestApp::new().await;
+    let (organisation, token) = app.create_organisation().await;
+    insert_enrolled_agent(&app, organisation, "away").await;
+    let full_result = app.post("/api/v1/checks", &token, monitor_body()).await.assert_status(200).json();
     let request = Request::post("/api/v1/checks")
         .header("authorization", format!("Bearer {token}"))
         .header("accept", "application/x-ndjson")
         .header("content-type", "application/json")
         .body(Body::from(monitor_body().to_string()));
-    let response = app.send(request.unwrap()).await.expect(200);
+    let response = app.send(request.unwrap()).await.assert_status(200);
     assert_eq!(response.headers["content-type"], "application/x-ndjson");
     let lines: Vec<Value> =
         response.text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
@@ -59,15 +59,15 @@ async fn check_results_stream_as_ndjson() {
 
 #[tokio::test]
 async fn redacted_secrets_require_monitor_id_and_same_host() {
-    let app = App::new().await;
-    let (_, token) = app.organisation().await;
-    let saved = app.post("/monitors", &token, monitor_body()).await.expect(201).json();
+    let app = TestApp::new().await;
+    let (_, token) = app.create_organisation().await;
+    let saved = app.post("/monitors", &token, monitor_body()).await.assert_status(201).json();
     assert!(saved["target"].as_str().unwrap().ends_with("__redacted__"), "{saved}");
-    app.post("/api/v1/checks", &token, saved.clone()).await.expect(200);
+    app.post("/api/v1/checks", &token, saved.clone()).await.assert_status(200);
     let mut other_host = saved.clone();
     other_host["target"] = json!("https://example.org/?key=__redacted__");
-    app.post("/api/v1/checks", &token, other_host).await.expect(422).names("target");
+    app.post("/api/v1/checks", &token, other_host).await.assert_status(422).assert_field_error("target");
     let mut without_id = saved;
     without_id.as_object_mut().unwrap().remove("id");
-    app.post("/api/v1/checks", &token, without_id).await.expect(422).names("target");
+    app.post("/api/v1/checks", &token, without_id).await.assert_status(422).assert_field_error("target");
 }

@@ -14,7 +14,7 @@ use hyperverge_control_base::settings::{OidcSettings, Secret, Settings};
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_services::auth::oidc::daily;
 use hyperverge_control_store::params;
-use hyperverge_test_fixtures::app::{App, PASSWORD};
+use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -41,7 +41,7 @@ pub(crate) struct MockProviderState {
 
 /// A test app with SSO configured to map the `ops` group to admins and the `dev` group to editors.
 pub(crate) struct SsoFixture {
-    pub(crate) app: App,
+    pub(crate) app: TestApp,
     pub(crate) organisation: OrganisationId,
     pub(crate) owner_token: String,
     provider: Arc<Mutex<MockProviderState>>,
@@ -94,7 +94,7 @@ fn extract_cookie(headers: &HeaderMap) -> &str {
 }
 
 impl SsoFixture {
-    pub(crate) async fn new(app: App) -> Self {
+    pub(crate) async fn new(app: TestApp) -> Self {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let issuer = format!("http://{}", listener.local_addr().unwrap());
         let metadata = json!({
@@ -114,7 +114,7 @@ impl SsoFixture {
         let registered =
             app.post("/auth/register", "", json!({ "email": OWNER_EMAIL, "password": PASSWORD })).await;
         let organisation =
-            registered.expect(201).json()["organisation_id"].as_str().unwrap().parse().unwrap();
+            registered.assert_status(201).json()["organisation_id"].as_str().unwrap().parse().unwrap();
         let owner_token = app.login(OWNER_EMAIL).await["access_token"].as_str().unwrap().to_owned();
         let fixture = Self { app, organisation, owner_token, provider };
         fixture.configure(|oidc| {
@@ -147,7 +147,7 @@ impl SsoFixture {
     }
 
     pub(crate) async fn sign_in_with_current_claims(&self) -> Result<String, String> {
-        let redirect = self.app.get("/api/v1/auth/oidc/begin", "").await.expect(303);
+        let redirect = self.app.get("/api/v1/auth/oidc/begin", "").await.assert_status(303);
         self.complete_sign_in(redirect.headers[LOCATION].to_str().unwrap(), &redirect.headers).await
     }
 
@@ -158,14 +158,14 @@ impl SsoFixture {
         let path =
             format!("/api/v1/auth/oidc/callback?code=c&state={}", query_param(url, "state").unwrap());
         let request = Request::get(path).header(COOKIE, extract_cookie(headers)).body(Body::empty());
-        let callback = self.app.send(request.unwrap()).await.expect(303);
+        let callback = self.app.send(request.unwrap()).await.assert_status(303);
         if let Some(reason) = query_param(callback.headers[LOCATION].to_str().unwrap(), "refused") {
             return Err(reason);
         }
 
         let request = Request::post("/api/v1/auth/refresh").header(COOKIE, extract_cookie(&callback.headers));
         let request = request.header(CONTENT_TYPE, "application/json").body(Body::from("{}"));
-        let tokens = self.app.send(request.unwrap()).await.expect(200).json();
+        let tokens = self.app.send(request.unwrap()).await.assert_status(200).json();
         Ok(tokens["access_token"].as_str().unwrap().to_owned())
     }
 
@@ -179,7 +179,7 @@ impl SsoFixture {
 
     /// Returns a user's entry in `GET /people`.
     pub(crate) async fn get_user(&self, email: &str) -> Value {
-        let users = self.app.get("/api/v1/people", &self.owner_token).await.expect(200).json();
+        let users = self.app.get("/api/v1/people", &self.owner_token).await.assert_status(200).json();
         users["items"]
             .as_array()
             .unwrap()
@@ -199,7 +199,7 @@ impl SsoFixture {
             .app
             .post("/api/v1/api-tokens", bearer, json!({ "name": role, "role": role }))
             .await;
-        response.expect(201).json()["token"].as_str().unwrap().to_owned()
+        response.assert_status(201).json()["token"].as_str().unwrap().to_owned()
     }
 
     pub(crate) async fn execute(&self, sql: &'static str) {
@@ -216,7 +216,7 @@ impl SsoFixture {
 
     /// Returns the audit log, oldest first, with each entry formatted as `actor action subject`.
     pub(crate) async fn audit_log(&self) -> Vec<String> {
-        let log = self.app.get("/api/v1/audit-log?limit=200", &self.owner_token).await.expect(200).json();
+        let log = self.app.get("/api/v1/audit-log?limit=200", &self.owner_token).await.assert_status(200).json();
         let format_entry = |entry: &Value| {
             ["actor", "action", "subject"].map(|field| entry[field].as_str().unwrap()).join(" ")
         };
@@ -227,7 +227,7 @@ impl SsoFixture {
 /// Creates a fixture with an admin who signed in through SSO and received a refresh token. Also
 /// returns an API token owned by that admin.
 pub(crate) async fn fixture_with_sso_admin() -> (SsoFixture, String) {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     fixture.provider().refresh_token = Some("first".into());
     let session = fixture.sign_in(user_claims("ann", &["ops"])).await.unwrap();
     let token = fixture.create_api_token(&session, "admin").await;

@@ -9,12 +9,12 @@ use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::people::second_factor::TotpSecret;
 use hyperverge_control_store::{params, second_factors};
-use hyperverge_test_fixtures::app::{App, PASSWORD};
+use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
 use hyperverge_test_servers::python::SmtpServer;
 use serde_json::{Value, json};
 
 /// Starts an SMTP server, and configures `app` to use it.
-async fn start_smtp_server(app: &App) -> SmtpServer {
+async fn start_smtp_server(app: &TestApp) -> SmtpServer {
     let server = SmtpServer::start().await;
     let mut settings = Settings::clone(&app.shared.settings());
     settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
@@ -24,44 +24,44 @@ async fn start_smtp_server(app: &App) -> SmtpServer {
 
 /// Waits for the next email and returns its subject.
 async fn next_subject(server: &mut SmtpServer) -> String {
-    server.next().await.headers["subject"].as_str().unwrap().to_owned()
+    server.next_email().await.headers["subject"].as_str().unwrap().to_owned()
 }
 
 /// Enables 2FA for a user. Returns an access token and a recovery code.
-async fn enable_two_factor(app: &App, email: &str) -> (String, String) {
+async fn enable_two_factor(app: &TestApp, email: &str) -> (String, String) {
     let token = app.login(email).await["access_token"].as_str().unwrap().to_owned();
     let response = app.post("/api/v1/me/second-factor", &token, json!({ "password": PASSWORD })).await;
-    let code = current_totp_code(response.expect(200).json()["secret"].as_str().unwrap());
+    let code = current_totp_code(response.assert_status(200).json()["secret"].as_str().unwrap());
     let codes = app.post("/api/v1/me/second-factor/confirm", &token, json!({ "code": code })).await;
-    (token, codes.expect(200).json()["recovery_codes"][0].as_str().unwrap().to_owned())
+    (token, codes.assert_status(200).json()["recovery_codes"][0].as_str().unwrap().to_owned())
 }
 
 #[tokio::test]
 async fn invitation_shows_token_owner_as_inviter() {
-    let app = App::new().await;
-    let (_, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (_, owner) = app.create_organisation().await;
     let mut smtp = start_smtp_server(&app).await;
-    let inviter = app.get("/api/v1/me", &owner).await.expect(200).json()["email"].clone();
+    let inviter = app.get("/api/v1/me", &owner).await.assert_status(200).json()["email"].clone();
     let token_request = json!({ "name": "onboarding", "role": "admin" });
-    let api_token = app.post("/api/v1/api-tokens", &owner, token_request).await.expect(201).json();
+    let api_token = app.post("/api/v1/api-tokens", &owner, token_request).await.assert_status(201).json();
 
     for caller in [owner.as_str(), api_token["token"].as_str().unwrap()] {
         let invitee = json!({ "email": "ann@example.com", "role": "editor" });
-        let link = app.post("/api/v1/people", caller, invitee).await.expect(201).json();
-        let text = smtp.next().await.text;
+        let link = app.post("/api/v1/people", caller, invitee).await.assert_status(201).json();
+        let text = smtp.next_email().await.text;
         assert!(text.contains(&format!("{} has invited you", inviter.as_str().unwrap())), "{text}");
 
         let body = json!({ "token": token_from_link(&link["invitation"]) });
         // Viewing the invitation must not consume it.
         for _ in 0..2 {
             let response = app.post("/api/v1/auth/invitation", "", body.clone()).await;
-            let invitation = response.expect(200).json();
+            let invitation = response.assert_status(200).json();
             assert_eq!((&invitation["invited_by"], &invitation["role"]), (&inviter, &json!("editor")));
         }
 
         let invitation_path = "/api/v1/people/invitations/ann@example.com";
-        app.call(Method::DELETE, invitation_path, &owner, Value::Null).await.expect(204);
-        app.post("/api/v1/auth/invitation", "", body).await.expect(410);
+        app.request(Method::DELETE, invitation_path, &owner, Value::Null).await.assert_status(204);
+        app.post("/api/v1/auth/invitation", "", body).await.assert_status(410);
     }
 }
 
@@ -76,23 +76,23 @@ fn current_totp_code(secret: &str) -> String {
 
 #[tokio::test]
 async fn totp_and_recovery_codes_are_single_use() {
-    let app = App::new().await;
-    let (organisation, _) = app.organisation().await;
-    let (id, email) = app.person(organisation, Role::Viewer).await;
+    let app = TestApp::new().await;
+    let (organisation, _) = app.create_organisation().await;
+    let (id, email) = app.create_user(organisation, Role::Viewer).await;
     let token = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
     let body = json!({ "password": PASSWORD });
-    let enrolment = app.post("/api/v1/me/second-factor", &token, body).await.expect(200).json();
+    let enrolment = app.post("/api/v1/me/second-factor", &token, body).await.assert_status(200).json();
     assert!(enrolment["qr"].as_array().unwrap().len() > 20);
     let code = current_totp_code(enrolment["secret"].as_str().unwrap());
-    sign_in(&app, &email, PASSWORD, "").await.expect(200);
+    sign_in(&app, &email, PASSWORD, "").await.assert_status(200);
     let confirm = json!({ "code": code });
-    let codes = app.post("/api/v1/me/second-factor/confirm", &token, confirm).await.expect(200);
+    let codes = app.post("/api/v1/me/second-factor/confirm", &token, confirm).await.assert_status(200);
     let recovery_code = codes.json()["recovery_codes"][0].as_str().unwrap().to_owned();
 
-    sign_in(&app, &email, PASSWORD, "").await.expect(401).names("code");
-    sign_in(&app, &email, PASSWORD, &recovery_code).await.expect(200);
-    sign_in(&app, &email, PASSWORD, &code).await.expect(401).names("code");
-    sign_in(&app, &email, PASSWORD, &recovery_code).await.expect(429);
+    sign_in(&app, &email, PASSWORD, "").await.assert_status(401).assert_field_error("code");
+    sign_in(&app, &email, PASSWORD, &recovery_code).await.assert_status(200);
+    sign_in(&app, &email, PASSWORD, &code).await.assert_status(401).assert_field_error("code");
+    sign_in(&app, &email, PASSWORD, &recovery_code).await.assert_status(429);
 
     let mut tx = app.shared.store.begin().await.unwrap();
     let stored = second_factors::get(&mut tx, &app.shared.keys, (organisation, id)).await.unwrap();
@@ -107,73 +107,73 @@ const DISABLE_2FA_PATH: &str = "/api/v1/me/second-factor/remove";
 
 #[tokio::test]
 async fn password_and_two_factor_changes_send_email() {
-    let app = App::new().await;
+    let app = TestApp::new().await;
     let mut smtp = start_smtp_server(&app).await;
-    let (organisation, _) = app.organisation().await;
-    let (_, email) = app.person(organisation, Role::Viewer).await;
+    let (organisation, _) = app.create_organisation().await;
+    let (_, email) = app.create_user(organisation, Role::Viewer).await;
     let (session, recovery_code) = enable_two_factor(&app, &email).await;
     assert!(next_subject(&mut smtp).await.contains("has a second factor"));
-    app.post(DISABLE_2FA_PATH, &session, json!({ "password": PASSWORD, "code": recovery_code })).await.expect(204);
+    app.post(DISABLE_2FA_PATH, &session, json!({ "password": PASSWORD, "code": recovery_code })).await.assert_status(204);
     assert!(next_subject(&mut smtp).await.contains("was removed"));
     app.post("/api/v1/me/password", &session, json!({ "old": PASSWORD, "new": NEW_PASSWORD }))
         .await
-        .expect(204);
+        .assert_status(204);
     assert!(next_subject(&mut smtp).await.contains("was changed"));
 
-    app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.expect(202);
-    let text = smtp.next().await.text;
+    app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.assert_status(202);
+    let text = smtp.next_email().await.text;
     let token = text.split_whitespace().find_map(|word| word.split_once("/ui/reset#")).unwrap().1;
     app.post("/api/v1/auth/reset", "", json!({ "token": token, "password": PASSWORD }))
         .await
-        .expect(204);
+        .assert_status(204);
     assert!(next_subject(&mut smtp).await.contains("was changed"));
 }
 
 #[tokio::test]
 async fn wrong_code_throttles_all_two_factor_endpoints() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
-    let (_, email) = app.person(organisation, Role::Viewer).await;
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
+    let (_, email) = app.create_user(organisation, Role::Viewer).await;
     let (session, recovery_code) = enable_two_factor(&app, &email).await;
     let remove = async |code: &str| {
         app.post(DISABLE_2FA_PATH, &session, json!({ "password": PASSWORD, "code": code })).await
     };
-    remove("").await.expect(422).names("code");
-    remove("wrong").await.expect(422).names("code");
-    sign_in(&app, &email, PASSWORD, &recovery_code).await.expect(429);
+    remove("").await.assert_status(422).assert_field_error("code");
+    remove("wrong").await.assert_status(422).assert_field_error("code");
+    sign_in(&app, &email, PASSWORD, &recovery_code).await.assert_status(429);
 
-    app.post("/api/v1/me/second-factor", &owner, json!({ "password": PASSWORD })).await.expect(200);
+    app.post("/api/v1/me/second-factor", &owner, json!({ "password": PASSWORD })).await.assert_status(200);
     let confirm =
         async || app.post("/api/v1/me/second-factor/confirm", &owner, json!({ "code": "1" })).await;
-    confirm().await.expect(422);
-    confirm().await.expect(429);
+    confirm().await.assert_status(422);
+    confirm().await.assert_status(429);
 }
 
 #[tokio::test]
 async fn admin_can_reset_two_factor_for_other_user() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     let app = &fixture.app;
-    let (_, email) = app.person(fixture.organisation, Role::Admin).await;
+    let (_, email) = app.create_user(fixture.organisation, Role::Admin).await;
     let mut smtp = start_smtp_server(app).await;
     let (session, _) = enable_two_factor(app, &email).await;
-    smtp.next().await;
+    smtp.next_email().await;
 
     let path = format!("{}/second-factor", fixture.user_path(&email).await);
-    app.call(Method::DELETE, &path, &session, Value::Null).await.expect(403);
-    app.call(Method::DELETE, &path, &fixture.owner_token, Value::Null).await.expect(204);
+    app.request(Method::DELETE, &path, &session, Value::Null).await.assert_status(403);
+    app.request(Method::DELETE, &path, &fixture.owner_token, Value::Null).await.assert_status(204);
     assert_eq!(fixture.role(&session).await, "");
     assert!(next_subject(&mut smtp).await.contains("was reset"));
-    sign_in(app, &email, PASSWORD, "").await.expect(200);
+    sign_in(app, &email, PASSWORD, "").await.assert_status(200);
 }
 
 #[tokio::test]
 async fn email_match_does_not_link_protected_accounts() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     let app = &fixture.app;
-    let (_, two_factor_email) = app.person(fixture.organisation, Role::Admin).await;
+    let (_, two_factor_email) = app.create_user(fixture.organisation, Role::Admin).await;
     enable_two_factor(app, &two_factor_email).await;
-    let (other_organisation, _) = app.organisation().await;
-    let (_, other_organisation_email) = app.person(other_organisation, Role::Admin).await;
+    let (other_organisation, _) = app.create_organisation().await;
+    let (_, other_organisation_email) = app.create_user(other_organisation, Role::Admin).await;
     fixture.sign_in(user_claims("ann", &["ops"])).await.unwrap();
     fixture.execute("UPDATE users SET link_until = 9000000000000").await;
 
@@ -193,9 +193,9 @@ async fn email_match_does_not_link_protected_accounts() {
 
 #[tokio::test]
 async fn legacy_account_links_once_and_takes_provider_role() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     let mut smtp = start_smtp_server(&fixture.app).await;
-    let (_, email) = fixture.app.person(fixture.organisation, Role::Admin).await;
+    let (_, email) = fixture.app.create_user(fixture.organisation, Role::Admin).await;
     let error = fixture.sign_in(unlinked_user_claims(&email, Value::Null)).await.unwrap_err();
     assert!(error.ends_with("to the subject stranger"), "{error}");
 
@@ -209,24 +209,24 @@ async fn legacy_account_links_once_and_takes_provider_role() {
     assert!(log.contains(&format!("sign-in provider changed {email}")), "{log:?}");
 
     let path = format!("{}/provider", fixture.user_path(&email).await);
-    fixture.app.call(Method::DELETE, &path, &fixture.owner_token, Value::Null).await.expect(204);
+    fixture.app.request(Method::DELETE, &path, &fixture.owner_token, Value::Null).await.assert_status(204);
     assert_eq!(fixture.role(&session).await, "");
     fixture.sign_in(unlinked_user_claims(&email, Value::Null)).await.unwrap_err();
 }
 
 #[tokio::test]
 async fn sso_account_receives_no_password_reset_link() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     let mut smtp = start_smtp_server(&fixture.app).await;
     fixture.sign_in(user_claims("ann", &["ops"])).await.unwrap();
-    let (_, legacy_email) = fixture.app.person(fixture.organisation, Role::Editor).await;
+    let (_, legacy_email) = fixture.app.create_user(fixture.organisation, Role::Editor).await;
     fixture.execute("UPDATE users SET link_until = 1 WHERE role = 'editor'").await;
     for email in ["ann@example.com", &legacy_email] {
-        fixture.app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.expect(202);
-        let text = smtp.next().await.text;
+        fixture.app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.assert_status(202);
+        let text = smtp.next_email().await.text;
         assert!(text.contains("Single sign-on") && !text.contains("hvl_"), "{text}");
     }
-    sign_in(&fixture.app, "ann@example.com", "", "").await.expect(401);
+    sign_in(&fixture.app, "ann@example.com", "", "").await.assert_status(401);
 }
 
 #[tokio::test]

@@ -1,8 +1,8 @@
 //! Tests each status page output format, using `feedparser` to validate the Atom feed.
 
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::seed::opened;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::seed::insert_open_incident;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -35,36 +35,36 @@ fn page(name: &str) -> Value {
 
 #[tokio::test]
 async fn public_formats_show_components_and_hide_monitor_details() {
-    on_both(async |store| {
-        let app = App::over(store);
-        let (organisation, owner) = app.organisation().await;
-        let (_, monitor) = opened(&app, organisation, "hidden-name").await;
+    on_both_databases(async |store| {
+        let app = TestApp::with_store(store);
+        let (organisation, owner) = app.create_organisation().await;
+        let (_, monitor) = insert_open_incident(&app, organisation, "hidden-name").await;
         let name = format!("acme-{}", &monitor[30..]);
-        app.post("/api/v1/status-pages", &owner, page(&name)).await.expect(201);
+        app.post("/api/v1/status-pages", &owner, page(&name)).await.assert_status(201);
         let post = json!({ "page": name, "kind": "incident", "title": MALICIOUS_TEXT, "parts": [MALICIOUS_TEXT],
             "updates": [{ "state": "looking", "text": MALICIOUS_TEXT }] });
-        app.post("/api/v1/status-posts", &owner, post).await.expect(201);
+        app.post("/api/v1/status-posts", &owner, post).await.assert_status(201);
 
         let path = format!("/status/{name}");
-        let html = app.get(&path, "").await.expect(200);
+        let html = app.get(&path, "").await.assert_status(200);
         assert!(html.text.contains("Payments and &lt;b onclick=x&gt;Shop"), "{}", html.text);
         assert!(html.text.contains("Looking into it") && !html.text.contains("<b onclick"));
         assert!(html.text.len() < 40_000, "{}", html.text.len());
         assert_eq!(html.headers["cache-control"], "public, max-age=15");
 
-        let json = app.get(&format!("{path}.json"), "").await.expect(200);
+        let json = app.get(&format!("{path}.json"), "").await.assert_status(200);
         let components = &json.json()["groups"][0]["parts"];
         assert_eq!(components[0]["state"], "disrupted");
         assert_eq!(components[0]["name"], "Payments");
 
-        let feed = app.get(&format!("{path}.atom"), "").await.expect(200);
+        let feed = app.get(&format!("{path}.atom"), "").await.assert_status(200);
         let parsed = parse_feed(&feed.text);
         assert!(parsed[1].as_str().unwrap().contains("Shop"), "{parsed}");
         assert!(parsed[2].as_str().unwrap().contains("Looking into it"), "{parsed}");
 
-        let badge = app.get(&format!("{path}.svg"), "").await.expect(200);
+        let badge = app.get(&format!("{path}.svg"), "").await.assert_status(200);
         assert!(badge.text.contains(">disrupted</text>"), "{}", badge.text);
-        let shields = app.get(&format!("{path}.shields.json"), "").await.expect(200).json();
+        let shields = app.get(&format!("{path}.shields.json"), "").await.assert_status(200).json();
         assert_eq!(
             (&shields["schemaVersion"], &shields["message"]),
             (&json!(1), &json!("disrupted"))

@@ -8,10 +8,10 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::notify;
 use hyperverge_control_store::status_subscribers::{self, Subscriber};
 use hyperverge_control_store::{params, status_pages};
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use hyperverge_test_servers::python::SmtpServer;
-use hyperverge_test_servers::receiver::{Answer, Receiver};
+use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
 use serde_json::json;
 use std::time::Duration;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -19,7 +19,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 /// Maximum wait for a delivery. Well below the 30-second timeout for an unresponsive subscriber.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(12);
 
-fn spawn_notifier(app: &App, server: Option<&SmtpServer>) -> DropGuard {
+fn spawn_notifier(app: &TestApp, server: Option<&SmtpServer>) -> DropGuard {
     let mut settings = Settings::clone(&app.shared.settings());
     if let Some(server) = server {
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
@@ -31,9 +31,9 @@ fn spawn_notifier(app: &App, server: Option<&SmtpServer>) -> DropGuard {
     stop.drop_guard()
 }
 
-async fn create_page_with_subscribers(app: &App, owner: &str, name: &str, addresses: &[String]) {
+async fn create_page_with_subscribers(app: &TestApp, owner: &str, name: &str, addresses: &[String]) {
     let page = json!({ "name": name, "title": name, "published": true });
-    app.post("/api/v1/status-pages", owner, page).await.expect(201);
+    app.post("/api/v1/status-pages", owner, page).await.assert_status(201);
     let mut tx = app.shared.store.begin().await.unwrap();
     let (organisation_id, page) = status_pages::find_by_name(&mut tx, name).await.unwrap().unwrap();
     for address in addresses {
@@ -52,13 +52,13 @@ async fn create_page_with_subscribers(app: &App, owner: &str, name: &str, addres
     tx.commit().await.unwrap();
 }
 
-async fn publish_post(app: &App, owner: &str, page: &str) {
+async fn publish_post(app: &TestApp, owner: &str, page: &str) {
     let post = json!({ "page": page, "kind": "incident", "title": "Slow",
         "updates": [{ "state": "looking", "text": "We look." }] });
-    app.post("/api/v1/status-posts", owner, post).await.expect(201);
+    app.post("/api/v1/status-posts", owner, post).await.assert_status(201);
 }
 
-async fn wait_for_requests(receiver: &Receiver, count: usize) {
+async fn wait_for_requests(receiver: &MockReceiver, count: usize) {
     let all_received = async {
         while receiver.count(|_| true) < count {
             tokio::task::yield_now().await;
@@ -67,23 +67,23 @@ async fn wait_for_requests(receiver: &Receiver, count: usize) {
     tokio::time::timeout(DELIVERY_TIMEOUT, all_received).await.expect("a webhook waits for one that hangs");
 }
 
-fn webhook_urls(receiver: &Receiver, count: usize) -> Vec<String> {
+fn webhook_urls(receiver: &MockReceiver, count: usize) -> Vec<String> {
     (0..count).map(|number| format!("{}&n={number}", receiver.url())).collect()
 }
 
 #[tokio::test]
 async fn hanging_subscribers_do_not_delay_other_pages() {
-    on_both(async |store| {
-        let (app, mut server) = (App::over(store), SmtpServer::start().await);
+    on_both_databases(async |store| {
+        let (app, mut server) = (TestApp::with_store(store), SmtpServer::start().await);
         let mut settings = Settings::clone(&app.shared.settings());
         settings.mail.connections = 100;
         app.shared.set_settings(settings);
         let _notifier = spawn_notifier(&app, Some(&server));
 
-        let hanging = Receiver::start(vec![Answer::Hang; 1_000]).await;
+        let hanging = MockReceiver::start(vec![MockResponse::Hang; 1_000]).await;
         let mut addresses = webhook_urls(&hanging, 40);
         addresses.extend((0..40).map(|number| format!("hang-{number}@example.com")));
-        let ((_, owner), (_, other_owner)) = (app.organisation().await, app.organisation().await);
+        let ((_, owner), (_, other_owner)) = (app.create_organisation().await, app.create_organisation().await);
         for page in ["a", "b", "c", "d", "e"] {
             create_page_with_subscribers(&app, &owner, page, &addresses).await;
             publish_post(&app, &owner, page).await;
@@ -92,12 +92,12 @@ async fn hanging_subscribers_do_not_delay_other_pages() {
 
         for (owner, page) in [(&owner, "own"), (&other_owner, "other")] {
             // Use several subscribers, so that the page has to reuse its delivery slot.
-            let healthy = Receiver::start([]).await;
+            let healthy = MockReceiver::start([]).await;
             let addresses = [webhook_urls(&healthy, 3), vec![format!("{page}@example.com")]].concat();
             create_page_with_subscribers(&app, owner, page, &addresses).await;
             publish_post(&app, owner, page).await;
             wait_for_requests(&healthy, 3).await;
-            let email = tokio::time::timeout(DELIVERY_TIMEOUT, server.next()).await.expect("a mail waits");
+            let email = tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email()).await.expect("a mail waits");
             assert_eq!(email.to, format!("{page}@example.com"));
         }
     })
@@ -106,18 +106,18 @@ async fn hanging_subscribers_do_not_delay_other_pages() {
 
 #[tokio::test]
 async fn subscriber_emails_respect_daily_limit() {
-    on_both(async |store| {
-        let (app, mut server) = (App::over(store), SmtpServer::start().await);
+    on_both_databases(async |store| {
+        let (app, mut server) = (TestApp::with_store(store), SmtpServer::start().await);
         let mut settings = Settings::clone(&app.shared.settings());
         settings.mail.bulk_per_day = 2;
         app.shared.set_settings(settings);
-        let (_notifier, (_, owner)) = (spawn_notifier(&app, Some(&server)), app.organisation().await);
+        let (_notifier, (_, owner)) = (spawn_notifier(&app, Some(&server)), app.create_organisation().await);
         let addresses: Vec<_> =
             (0..3).map(|number| format!("reader-{number}@example.com")).collect();
         create_page_with_subscribers(&app, &owner, "a", &addresses).await;
         publish_post(&app, &owner, "a").await;
         for _ in 0..2 {
-            tokio::time::timeout(DELIVERY_TIMEOUT, server.next()).await.expect("a mail within the budget");
+            tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email()).await.expect("a mail within the budget");
         }
 
         let mut tx = app.shared.store.begin().await.unwrap();
@@ -127,17 +127,17 @@ async fn subscriber_emails_respect_daily_limit() {
         tx.execute("UPDATE bulk_mails SET sent_at = sent_at - 86400000", Vec::new()).await.unwrap();
         tx.commit().await.unwrap();
         app.shared.wake.notify_subscriber_queues();
-        tokio::time::timeout(DELIVERY_TIMEOUT, server.next()).await.expect("the third mail on the next day");
+        tokio::time::timeout(DELIVERY_TIMEOUT, server.next_email()).await.expect("the third mail on the next day");
     })
     .await;
 }
 
 #[tokio::test]
 async fn hanging_subscribers_leave_smtp_connection_for_alerts() {
-    let (app, server) = (App::new().await, SmtpServer::start().await);
+    let (app, server) = (TestApp::new().await, SmtpServer::start().await);
     let _notifier = spawn_notifier(&app, Some(&server));
-    let (_, owner) = app.organisation().await;
-    let hanging = Receiver::start(vec![Answer::Hang; 10]).await;
+    let (_, owner) = app.create_organisation().await;
+    let hanging = MockReceiver::start(vec![MockResponse::Hang; 10]).await;
     let mut addresses: Vec<_> = (0..4).map(|number| format!("hang-{number}@example.com")).collect();
     addresses.extend(webhook_urls(&hanging, 1));
     create_page_with_subscribers(&app, &owner, "a", &addresses).await;
@@ -146,20 +146,20 @@ async fn hanging_subscribers_leave_smtp_connection_for_alerts() {
 
     let channel =
         json!({ "name": "mail", "kind": "email", "config": { "to": ["ann@example.com"] } });
-    let id = app.post("/api/v1/channels", &owner, channel).await.expect(201).json()["id"].clone();
+    let id = app.post("/api/v1/channels", &owner, channel).await.assert_status(201).json()["id"].clone();
     let path = format!("/api/v1/channels/{}/test", id.as_str().unwrap());
-    let result = app.post(&path, &owner, json!(null)).await.expect(200).json();
+    let result = app.post(&path, &owner, json!(null)).await.assert_status(200).json();
     assert!(result.to_string().contains(r#""accepted":true"#), "{result}");
 }
 
 #[tokio::test]
 async fn failing_subscribers_do_not_delay_healthy_subscribers() {
-    let app = App::new().await;
+    let app = TestApp::new().await;
     let _notifier = spawn_notifier(&app, None);
     let failing =
-        Receiver::start([vec![Answer::HangUp; 20], vec![Answer::Hang; 100]].concat()).await;
-    let healthy = Receiver::start([]).await;
-    let (_, owner) = app.organisation().await;
+        MockReceiver::start([vec![MockResponse::Disconnect; 20], vec![MockResponse::Hang; 100]].concat()).await;
+    let healthy = MockReceiver::start([]).await;
+    let (_, owner) = app.create_organisation().await;
     create_page_with_subscribers(&app, &owner, "a", &[webhook_urls(&failing, 20), webhook_urls(&healthy, 1)].concat()).await;
     publish_post(&app, &owner, "a").await;
 

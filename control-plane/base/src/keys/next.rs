@@ -3,7 +3,7 @@
 //! The rotation writes the new key to `wrapping.key.next`, re-encrypts all secrets in one
 //! transaction, and then renames the file to `wrapping.key`. The same transaction stores the new
 //! fingerprint, so after a crash the database shows which file is valid.
-//! `known_keys::after_rotation` then completes the rotation at the next start.
+//! `known_keys::finish_pending_rotation` then completes the rotation at the next start.
 
 use super::files::{KeyFileError, io_error, write_key_file};
 use super::kind::parse_hex_key;

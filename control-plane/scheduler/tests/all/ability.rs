@@ -2,12 +2,12 @@
 //! response.
 
 use crate::replay::ApiFixture;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
 async fn response_warns_about_regions_with_outdated_agents() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         // The fixture's agent only supports basic HTTP checks, like agents from the first release.
         let api = ApiFixture::new(store, 1).await;
         let target = "https://shop.example/";

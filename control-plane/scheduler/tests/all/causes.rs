@@ -5,14 +5,14 @@ use hyperverge_control_core::time::{Micros, TimeDelta};
 use hyperverge_control_store::params;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_protocol::wire;
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use prost::Message;
 use serde_json::json;
 
 /// Stores results in which each region most recently reached `address` and was served the
 /// certificate `leaf`.
-async fn store_results(env: &Scene, monitor: MonitorId, address: &str, leaf: Option<u8>) {
+async fn store_results(env: &MultiRegionFixture, monitor: MonitorId, address: &str, leaf: Option<u8>) {
     let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
     let details = leaf.map(|leaf| {
@@ -22,7 +22,7 @@ async fn store_results(env: &Scene, monitor: MonitorId, address: &str, leaf: Opt
     });
 
     for index in 0..2 {
-        let (region_id, agent) = env.seat(index);
+        let (region_id, agent) = env.region_agent(index);
         let origin = Origin {
             organisation_id: env.organisation(),
             region_id,
@@ -51,15 +51,15 @@ async fn store_results(env: &Scene, monitor: MonitorId, address: &str, leaf: Opt
     tx.commit().await.unwrap();
 }
 
-async fn add_monitors<const N: usize>(env: &Scene, sites: [&str; N]) -> [MonitorId; N] {
+async fn add_monitors<const N: usize>(env: &MultiRegionFixture, sites: [&str; N]) -> [MonitorId; N] {
     let mut ids = [MonitorId::nil(); N];
     for (id, site) in ids.iter_mut().zip(sites) {
-        *id = env.monitor(site, &format!("www.{site}.example"), json!({})).await;
+        *id = env.create_monitor(site, &format!("www.{site}.example"), json!({})).await;
     }
     ids
 }
 
-async fn notification_titles(env: &Scene) -> Vec<String> {
+async fn notification_titles(env: &MultiRegionFixture) -> Vec<String> {
     let outbox = env.outbox().await.into_iter();
     let title = |notice: hyperverge_control_core::notification::Notice| match notice.group {
         Some(group) => group.title,
@@ -72,8 +72,8 @@ async fn notification_titles(env: &Scene) -> Vec<String> {
 
 #[tokio::test]
 async fn monitors_are_grouped_by_shared_address_or_network() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 2).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 2).await;
         let [a, b, c, d, e] = add_monitors(&env, ["a", "b", "c", "d", "e"]).await;
         for (monitor, address) in [
             (a, "192.0.2.7"),
@@ -85,8 +85,8 @@ async fn monitors_are_grouped_by_shared_address_or_network() {
             store_results(&env, monitor, address, None).await;
         }
 
-        env.see(&[a, b, c, d, e], &[0, 1]).await;
-        env.round().await;
+        env.set_failing_regions(&[a, b, c, d, e], &[0, 1]).await;
+        env.run_correlator().await;
         let expected = [
             "2 monitors at the address 192.0.2.7",
             "2 monitors in the network 2001:db8:1::/48",
@@ -99,11 +99,11 @@ async fn monitors_are_grouped_by_shared_address_or_network() {
 
 #[tokio::test]
 async fn single_region_failures_are_grouped_by_region() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
         let ids = add_monitors(&env, ["a", "b", "c", "d"]).await;
-        env.see(&ids, &[0]).await;
-        env.round().await;
+        env.set_failing_regions(&ids, &[0]).await;
+        env.run_correlator().await;
         assert_eq!(notification_titles(&env).await, ["4 monitors seen from eu-west"]);
     })
     .await;
@@ -111,23 +111,23 @@ async fn single_region_failures_are_grouped_by_region() {
 
 #[tokio::test]
 async fn mostly_healthy_network_is_not_common_cause() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 2).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 2).await;
         let ids = add_monitors(&env, ["a", "b", "c", "d", "e"]).await;
         for (number, monitor) in ids.iter().enumerate() {
             store_results(&env, *monitor, &format!("192.0.2.{number}"), None).await;
         }
 
         let mut tx = env.begin().await;
-        env.saw(&mut tx, &ids[2..], &[]).await;
-        env.saw(&mut tx, &ids[..2], &[0, 1]).await;
+        env.set_failing_regions_in_tx(&mut tx, &ids[2..], &[]).await;
+        env.set_failing_regions_in_tx(&mut tx, &ids[..2], &[0, 1]).await;
         // Backdate the incidents, so that every region has checked the healthy monitors since the
         // failures started.
         let sql = "UPDATE incidents SET started_at = started_at - 120000";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        env.round().await;
+        env.run_correlator().await;
         assert_eq!(notification_titles(&env).await, ["a", "b"]);
     })
     .await;
@@ -135,19 +135,19 @@ async fn mostly_healthy_network_is_not_common_cause() {
 
 #[tokio::test]
 async fn only_certificate_failures_are_grouped_by_certificate() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 2).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 2).await;
         let [a, b, c, d] = add_monitors(&env, ["a", "b", "c", "d"]).await;
         for (number, monitor) in [a, b, c, d].into_iter().enumerate() {
             store_results(&env, monitor, &format!("192.0.{number}.7"), Some(0xab)).await;
         }
 
         let mut tx = env.begin().await;
-        env.saw_fail(&mut tx, &[a, b], &[0, 1], "tls_expired").await;
-        env.saw_fail(&mut tx, &[c, d], &[0, 1], "connect_refused").await;
+        env.set_failing_regions_with_reason(&mut tx, &[a, b], &[0, 1], "tls_expired").await;
+        env.set_failing_regions_with_reason(&mut tx, &[c, d], &[0, 1], "connect_refused").await;
         tx.commit().await.unwrap();
 
-        env.round().await;
+        env.run_correlator().await;
         let expected = ["2 monitors that serve the certificate abababababababab…", "c", "d"];
         assert_eq!(notification_titles(&env).await, expected);
         let outbox = env.outbox().await;
@@ -158,10 +158,10 @@ async fn only_certificate_failures_are_grouped_by_certificate() {
 }
 
 /// Stores a failed check that has failure details but saw no certificate.
-async fn store_failure(scene: &Scene, monitor_id: Uuid, message: &str, trace_seed: u64) {
+async fn store_failure(scene: &MultiRegionFixture, monitor_id: Uuid, message: &str, trace_seed: u64) {
     let mut tx = scene.begin().await;
     let now = tx.now().await.unwrap();
-    let (region_id, agent) = scene.seat(0);
+    let (region_id, agent) = scene.region_agent(0);
     let origin = Origin {
         organisation_id: scene.organisation(),
         region_id,
@@ -190,8 +190,8 @@ async fn store_failure(scene: &Scene, monitor_id: Uuid, message: &str, trace_see
 
 #[tokio::test]
 async fn differently_worded_failures_are_grouped_by_certificate() {
-    on_both(async |store| {
-        let mut scene = Scene::new(store, 2).await;
+    on_both_databases(async |store| {
+        let mut scene = MultiRegionFixture::new(store, 2).await;
         let [a, b] = add_monitors(&scene, ["a", "b"]).await;
         store_results(&scene, a, "192.0.2.7", Some(0xab)).await;
         store_results(&scene, b, "198.51.100.7", Some(0xab)).await;
@@ -199,9 +199,9 @@ async fn differently_worded_failures_are_grouped_by_certificate() {
         store_failure(&scene, b, "Expired TLS certificate", 7).await;
 
         let mut tx = scene.begin().await;
-        scene.saw_fail(&mut tx, &[a, b], &[0, 1], "tls_expired").await;
+        scene.set_failing_regions_with_reason(&mut tx, &[a, b], &[0, 1], "tls_expired").await;
         tx.commit().await.unwrap();
-        scene.round().await;
+        scene.run_correlator().await;
 
         let expected = ["2 monitors that serve the certificate abababababababab…"];
         assert_eq!(notification_titles(&scene).await, expected);

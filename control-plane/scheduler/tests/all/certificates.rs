@@ -8,8 +8,8 @@ use hyperverge_control_scheduler::certificates;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::{certificates as watched, states};
 use hyperverge_protocol::wire::{Details, Outcome, TlsDetails};
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use prost::Message;
 use serde_json::json;
 
@@ -19,10 +19,10 @@ const NO_NOTIFICATIONS: [&str; 0] = [];
 
 /// Stores three checks of a certificate that expires in `remaining_s` seconds, and returns the
 /// resulting notifications.
-async fn observe_certificate(env: &mut Scene, monitors: &[MonitorId], remaining_s: i64, lifetime_s: i64) -> Vec<String> {
+async fn observe_certificate(env: &mut MultiRegionFixture, monitors: &[MonitorId], remaining_s: i64, lifetime_s: i64) -> Vec<String> {
     let sent_before = env.outbox().await.len();
     let mut tx = env.begin().await;
-    let (now, (region_id, agent)) = (tx.now().await.unwrap(), env.seat(0));
+    let (now, (region_id, agent)) = (tx.now().await.unwrap(), env.region_agent(0));
     let origin = Origin {
         organisation_id: env.organisation(),
         region_id,
@@ -57,26 +57,26 @@ async fn observe_certificate(env: &mut Scene, monitors: &[MonitorId], remaining_
     tx.commit().await.unwrap();
 
     for _ in 0..2 {
-        certificates::run_once(&env.fixture.shared, &mut Default::default()).await.unwrap();
-        env.everything_is_due().await;
-        env.round().await;
+        certificates::run_once(&env.base.shared, &mut Default::default()).await.unwrap();
+        env.make_all_due().await;
+        env.run_correlator().await;
     }
-    let sent = env.sent(sent_before).await;
-    env.time_passes(TimeDelta::from_mins(10)).await;
+    let sent = env.sent_since(sent_before).await;
+    env.deliver_and_advance(TimeDelta::from_mins(10)).await;
     sent
 }
 
 #[tokio::test]
 async fn shared_certificate_warns_twice_and_resolves_on_renewal() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
         let custom_threshold = json!({ "warn": { "certificate_days": 3 } });
         let ids = [
-            env.monitor("shop", "shop.example", json!({})).await,
-            env.monitor("blog", "blog.example", json!({})).await,
-            env.monitor("own", "own.example", custom_threshold).await,
+            env.create_monitor("shop", "shop.example", json!({})).await,
+            env.create_monitor("blog", "blog.example", json!({})).await,
+            env.create_monitor("own", "own.example", custom_threshold).await,
         ];
-        env.see(&ids, &[]).await;
+        env.set_failing_regions(&ids, &[]).await;
 
         assert_eq!(observe_certificate(&mut env, &ids, 10 * DAY, 90 * DAY).await, NO_NOTIFICATIONS);
         assert_eq!(observe_certificate(&mut env, &ids, 8 * DAY, 90 * DAY).await, ["hook opened shop"]);
@@ -97,14 +97,14 @@ async fn shared_certificate_warns_twice_and_resolves_on_renewal() {
 
 #[tokio::test]
 async fn outage_does_not_resolve_certificate_warning() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
-        let shop = [env.monitor("shop", "shop.example", json!({})).await];
-        env.see(&shop, &[0]).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        let shop = [env.create_monitor("shop", "shop.example", json!({})).await];
+        env.set_failing_regions(&shop, &[0]).await;
         assert_eq!(observe_certificate(&mut env, &shop, 13 * DAY, 365 * DAY).await, ["hook opened shop"]);
-        env.see(&shop, &[0, 1, 2]).await;
-        assert_eq!(env.incident("shop").await.verdict, Verdict::Down);
-        env.see(&shop, &[]).await;
+        env.set_failing_regions(&shop, &[0, 1, 2]).await;
+        assert_eq!(env.incident_for("shop").await.verdict, Verdict::Down);
+        env.set_failing_regions(&shop, &[]).await;
         let open = env.incidents().await.into_iter().filter(|incident| incident.resolved_at.is_none());
         assert_eq!(open.map(|incident| incident.cause.unwrap()).collect::<Vec<_>>(), ["certificate_days"]);
     })
@@ -113,20 +113,20 @@ async fn outage_does_not_resolve_certificate_warning() {
 
 #[tokio::test]
 async fn upgraded_installation_warns_only_after_opt_in() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
         let mut tx = env.begin().await;
         tx.execute("INSERT INTO upgrades VALUES ('certificate-warnings', 1)", Vec::new())
             .await
             .unwrap();
         tx.commit().await.unwrap();
 
-        let shop = [env.monitor("shop", "shop.example", json!({})).await];
+        let shop = [env.create_monitor("shop", "shop.example", json!({})).await];
         assert_eq!(observe_certificate(&mut env, &shop, DAY, 90 * DAY).await, NO_NOTIFICATIONS);
 
         let mut settings = Settings::default();
         settings.certificates.is_set = true;
-        env.fixture.shared.set_settings(settings);
+        env.base.shared.set_settings(settings);
         assert_eq!(observe_certificate(&mut env, &shop, DAY, 90 * DAY).await, ["hook opened shop"]);
     })
     .await;

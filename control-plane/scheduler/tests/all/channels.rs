@@ -6,11 +6,11 @@ use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_scheduler::channels;
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 /// Marks the `hook` channel as having failed for the given time, or as healthy with `None`.
-async fn set_failing_for(env: &Scene, duration: Option<Timestamp>) {
+async fn set_failing_for(env: &MultiRegionFixture, duration: Option<Timestamp>) {
     const SQL: &str = "UPDATE channels SET failing_since = $1 WHERE name = 'hook'";
     let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
@@ -18,18 +18,18 @@ async fn set_failing_for(env: &Scene, duration: Option<Timestamp>) {
     tx.commit().await.unwrap();
 }
 
-async fn run_and_collect(env: &mut Scene, holder: ProcessId) -> Vec<(String, NoticeKind)> {
-    channels::run_once(&env.fixture.shared, holder).await.unwrap();
-    env.everything_is_due().await;
-    env.round().await;
+async fn run_and_collect(env: &mut MultiRegionFixture, holder: ProcessId) -> Vec<(String, NoticeKind)> {
+    channels::run_once(&env.base.shared, holder).await.unwrap();
+    env.make_all_due().await;
+    env.run_correlator().await;
     let outbox = env.outbox().await.into_iter();
     outbox.map(|(channel, notice)| (channel, notice.kind)).collect()
 }
 
 async fn check_failure_and_recovery(store: Store) {
-    let mut env = Scene::new(store, 1).await;
+    let mut env = MultiRegionFixture::new(store, 1).await;
     // `hook` is the only default channel, so notifications about it fall back to any other channel.
-    env.channel("other", false).await;
+    env.create_channel("other", false).await;
     let holder = clock::new_id();
 
     set_failing_for(&env, Some(Timestamp::from_millis(60_000))).await;
@@ -51,5 +51,5 @@ async fn check_failure_and_recovery(store: Store) {
 
 #[tokio::test]
 async fn channel_failure_and_recovery_notify_other_channels() {
-    on_both(check_failure_and_recovery).await;
+    on_both_databases(check_failure_and_recovery).await;
 }

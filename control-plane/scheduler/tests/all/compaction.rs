@@ -12,7 +12,7 @@ use hyperverge_control_store::segments::{self, PackedDay};
 use hyperverge_control_store::{Tx, charts, params, series};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_fixtures::fixture::Fixture;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use std::sync::Mutex;
 use uuid::Uuid;
 
@@ -137,7 +137,7 @@ fn summarise(results: &[StoredResult]) -> Vec<(TimestampMicros, i64, Option<&str
 
 #[tokio::test]
 async fn search_finds_all_failures_across_rows_and_segments() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let env = CompactionFixture::new(store, 3).await;
         // Store a failure, followed by one success per day for 250 days.
         let days: Vec<i64> = (1..=250).map(|day| day * 1_440).chain([250 * 1_440 + 7]).collect();
@@ -173,7 +173,7 @@ async fn search_finds_all_failures_across_rows_and_segments() {
 
 #[tokio::test]
 async fn compaction_preserves_query_results() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let env = CompactionFixture::new(store, 50).await;
         let before = env.list_results().await;
         assert_eq!(before.len(), 3_000);
@@ -198,7 +198,7 @@ async fn compaction_preserves_query_results() {
 
 #[tokio::test]
 async fn late_results_merge_into_segments_without_duplicates() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let env = CompactionFixture::new(store, 30).await;
         let missing: Vec<i64> = (0..100).map(|number| 1_800 + number).collect();
         env.compact().await;
@@ -217,7 +217,7 @@ async fn late_results_merge_into_segments_without_duplicates() {
 
 #[tokio::test]
 async fn compaction_deletes_results_past_retention() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let env = CompactionFixture::new(store, 2).await;
         env.insert_checks(&[91 * 1_440, 89 * 1_440]).await;
         env.compact().await;
@@ -262,7 +262,7 @@ async fn insert_legacy_results(tx: &mut Tx, env: &CompactionFixture, minutes: i6
 
 #[tokio::test]
 async fn legacy_results_stay_readable_during_conversion() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let env = CompactionFixture::new(store, 1).await;
         let mut tx = env.fixture.shared.store.begin().await.unwrap();
         tx.execute("DELETE FROM checks", params![]).await.unwrap();

@@ -10,11 +10,11 @@ use hyperverge_control_store::params;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{BurstOrder, Envelope};
 use hyperverge_test_fixtures::fixture::Fixture;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use prost::Message;
 
 async fn request_confirmation(fixture: &Fixture, expires_in: TimeDelta) -> NewConfirmation {
-    let monitor_id = fixture.monitor(&format!("m{expires_in}")).await;
+    let monitor_id = fixture.create_monitor(&format!("m{expires_in}")).await;
     let mut tx = fixture.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let region = tx.fetch_optional("SELECT id FROM regions", params![]).await.unwrap().unwrap();
@@ -44,7 +44,7 @@ async fn load_open_orders(fixture: &Fixture) -> Vec<OpenOrder> {
 
 #[tokio::test]
 async fn order_is_signed_once_unless_expired() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let active = request_confirmation(&fixture, TimeDelta::from_mins(1)).await;
         let expired = request_confirmation(&fixture, TimeDelta::ZERO).await;

@@ -9,8 +9,8 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator;
 use hyperverge_control_store::suppressions::{SILENCES, StoredSuppression};
 use hyperverge_control_store::{groups, leases, params};
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 fn channels_and_kinds(
@@ -21,29 +21,29 @@ fn channels_and_kinds(
 
 #[tokio::test]
 async fn unrelated_incidents_notify_separately() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 2).await;
-        env.channel("payments", false).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 2).await;
+        env.create_channel("payments", false).await;
         let overrides = json!({ "notify": ["payments"], "policy": { "quorum": "any" } });
-        let first = env.monitor("one", "one.example", overrides).await;
-        let second = env.monitor("two", "two.example", json!({})).await;
+        let first = env.create_monitor("one", "one.example", overrides).await;
+        let second = env.create_monitor("two", "two.example", json!({})).await;
 
-        env.see(&[first], &[0]).await;
-        env.see(&[second], &[0, 1]).await;
-        env.round().await;
-        env.round().await;
+        env.set_failing_regions(&[first], &[0]).await;
+        env.set_failing_regions(&[second], &[0, 1]).await;
+        env.run_correlator().await;
+        env.run_correlator().await;
         assert_eq!(channels_and_kinds(&env.outbox().await), [("payments", Opened), ("hook", Opened)]);
-        let incident = env.incident("one").await;
+        let incident = env.incident_for("one").await;
         assert!(incident.paged && incident.group_id.is_none());
         let notice = &env.outbox().await[0].1;
         assert_eq!(notice.target.as_deref(), Some("https://one.example/"));
         assert!(notice.incident_url.ends_with(&incident.id.to_string()));
 
-        env.see(&[first], &[0, 1]).await;
-        env.round().await;
-        env.see(&[first, second], &[]).await;
-        env.round().await;
-        env.round().await;
+        env.set_failing_regions(&[first], &[0, 1]).await;
+        env.run_correlator().await;
+        env.set_failing_regions(&[first, second], &[]).await;
+        env.run_correlator().await;
+        env.run_correlator().await;
         let later_notices = &env.outbox().await[2..];
         let expected = [("payments", Widened), ("payments", Resolved), ("hook", Resolved)];
         let mut actual = channels_and_kinds(later_notices);
@@ -55,14 +55,14 @@ async fn unrelated_incidents_notify_separately() {
 
 #[tokio::test]
 async fn outage_resolved_before_notifying_sends_one_combined_notice() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
-        let brief = env.monitor("brief", "brief.example", json!({})).await;
-        let local = env.monitor("local", "local.example", json!({})).await;
-        env.see(&[local], &[0]).await;
-        env.see(&[brief], &[0, 1]).await;
-        env.see(&[brief, local], &[]).await;
-        env.round().await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        let brief = env.create_monitor("brief", "brief.example", json!({})).await;
+        let local = env.create_monitor("local", "local.example", json!({})).await;
+        env.set_failing_regions(&[local], &[0]).await;
+        env.set_failing_regions(&[brief], &[0, 1]).await;
+        env.set_failing_regions(&[brief, local], &[]).await;
+        env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(outbox.len(), 1);
         assert_eq!((outbox[0].1.kind, outbox[0].1.opening_included), (Resolved, true));
@@ -73,14 +73,14 @@ async fn outage_resolved_before_notifying_sends_one_combined_notice() {
 
 #[tokio::test]
 async fn alert_without_quorum_is_suppressed_and_noted_in_timeline() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
-        let monitor = env.monitor("narrow", "narrow.example", json!({})).await;
-        env.see(&[monitor], &[0, 1]).await;
-        env.see(&[monitor], &[0]).await;
-        env.round().await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        let monitor = env.create_monitor("narrow", "narrow.example", json!({})).await;
+        env.set_failing_regions(&[monitor], &[0, 1]).await;
+        env.set_failing_regions(&[monitor], &[0]).await;
+        env.run_correlator().await;
         assert!(env.outbox().await.is_empty());
-        let incident = env.incident("narrow").await;
+        let incident = env.incident_for("narrow").await;
         assert!(!incident.paged);
         let timeline = env.timeline(incident.id).await;
         let (kind, summary, _) = timeline.last().unwrap();
@@ -92,18 +92,18 @@ async fn alert_without_quorum_is_suppressed_and_noted_in_timeline() {
 
 #[tokio::test]
 async fn outage_narrowing_after_edit_defers_notification() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
-        let edited = env.monitor("edited", "edited.example", json!({})).await;
-        env.see(&[edited], &[0, 1]).await;
-        env.see(&[edited], &[0]).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        let edited = env.create_monitor("edited", "edited.example", json!({})).await;
+        env.set_failing_regions(&[edited], &[0, 1]).await;
+        env.set_failing_regions(&[edited], &[0]).await;
         let mut tx = env.begin().await;
         for table in ["monitors", "monitor_revisions", "assignments", "region_states"] {
             tx.execute(format!("UPDATE {table} SET revision = 2").leak(), params![]).await.unwrap();
         }
         tx.commit().await.unwrap();
-        env.round().await;
-        let timeline = env.timeline(env.incident("edited").await.id).await;
+        env.run_correlator().await;
+        let timeline = env.timeline(env.incident_for("edited").await.id).await;
         assert_eq!(timeline.last().unwrap().1, "No notification yet: its regions are recovering");
     })
     .await;
@@ -111,14 +111,14 @@ async fn outage_narrowing_after_edit_defers_notification() {
 
 #[tokio::test]
 async fn group_notifies_each_channel_and_resolves_once() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
-        env.channel("shop", false).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
+        env.create_channel("shop", false).await;
         let notify_shop = json!({ "notify": ["shop"] });
-        let first = env.monitor("one", "edge.example", json!({})).await;
-        let second = env.monitor("two", "edge.example", notify_shop.clone()).await;
-        env.see(&[first, second], &[0]).await;
-        env.round().await;
+        let first = env.create_monitor("one", "edge.example", json!({})).await;
+        let second = env.create_monitor("two", "edge.example", notify_shop.clone()).await;
+        env.set_failing_regions(&[first, second], &[0]).await;
+        env.run_correlator().await;
 
         let outbox = env.outbox().await;
         let mut channels: Vec<&str> =
@@ -128,22 +128,22 @@ async fn group_notifies_each_channel_and_resolves_once() {
         let group = outbox[0].1.group.clone().unwrap();
         assert_eq!(group.summary, "2 monitors on the host edge.example are down");
         assert_eq!((group.count, group.members.len()), (2, 2));
-        let lead = env.incident("one").await;
-        let member = env.incident("two").await;
+        let lead = env.incident_for("one").await;
+        let member = env.incident_for("two").await;
         assert_eq!((lead.group_id, member.group_id), (Some(group.id), Some(group.id)));
         assert!(lead.paged && member.paged);
 
         // When a member joins later, its new channel is notified immediately. Channels that were
         // already notified get an update after a minute.
-        env.channel("late", false).await;
+        env.create_channel("late", false).await;
         let notify_late = json!({ "notify": ["late", "hook"] });
-        let third = env.monitor("three", "edge.example", notify_late).await;
-        env.see(&[third], &[0]).await;
-        env.round().await;
+        let third = env.create_monitor("three", "edge.example", notify_late).await;
+        env.set_failing_regions(&[third], &[0]).await;
+        env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(channels_and_kinds(&outbox[2..]), [("late", Opened)]);
-        env.a_minute_passes().await;
-        env.round().await;
+        env.advance_one_minute().await;
+        env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(channels_and_kinds(&outbox[3..]), [("hook", Widened)]);
         assert_eq!(outbox[3].1.group.as_ref().unwrap().new_members, ["three"]);
@@ -153,13 +153,13 @@ async fn group_notifies_each_channel_and_resolves_once() {
 
         // The lead incident resolves first, but the recovery is only notified once all members have
         // resolved.
-        env.see(&[first], &[]).await;
-        env.round().await;
+        env.set_failing_regions(&[first], &[]).await;
+        env.run_correlator().await;
         assert_eq!(env.outbox().await.len(), 4);
-        env.see(&[second, third], &[]).await;
-        env.round().await;
-        env.everything_is_due().await;
-        env.round().await;
+        env.set_failing_regions(&[second, third], &[]).await;
+        env.run_correlator().await;
+        env.make_all_due().await;
+        env.run_correlator().await;
         let outbox = env.outbox().await;
         let mut resolutions: Vec<_> = channels_and_kinds(&outbox[4..]);
         resolutions.sort_unstable();
@@ -174,15 +174,15 @@ async fn group_notifies_each_channel_and_resolves_once() {
 
 #[tokio::test]
 async fn notification_evidence_reproduces_plan() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 2).await;
-        let first = env.monitor("one", "edge.example", json!({})).await;
-        let second = env.monitor("two", "edge.example", json!({})).await;
-        let unrelated = env.monitor("other", "other.example", json!({})).await;
-        env.see(&[first, second, unrelated], &[0, 1]).await;
-        env.round().await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 2).await;
+        let first = env.create_monitor("one", "edge.example", json!({})).await;
+        let second = env.create_monitor("two", "edge.example", json!({})).await;
+        let unrelated = env.create_monitor("other", "other.example", json!({})).await;
+        env.set_failing_regions(&[first, second, unrelated], &[0, 1]).await;
+        env.run_correlator().await;
 
-        let lead = env.incident("one").await;
+        let lead = env.incident_for("one").await;
         let timeline = env.timeline(lead.id).await;
         let evidence = &timeline.iter().find(|(kind, ..)| kind == "paged").unwrap().2;
         let input: paging::Input = serde_json::from_value(evidence["input"].clone()).unwrap();
@@ -196,19 +196,19 @@ async fn notification_evidence_reproduces_plan() {
 
 #[tokio::test]
 async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
         let child_spec = json!({ "depends_on": ["gateway"], "interval": "1s", "timeout": "1s",
             "policy": { "recover_after": 1 } });
-        let gateway = env.monitor("gateway", "gateway.example", json!({})).await;
-        let child = env.monitor("child", "child.example", child_spec).await;
+        let gateway = env.create_monitor("gateway", "gateway.example", json!({})).await;
+        let child = env.create_monitor("child", "child.example", child_spec).await;
 
-        env.see(&[gateway, child], &[0]).await;
-        env.round().await;
+        env.set_failing_regions(&[gateway, child], &[0]).await;
+        env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(channels_and_kinds(&outbox), [("hook", Opened)]);
         assert_eq!(outbox[0].1.subject.name, "gateway");
-        let child_incident = env.incident("child").await;
+        let child_incident = env.incident_for("child").await;
         assert!(!child_incident.paged && child_incident.group_id.is_some(), "listed with its parent");
         let reasons = || async {
             let timeline = env.timeline(child_incident.id).await;
@@ -217,7 +217,7 @@ async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
         };
         assert_eq!(reasons().await.len(), 1);
 
-        env.see(&[gateway], &[]).await;
+        env.set_failing_regions(&[gateway], &[]).await;
         let mut tx = env.begin().await;
         // Backdate the parent's recovery, so that the child has been checked again since.
         let sql = "UPDATE incidents SET resolved_at = started_at WHERE subject_id = $1";
@@ -227,19 +227,19 @@ async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
         tx.execute(sql, params![child.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
 
-        env.see(&[child], &[0]).await;
-        env.everything_is_due().await;
-        env.round().await;
+        env.set_failing_regions(&[child], &[0]).await;
+        env.make_all_due().await;
+        env.run_correlator().await;
         let outbox = env.outbox().await;
         let child_notices: Vec<_> =
             outbox.iter().filter(|(_, notice)| notice.subject.name == "child").collect();
         assert_eq!(child_notices.len(), 1, "{outbox:?}");
-        assert!(env.incident("child").await.paged);
+        assert!(env.incident_for("child").await.paged);
     })
     .await;
 }
 
-pub(crate) async fn add_silence(env: &Scene, monitor: &str) -> StoredSuppression {
+pub(crate) async fn add_silence(env: &MultiRegionFixture, monitor: &str) -> StoredSuppression {
     let mut tx = env.begin().await;
     let now = tx.now().await.unwrap();
     let monitors = vec![monitor.to_owned()];
@@ -266,18 +266,18 @@ pub(crate) async fn add_silence(env: &Scene, monitor: &str) -> StoredSuppression
 
 #[tokio::test]
 async fn silence_does_not_suppress_earlier_outage() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
-        let brief = env.monitor("brief", "brief.example", json!({})).await;
-        env.see(&[brief], &[0]).await;
-        env.see(&[brief], &[]).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
+        let brief = env.create_monitor("brief", "brief.example", json!({})).await;
+        env.set_failing_regions(&[brief], &[0]).await;
+        env.set_failing_regions(&[brief], &[]).await;
 
         let mut tx = env.begin().await;
         let sql = "UPDATE incidents SET started_at = started_at - 70000, recovered_at = resolved_at - 60000";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
         add_silence(&env, "brief").await;
-        env.round().await;
+        env.run_correlator().await;
         assert_eq!(channels_and_kinds(&env.outbox().await), [("hook", Resolved)]);
     })
     .await;
@@ -285,17 +285,17 @@ async fn silence_does_not_suppress_earlier_outage() {
 
 #[tokio::test]
 async fn silenced_outage_notifies_when_silence_ends() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
         let mut stored = add_silence(&env, "noisy").await;
-        let noisy = env.monitor("noisy", "noisy.example", json!({})).await;
-        env.see(&[noisy], &[0]).await;
+        let noisy = env.create_monitor("noisy", "noisy.example", json!({})).await;
+        env.set_failing_regions(&[noisy], &[0]).await;
         for _ in 0..3 {
-            env.everything_is_due().await;
-            env.round().await;
+            env.make_all_due().await;
+            env.run_correlator().await;
         }
         assert!(env.outbox().await.is_empty());
-        let incident = env.incident("noisy").await;
+        let incident = env.incident_for("noisy").await;
         let timeline = env.timeline(incident.id).await;
         let suppressions: Vec<_> = timeline.iter().filter(|(kind, ..)| kind == "held").collect();
         assert_eq!(suppressions.len(), 1, "{suppressions:?}");
@@ -312,8 +312,8 @@ async fn silenced_outage_notifies_when_silence_ends() {
         stored.suppression.ends_at = now;
         SILENCES.update(&mut tx, env.organisation(), &stored).await.unwrap();
         tx.commit().await.unwrap();
-        env.everything_is_due().await;
-        env.round().await;
+        env.make_all_due().await;
+        env.run_correlator().await;
         assert_eq!(channels_and_kinds(&env.outbox().await), [("hook", Opened)]);
     })
     .await;
@@ -321,10 +321,10 @@ async fn silenced_outage_notifies_when_silence_ends() {
 
 #[tokio::test]
 async fn stale_votes_do_not_notify() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
-        let monitor = env.monitor("old", "old.example", json!({})).await;
-        env.see(&[monitor], &[0]).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
+        let monitor = env.create_monitor("old", "old.example", json!({})).await;
+        env.set_failing_regions(&[monitor], &[0]).await;
 
         let mut tx = env.begin().await;
         let backdate = "UPDATE agents SET complete_through = complete_through - 3600000";
@@ -333,9 +333,9 @@ async fn stale_votes_do_not_notify() {
         tx.execute(backdate, params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        env.round().await;
+        env.run_correlator().await;
         assert!(env.outbox().await.is_empty());
-        let incident = env.incident("old").await;
+        let incident = env.incident_for("old").await;
         assert!(env.timeline(incident.id).await.last().unwrap().1.contains("too old"));
     })
     .await;
@@ -343,10 +343,10 @@ async fn stale_votes_do_not_notify() {
 
 #[tokio::test]
 async fn correlator_without_lease_writes_nothing() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
-        let monitor = env.monitor("one", "one.example", json!({})).await;
-        env.see(&[monitor], &[0]).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
+        let monitor = env.create_monitor("one", "one.example", json!({})).await;
+        env.set_failing_regions(&[monitor], &[0]).await;
 
         let mut tx = env.begin().await;
         let (organisation, other_holder) = (env.organisation(), clock::new_id());
@@ -355,7 +355,7 @@ async fn correlator_without_lease_writes_nothing() {
                 .await;
         let lease = lease.unwrap().unwrap();
         tx.commit().await.unwrap();
-        env.round().await;
+        env.run_correlator().await;
         assert!(env.outbox().await.is_empty());
 
         // A correlator whose lease has been taken over detects this inside its transaction.
@@ -373,11 +373,11 @@ async fn correlator_without_lease_writes_nothing() {
         let new_lease = new_lease.unwrap().unwrap();
         assert!(new_lease.fencing_token > lease.fencing_token);
         tx.commit().await.unwrap();
-        correlator::correlate_organisation(&env.fixture.shared, &lease, true).await.unwrap();
+        correlator::correlate_organisation(&env.base.shared, &lease, true).await.unwrap();
         assert!(env.outbox().await.is_empty());
-        assert_eq!(env.incident("one").await.last_event, 1);
+        assert_eq!(env.incident_for("one").await.last_event, 1);
 
-        correlator::correlate_organisation(&env.fixture.shared, &new_lease, true).await.unwrap();
+        correlator::correlate_organisation(&env.base.shared, &new_lease, true).await.unwrap();
         assert_eq!(env.outbox().await.len(), 1);
     })
     .await;
@@ -385,11 +385,11 @@ async fn correlator_without_lease_writes_nothing() {
 
 #[tokio::test]
 async fn failure_before_commit_rolls_back_all_changes() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
-        let first = env.monitor("one", "edge.example", json!({})).await;
-        let second = env.monitor("two", "edge.example", json!({})).await;
-        env.see(&[first, second], &[0]).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
+        let first = env.create_monitor("one", "edge.example", json!({})).await;
+        let second = env.create_monitor("two", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first, second], &[0]).await;
 
         // Make the transaction's last statement fail, so that all earlier statements are rolled
         // back.
@@ -397,7 +397,7 @@ async fn failure_before_commit_rolls_back_all_changes() {
         let sql = "ALTER TABLE page_intents RENAME COLUMN outcome TO result";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        let result = correlator::run_once(&env.fixture.shared, &mut env.correlator).await;
+        let result = correlator::run_once(&env.base.shared, &mut env.correlator).await;
         assert!(result.is_err());
         assert!(env.outbox().await.is_empty());
         for incident in env.incidents().await {
@@ -409,7 +409,7 @@ async fn failure_before_commit_rolls_back_all_changes() {
         let sql = "ALTER TABLE page_intents RENAME COLUMN result TO outcome";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        env.round().await;
+        env.run_correlator().await;
         assert_eq!(env.outbox().await.len(), 1);
     })
     .await;
@@ -417,18 +417,18 @@ async fn failure_before_commit_rolls_back_all_changes() {
 
 #[tokio::test]
 async fn shared_upstream_with_2800_monitors_notifies_once() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 1).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 1).await;
         let mut tx = env.begin().await;
         let mut ids = Vec::new();
         for number in 0..2_800 {
             let name = format!("m{number}");
-            ids.push(env.add(&mut tx, &name, "upstream.example", json!({})).await);
+            ids.push(env.insert_monitor(&mut tx, &name, "upstream.example", json!({})).await);
         }
-        env.saw(&mut tx, &ids, &[0]).await;
+        env.set_failing_regions_in_tx(&mut tx, &ids, &[0]).await;
         tx.commit().await.unwrap();
 
-        env.round().await;
+        env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(outbox.len(), 1, "one page");
         let group = outbox[0].1.group.clone().unwrap();
@@ -438,7 +438,7 @@ async fn shared_upstream_with_2800_monitors_notifies_once() {
         assert_eq!(groups.len(), 1, "one group");
         drop(tx);
 
-        let seconds = env.fixture.shared.metrics.correlator_duration_seconds.get_sample_sum();
+        let seconds = env.base.shared.metrics.correlator_duration_seconds.get_sample_sum();
         eprintln!("2,800 incidents of one cause were judged in {seconds:.2} s");
         assert!(
             env.incidents().await.iter().all(|incident| incident.paged && incident.group_id == Some(group.id))

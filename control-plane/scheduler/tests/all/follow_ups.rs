@@ -7,7 +7,7 @@ use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::history::{self, MonitorSpan};
 use hyperverge_control_store::{Store, incidents};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 const MINUTE: TimeDelta = TimeDelta::from_mins(1);
@@ -17,11 +17,11 @@ impl ApiFixture {
     /// Advances time and returns the notifications sent as a result.
     pub(super) async fn sent_after(&mut self, ms: TimeDelta) -> Vec<String> {
         let sent_before = self.env.outbox().await.len();
-        self.env.time_passes(ms).await;
+        self.env.deliver_and_advance(ms).await;
         for _ in 0..2 {
-            self.env.round().await;
+            self.env.run_correlator().await;
         }
-        self.env.sent(sent_before).await
+        self.env.sent_since(sent_before).await
     }
 
     pub(super) async fn acknowledge(&self, incident: IncidentId) {
@@ -36,8 +36,8 @@ impl ApiFixture {
     }
 
     pub(super) async fn add_failing_monitor(&self, name: &str, overrides: Value) -> MonitorId {
-        let monitor = self.env.monitor(name, "edge.example", overrides).await;
-        self.env.see(&[monitor], &[0, 1, 2]).await;
+        let monitor = self.env.create_monitor(name, "edge.example", overrides).await;
+        self.env.set_failing_regions(&[monitor], &[0, 1, 2]).await;
         monitor
     }
 }
@@ -45,7 +45,7 @@ impl ApiFixture {
 pub(super) async fn fixture_with_escalation(store: Store) -> ApiFixture {
     let api = ApiFixture::new(store, 3).await;
     for name in ["lead", "boss"] {
-        api.env.channel(name, false).await;
+        api.env.create_channel(name, false).await;
     }
     let steps = json!([
         { "after": "10m", "channels": ["lead"] },
@@ -57,7 +57,7 @@ pub(super) async fn fixture_with_escalation(store: Store) -> ApiFixture {
 
 #[tokio::test]
 async fn escalation_steps_fire_once_and_receive_resolution() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = fixture_with_escalation(store).await;
         let shop = api.add_failing_monitor("shop", json!({})).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
@@ -66,7 +66,7 @@ async fn escalation_steps_fire_once_and_receive_resolution() {
         assert_eq!(api.sent_after(10 * MINUTE).await, ["lead reminder shop", "boss opened shop"]);
         assert_eq!(api.sent_after(600 * MINUTE).await, NO_NOTIFICATIONS);
 
-        api.env.see(&[shop], &[]).await;
+        api.env.set_failing_regions(&[shop], &[]).await;
         assert_eq!(
             api.sent_after(TimeDelta::ZERO).await,
             ["hook", "lead", "boss"].map(|channel| format!("{channel} resolved shop"))
@@ -77,13 +77,13 @@ async fn escalation_steps_fire_once_and_receive_resolution() {
 
 #[tokio::test]
 async fn backtest_counts_escalated_outage_once() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = fixture_with_escalation(store).await;
         let shop = api.add_failing_monitor("shop", json!({})).await;
         for minutes in [0, 10, 10] {
             assert!(!api.sent_after(minutes * MINUTE).await.is_empty());
         }
-        api.env.see(&[shop], &[]).await;
+        api.env.set_failing_regions(&[shop], &[]).await;
         api.sent_after(TimeDelta::ZERO).await;
 
         let mut tx = api.env.begin().await;
@@ -98,7 +98,7 @@ async fn backtest_counts_escalated_outage_once() {
 
 #[tokio::test]
 async fn silence_pauses_escalation_and_acknowledgement_stops_it() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = fixture_with_escalation(store).await;
         api.add_failing_monitor("shop", json!({})).await;
         api.sent_after(TimeDelta::ZERO).await;
@@ -117,7 +117,7 @@ async fn silence_pauses_escalation_and_acknowledgement_stops_it() {
         assert_eq!(api.sent_after(29 * MINUTE).await, NO_NOTIFICATIONS);
         assert_eq!(api.sent_after(6 * MINUTE).await, NO_NOTIFICATIONS, "9 minutes outside the silence");
         assert_eq!(api.sent_after(2 * MINUTE).await, ["lead opened shop"]);
-        api.acknowledge(api.env.incident("shop").await.id).await;
+        api.acknowledge(api.env.incident_for("shop").await.id).await;
         assert_eq!(api.sent_after(600 * MINUTE).await, NO_NOTIFICATIONS);
     })
     .await;
@@ -125,7 +125,7 @@ async fn silence_pauses_escalation_and_acknowledgement_stops_it() {
 
 #[tokio::test]
 async fn reminders_go_to_configured_channel_until_acknowledged() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let config = json!({ "to": ["ann@example.com"] });
         let channel =
@@ -138,10 +138,10 @@ async fn reminders_go_to_configured_channel_until_acknowledged() {
         assert_eq!(api.sent_after(MINUTE / 2).await, NO_NOTIFICATIONS);
         assert_eq!(api.sent_after(MINUTE / 2).await, ["mail reminder first"]);
 
-        api.env.see(&[first], &[]).await;
+        api.env.set_failing_regions(&[first], &[]).await;
         assert_eq!(api.sent_after(MINUTE).await, ["mail reminder second"]);
         let lead = api.env.outbox().await.pop().unwrap().1.incident_id;
-        assert_eq!(lead, api.env.incident("first").await.id);
+        assert_eq!(lead, api.env.incident_for("first").await.id);
         api.acknowledge(lead).await;
         assert_eq!(api.sent_after(MINUTE).await, NO_NOTIFICATIONS);
     })
@@ -150,7 +150,7 @@ async fn reminders_go_to_configured_channel_until_acknowledged() {
 
 #[tokio::test]
 async fn scheduled_route_notifies_only_during_active_hours() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let hour = clock::wall().div_euclid(60 * MINUTE);
         let hours = |from: i64, until: i64| {
@@ -159,7 +159,7 @@ async fn scheduled_route_notifies_only_during_active_hours() {
         };
 
         for name in ["later", "present"] {
-            api.env.channel(name, false).await;
+            api.env.create_channel(name, false).await;
         }
         api
             .post("routes", json!({ "name": "later", "channels": ["later"], "hours": hours(3, 4) }))
@@ -180,9 +180,9 @@ async fn scheduled_route_notifies_only_during_active_hours() {
 
 #[tokio::test]
 async fn channel_is_notified_when_own_group_members_recover() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        api.env.channel("search", false).await;
+        api.env.create_channel("search", false).await;
         let shop = api.add_failing_monitor("shop", json!({})).await;
         let search = api.add_failing_monitor("search", json!({ "notify": ["search"] })).await;
         assert_eq!(
@@ -190,10 +190,10 @@ async fn channel_is_notified_when_own_group_members_recover() {
             ["hook opened shop", "search opened search"]
         );
 
-        api.env.see(&[search], &[]).await;
+        api.env.set_failing_regions(&[search], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS, "the others may recover too");
         assert_eq!(api.sent_after(2 * MINUTE).await, ["search resolved search"]);
-        api.env.see(&[shop], &[]).await;
+        api.env.set_failing_regions(&[shop], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved shop"]);
         let outbox = api.env.outbox().await;
         assert!(outbox.iter().all(|(_, notice)| notice.incident_id == outbox[0].1.incident_id));
@@ -203,7 +203,7 @@ async fn channel_is_notified_when_own_group_members_recover() {
 
 #[tokio::test]
 async fn alertmanager_receives_group_members_as_separate_alerts() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let config = json!({ "url": "https://alerts.example.com" });
         api
@@ -219,9 +219,9 @@ async fn alertmanager_receives_group_members_as_separate_alerts() {
         let (_, last) = api.env.outbox().await.pop().unwrap();
         assert_eq!((last.kind, &*last.labels["team"], last.group), (NoticeKind::Opened, "b", None));
 
-        api.env.see(&[shop], &[]).await;
+        api.env.set_failing_regions(&[shop], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["am resolved shop"]);
-        api.env.see(&[search], &[]).await;
+        api.env.set_failing_regions(&[search], &[]).await;
         assert_eq!(api.sent_after(MINUTE).await, ["hook resolved shop", "am resolved search"]);
     })
     .await;

@@ -13,19 +13,19 @@ use hyperverge_control_services::evaluation::evaluate_and_recheck;
 use hyperverge_control_services::limits::HUGE_OUTAGE_THRESHOLD;
 use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{Dialect, Store, intents, leases, states};
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 /// Creates the smallest outage that exceeds the `HUGE_OUTAGE_THRESHOLD` threshold.
-async fn huge_outage(store: Store) -> (Scene, Vec<MonitorId>) {
-    let env = Scene::new(store, 3).await;
+async fn huge_outage(store: Store) -> (MultiRegionFixture, Vec<MonitorId>) {
+    let env = MultiRegionFixture::new(store, 3).await;
     let ids = add_monitors_on_host(&env, "edge", HUGE_OUTAGE_THRESHOLD / 3 + 1).await;
-    env.see(&ids, ALL_REGIONS).await;
+    env.set_failing_regions(&ids, ALL_REGIONS).await;
     (env, ids)
 }
 
-async fn count_planned_rechecks(env: &Scene, monitors: &[MonitorId]) -> usize {
+async fn count_planned_rechecks(env: &MultiRegionFixture, monitors: &[MonitorId]) -> usize {
     let (mut tx, organisation) = (env.begin().await, env.organisation());
     let now = tx.now().await.unwrap();
     evaluate_and_recheck(&mut tx, organisation, monitors.to_vec(), TimeDelta::ZERO, now)
@@ -37,10 +37,10 @@ async fn count_planned_rechecks(env: &Scene, monitors: &[MonitorId]) -> usize {
 
 #[tokio::test]
 async fn rechecks_resume_below_huge_outage_threshold() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (env, ids) = huge_outage(store).await;
         assert_eq!(count_planned_rechecks(&env, &ids[..100]).await, 0);
-        env.see(&ids[ids.len() - 1..], &[]).await;
+        env.set_failing_regions(&ids[ids.len() - 1..], &[]).await;
         assert_eq!(count_planned_rechecks(&env, &ids[..100]).await, 100);
     })
     .await;
@@ -48,9 +48,9 @@ async fn rechecks_resume_below_huge_outage_threshold() {
 
 #[tokio::test]
 async fn huge_outage_alerts_are_reconciled_by_lease_holder_only() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (mut env, _) = huge_outage(store).await;
-        correlator::run_once(&env.fixture.shared, &mut env.correlator).await.unwrap();
+        correlator::run_once(&env.base.shared, &mut env.correlator).await.unwrap();
         let (organisation, other_holder) = (env.organisation(), clock::new_id());
         for (lease_ms, expected_marks) in [(600_000, 1), (0, 0)] {
             let mut tx = env.begin().await;
@@ -65,7 +65,7 @@ async fn huge_outage_alerts_are_reconciled_by_lease_holder_only() {
             .unwrap();
             marks::mark_all_open(&mut tx, organisation).await.unwrap();
             tx.commit().await.unwrap();
-            follow_ups::run_once(&env.fixture.shared).await.unwrap();
+            follow_ups::run_once(&env.base.shared).await.unwrap();
             let mut tx = env.begin().await;
             let now = tx.now().await.unwrap();
             assert_eq!(marks::list_due(&mut tx, now, 9).await.unwrap().len(), expected_marks);
@@ -76,23 +76,23 @@ async fn huge_outage_alerts_are_reconciled_by_lease_holder_only() {
 
 #[tokio::test]
 async fn unrelated_alert_is_not_blocked_by_locked_group_members() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
         let edge = add_monitors_on_host(&env, "edge", 2 * MAX_INCIDENTS_PER_PART as i64 + 3).await;
-        env.see(&edge[..2], ALL_REGIONS).await;
-        env.round().await;
+        env.set_failing_regions(&edge[..2], ALL_REGIONS).await;
+        env.run_correlator().await;
         let unrelated = add_monitors_on_host(&env, "other", 1).await;
-        env.see(&[&edge[2..], &unrelated].concat(), ALL_REGIONS).await;
+        env.set_failing_regions(&[&edge[2..], &unrelated].concat(), ALL_REGIONS).await;
 
         let mut ingest_tx = env.begin().await;
-        env.saw(&mut ingest_tx, &edge[edge.len() - 1..], &[]).await;
-        let shared = env.fixture.shared.clone();
+        env.set_failing_regions_in_tx(&mut ingest_tx, &edge[edge.len() - 1..], &[]).await;
+        let shared = env.base.shared.clone();
         let mut state =
             std::mem::replace(&mut env.correlator, Correlator::new(ProcessId::nil()));
         let correlator_task = tokio::spawn(async move { correlator::run_once(&shared, &mut state).await });
-        env.until_a_lock_is_awaited().await;
+        env.wait_for_blocked_session().await;
         if ingest_tx.dialect() == Dialect::Postgres {
-            assert_eq!(env.sent(1).await, ["hook opened other-0"]);
+            assert_eq!(env.sent_since(1).await, ["hook opened other-0"]);
         }
         ingest_tx.commit().await.unwrap();
         correlator_task.await.unwrap().unwrap();
@@ -100,7 +100,7 @@ async fn unrelated_alert_is_not_blocked_by_locked_group_members() {
         let incidents = env.incidents().await;
         let open = incidents.iter().filter(|incident| incident.resolved_at.is_none());
         assert_eq!(open.filter(|incident| incident.group_id.is_some() && incident.paged).count(), edge.len() - 1);
-        let recovered = env.incident(&format!("edge-{}", edge.len() - 1)).await;
+        let recovered = env.incident_for(&format!("edge-{}", edge.len() - 1)).await;
         let mut tx = env.begin().await;
         let pending = intents::list_pending(&mut tx, env.organisation(), 9).await.unwrap();
         assert!(pending.iter().all(|entry| entry.intent.incident_id == recovered.id));
@@ -117,7 +117,7 @@ async fn unrelated_alert_is_not_blocked_by_locked_group_members() {
 
 #[tokio::test]
 async fn silence_suppresses_all_parts_of_split_plan() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let edge = add_monitors_on_host(&api.env, "edge", MAX_INCIDENTS_PER_PART as i64 + 1).await;
         let ends_at = json_timestamp(clock::wall() + TimeDelta::from_mins(30));
@@ -125,9 +125,9 @@ async fn silence_suppresses_all_parts_of_split_plan() {
             json!({ "comment": "known", "ends_at": ends_at, "matchers": { "monitors": ["*"] } });
         api.post("silences", silence).await;
 
-        api.env.see(&edge, ALL_REGIONS).await;
-        api.env.round().await;
-        assert!(api.env.sent(0).await.is_empty());
+        api.env.set_failing_regions(&edge, ALL_REGIONS).await;
+        api.env.run_correlator().await;
+        assert!(api.env.sent_since(0).await.is_empty());
         let mut tx = api.env.begin().await;
         let pending = intents::list_pending(&mut tx, api.env.organisation(), 999).await.unwrap();
         drop(tx);

@@ -11,18 +11,18 @@ use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::limits::{MAX_GROUP_UPDATE_DELAY, SAMPLING_THRESHOLD};
 use hyperverge_control_store::{agents, intents, params, samples};
 use hyperverge_protocol::wire::Lane;
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 pub(crate) const ALL_REGIONS: &[usize] = &[0, 1, 2];
 
-pub(crate) async fn add_monitors_on_host(env: &Scene, host: &str, count: i64) -> Vec<MonitorId> {
+pub(crate) async fn add_monitors_on_host(env: &MultiRegionFixture, host: &str, count: i64) -> Vec<MonitorId> {
     let (mut tx, mut ids) = (env.begin().await, Vec::new());
     for number in 0..count {
         ids.push(
             env
-                .add(&mut tx, &format!("{host}-{number}"), &format!("{host}.example"), json!({}))
+                .insert_monitor(&mut tx, &format!("{host}-{number}"), &format!("{host}.example"), json!({}))
                 .await,
         );
     }
@@ -32,12 +32,12 @@ pub(crate) async fn add_monitors_on_host(env: &Scene, host: &str, count: i64) ->
 
 #[tokio::test]
 async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 2).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 2).await;
         let (healthy, mut failing) = (add_monitors_on_host(&env, "edge", SAMPLING_THRESHOLD).await, Vec::new());
         for name in ["one", "two", "three"] {
             let quorum_any = json!({ "policy": { "quorum": "any" } });
-            failing.push(env.monitor(name, &format!("{name}.example"), quorum_any).await);
+            failing.push(env.create_monitor(name, &format!("{name}.example"), quorum_any).await);
         }
 
         let mut tx = env.begin().await;
@@ -46,15 +46,15 @@ async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
         let values =
             params![(tx.now().await.unwrap() - TimeDelta::from_secs(30)) % TimeDelta::from_mins(1)];
         tx.execute("UPDATE assignments SET anchor_ms = $1", values).await.unwrap();
-        env.saw(&mut tx, &failing, &[1]).await;
+        env.set_failing_regions_in_tx(&mut tx, &failing, &[1]).await;
         tx.commit().await.unwrap();
 
-        env.round().await;
+        env.run_correlator().await;
         assert!(env.outbox().await.iter().all(|(_, notice)| notice.subject.kind.as_str() != "monitor"));
         let (mut tx, organisation) = (env.begin().await, env.organisation());
         let standings = agents::list_trust_states(&mut tx, organisation).await.unwrap();
         let distrusted = standings.iter().filter(|agent| agent.distrusted_at.is_some());
-        assert_eq!(distrusted.map(|agent| &*agent.id).collect::<Vec<_>>(), [env.seat(1).1]);
+        assert_eq!(distrusted.map(|agent| &*agent.id).collect::<Vec<_>>(), [env.region_agent(1).1]);
 
         let sample = samples::draw(&mut tx, organisation, Timestamp::UNIX_EPOCH).await.unwrap();
         let sampled_count = healthy.iter().step_by(4).filter(|id| sample.ids.contains(id)).count();
@@ -66,32 +66,32 @@ async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
 
 #[tokio::test]
 async fn old_incidents_affect_grouping_despite_many_pending_intents() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let (old, edge) = (
             add_monitors_on_host(&api.env, "old", 4).await,
             add_monitors_on_host(&api.env, "edge", MAX_CONTEXT_ROWS + 9).await,
         );
-        api.env.see(&[&old[..3], &edge[..2]].concat(), ALL_REGIONS).await;
+        api.env.set_failing_regions(&[&old[..3], &edge[..2]].concat(), ALL_REGIONS).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened old-0", "hook opened edge-0"]);
-        api.env.see(&edge[2..], ALL_REGIONS).await;
+        api.env.set_failing_regions(&edge[2..], ALL_REGIONS).await;
         assert!(api.sent_after(TimeDelta::ZERO).await.is_empty(), "they wait for their group");
 
         let child =
-            api.env.monitor("child", "child.example", json!({ "depends_on": ["old-2"] })).await;
-        let unrelated = api.env.monitor("other", "other.example", json!({})).await;
-        api.env.see(&[child, unrelated], ALL_REGIONS).await;
+            api.env.create_monitor("child", "child.example", json!({ "depends_on": ["old-2"] })).await;
+        let unrelated = api.env.create_monitor("other", "other.example", json!({})).await;
+        api.env.set_failing_regions(&[child, unrelated], ALL_REGIONS).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened other"]);
-        let group_id = async |name| api.env.incident(name).await.group_id.unwrap();
+        let group_id = async |name| api.env.incident_for(name).await.group_id.unwrap();
         assert_eq!(group_id("child").await, group_id("old-2").await);
 
-        api.env.see(&edge[..2], &[]).await;
+        api.env.set_failing_regions(&edge[..2], &[]).await;
         assert_eq!(
             api.sent_after(TimeDelta::ZERO).await,
             ["hook widened edge-2"],
             "no all-clear while others wait"
         );
-        api.env.see(&edge[2..], &[]).await;
+        api.env.set_failing_regions(&edge[2..], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::from_mins(1)).await, ["hook resolved edge-0"]);
     })
     .await;
@@ -99,25 +99,25 @@ async fn old_incidents_affect_grouping_despite_many_pending_intents() {
 
 #[tokio::test]
 async fn correlator_accounts_for_concurrent_recovery() {
-    on_both(async |store| {
-        let env = Scene::new(store, 1).await;
+    on_both_databases(async |store| {
+        let env = MultiRegionFixture::new(store, 1).await;
         let shop = add_monitors_on_host(&env, "shop", 1).await;
-        env.see(&shop, &[0]).await;
-        env.everything_is_due().await;
+        env.set_failing_regions(&shop, &[0]).await;
+        env.make_all_due().await;
 
         let mut ingest_tx = env.begin().await;
-        env.saw(&mut ingest_tx, &shop, &[]).await;
-        let shared = env.fixture.shared.clone();
+        env.set_failing_regions_in_tx(&mut ingest_tx, &shop, &[]).await;
+        let shared = env.base.shared.clone();
         let correlator_task = tokio::spawn(async move {
             correlator::run_once(&shared, &mut Correlator::new(shared.instance_id)).await
         });
-        env.until_a_lock_is_awaited().await;
+        env.wait_for_blocked_session().await;
         ingest_tx.commit().await.unwrap();
         correlator_task.await.unwrap().unwrap();
 
-        let incident = env.incident("shop-0").await;
+        let incident = env.incident_for("shop-0").await;
         assert!(incident.resolved_at.is_some());
-        assert_eq!(env.sent(0).await, ["hook resolved shop-0"]);
+        assert_eq!(env.sent_since(0).await, ["hook resolved shop-0"]);
         let mut tx = env.begin().await;
         assert_eq!(intents::list_pending(&mut tx, env.organisation(), 9).await.unwrap(), []);
     })
@@ -126,10 +126,10 @@ async fn correlator_accounts_for_concurrent_recovery() {
 
 #[tokio::test]
 async fn backlog_delays_only_updates_to_existing_groups() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
         let ids = add_monitors_on_host(&env, "edge", 2 + i64::from(MAX_INLINE_GROUP_MEMBERS)).await;
-        let count_due = async |env: &Scene, after: TimeDelta, has_backlog: bool| {
+        let count_due = async |env: &MultiRegionFixture, after: TimeDelta, has_backlog: bool| {
             let mut tx = env.begin().await;
             let now = tx.now().await.unwrap() + after;
             let set_lagging = "UPDATE agents SET complete_through = 1";
@@ -142,11 +142,11 @@ async fn backlog_delays_only_updates_to_existing_groups() {
         };
 
         let mut announce = async |monitors: &[MonitorId]| {
-            env.see(monitors, ALL_REGIONS).await;
-            env.everything_is_due().await;
-            correlator::run_once(&env.fixture.shared, &mut env.correlator).await.unwrap();
+            env.set_failing_regions(monitors, ALL_REGIONS).await;
+            env.make_all_due().await;
+            correlator::run_once(&env.base.shared, &mut env.correlator).await.unwrap();
             let counts = [count_due(&env, TimeDelta::ZERO, true).await, count_due(&env, TimeDelta::ZERO, false).await, count_due(&env, MAX_GROUP_UPDATE_DELAY + TimeDelta::from_millis(1), true).await];
-            follow_ups::run_once(&env.fixture.shared).await.unwrap();
+            follow_ups::run_once(&env.base.shared).await.unwrap();
             counts
         };
 
@@ -158,9 +158,9 @@ async fn backlog_delays_only_updates_to_existing_groups() {
 
 #[tokio::test]
 async fn large_outage_escalates_on_time() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
-        api.env.channel("boss", false).await;
+        api.env.create_channel("boss", false).await;
         let steps = json!([{ "after": "10m", "channels": ["boss"] }]);
         api
             .post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps }))
@@ -173,15 +173,15 @@ async fn large_outage_escalates_on_time() {
         ]
         .concat();
         let mut tx = env.begin().await;
-        env.saw_fail(&mut tx, &ids, &[0], "status").await;
+        env.set_failing_regions_with_reason(&mut tx, &ids, &[0], "status").await;
         tx.commit().await.unwrap();
-        env.round().await;
+        env.run_correlator().await;
 
         for ms in [586_000, 14_000] {
-            env.time_passes(TimeDelta::from_millis(ms)).await;
-            follow_ups::run_once(&env.fixture.shared).await.unwrap();
+            env.deliver_and_advance(TimeDelta::from_millis(ms)).await;
+            follow_ups::run_once(&env.base.shared).await.unwrap();
         }
-        let mut sent = env.sent(2).await;
+        let mut sent = env.sent_since(2).await;
         sent.sort();
         assert_eq!(sent, ["boss opened edge-0", "boss opened shop-0"]);
     })
@@ -190,7 +190,7 @@ async fn large_outage_escalates_on_time() {
 
 #[tokio::test]
 async fn large_dashboard_refresh_shows_new_verdicts_and_silences() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let api = ApiFixture::new(store, 1).await;
         let ids = add_monitors_on_host(&api.env, "edge", 2 * DASHBOARD_PAGE_SIZE as i64).await;
         let initial = api.get("board").await;
@@ -199,7 +199,7 @@ async fn large_dashboard_refresh_shows_new_verdicts_and_silences() {
         let (since, silenced) = (initial["next"].as_i64().unwrap(), format!("edge-{}", ids.len() - 2));
         let silence = json!({ "comment": "known", "matchers": { "monitors": [silenced] }, "ends_at": json_timestamp(Timestamp::from_millis(since + 3_600_000)) });
         api.post("silences", silence).await;
-        api.env.see(&ids[ids.len() - 1..], &[0]).await;
+        api.env.set_failing_regions(&ids[ids.len() - 1..], &[0]).await;
 
         let mut dashboard = initial;
         while dashboard["next"] == since {
@@ -215,12 +215,12 @@ async fn large_dashboard_refresh_shows_new_verdicts_and_silences() {
 
 #[tokio::test]
 async fn dashboard_pages_list_worst_verdicts_first() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let api = ApiFixture::new(store, 1).await;
-        api.env.monitor("paused", "edge.example", json!({ "enabled": false })).await;
+        api.env.create_monitor("paused", "edge.example", json!({ "enabled": false })).await;
         let ids = add_monitors_on_host(&api.env, "edge", 5).await;
-        api.env.see(&ids[..2], &[]).await;
-        api.env.see(&ids[3..4], &[0]).await;
+        api.env.set_failing_regions(&ids[..2], &[]).await;
+        api.env.set_failing_regions(&ids[3..4], &[0]).await;
 
         let unpaginated = api.get("board").await;
         let (mut verdicts, mut path) = (Vec::new(), Some("board/page?limit=2".to_owned()));
@@ -245,17 +245,17 @@ async fn dashboard_pages_list_worst_verdicts_first() {
 
 #[tokio::test]
 async fn monitor_with_lagging_results_is_shown_as_unknown() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let api = ApiFixture::new(store, 2).await;
         let ids = add_monitors_on_host(&api.env, "edge", 2).await;
-        api.env.see(&ids[..1], &[]).await;
-        api.env.see(&ids[1..], &[0, 1]).await;
+        api.env.set_failing_regions(&ids[..1], &[]).await;
+        api.env.set_failing_regions(&ids[1..], &[0, 1]).await;
         for (region, expected) in [(0, "up"), (1, "unknown")] {
             let mut tx = api.env.begin().await;
             let now = tx.now().await.unwrap();
             let sql =
                 "UPDATE agents SET complete_through = $1, last_heartbeat_at = $1 WHERE id = $2";
-            let values = params![now - TimeDelta::from_mins(10), api.env.seat(region).1];
+            let values = params![now - TimeDelta::from_mins(10), api.env.region_agent(region).1];
             tx.execute(sql, values).await.unwrap();
             tx.commit().await.unwrap();
 

@@ -3,27 +3,27 @@
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::regions;
-use hyperverge_test_fixtures::checked::Checked;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::checked::LatencyFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 const NO_NOTIFICATIONS: [&str; 0] = [];
 
-async fn add_latency_route(env: &Checked, name: &str, labels: Value) {
+async fn add_latency_route(env: &LatencyFixture, name: &str, labels: Value) {
     let matches = json!({ "subject": ["latency"], "labels": labels });
-    env.scene.route(name, serde_json::from_value(matches).unwrap()).await;
+    env.regions.create_route(name, serde_json::from_value(matches).unwrap()).await;
 }
 
-async fn latest_summary(env: &Checked) -> String {
-    env.scene.outbox().await.pop().unwrap().1.summary
+async fn latest_summary(env: &LatencyFixture) -> String {
+    env.regions.outbox().await.pop().unwrap().1.summary
 }
 
 #[tokio::test]
 async fn slow_region_notifies_each_subscribed_team_once() {
-    on_both(async |store| {
-        let mut env = Checked::new(store).await;
-        assert_eq!(env.slow(5, &[0], &[0]).await, NO_NOTIFICATIONS);
-        assert_eq!(env.scene.incidents().await, []);
+    on_both_databases(async |store| {
+        let mut env = LatencyFixture::new(store).await;
+        assert_eq!(env.run_slow_checks(5, &[0], &[0]).await, NO_NOTIFICATIONS);
+        assert_eq!(env.regions.incidents().await, []);
 
         add_latency_route(&env, "all", json!({})).await;
         add_latency_route(&env, "docs", json!({ "team": "docs" })).await;
@@ -31,11 +31,11 @@ async fn slow_region_notifies_each_subscribed_team_once() {
         let response = env.app.post("/api/v1/routes/test", &env.token, request).await.json();
         assert_eq!(response["channels"], json!(["all", "docs"]));
 
-        assert_eq!(env.slow(1, &[0], &[0]).await, ["all opened eu-west"]);
-        assert_eq!(env.slow(5, &[0, 1, 2], &[0]).await, ["docs opened eu-west"]);
+        assert_eq!(env.run_slow_checks(1, &[0], &[0]).await, ["all opened eu-west"]);
+        assert_eq!(env.run_slow_checks(5, &[0, 1, 2], &[0]).await, ["docs opened eu-west"]);
         assert!(!latest_summary(&env).await.contains("cart"));
-        assert_eq!(env.slow(3, &[1], &[0]).await, ["docs resolved eu-west"]);
-        assert_eq!(env.slow(3, &[], &[]).await, ["all resolved eu-west"]);
+        assert_eq!(env.run_slow_checks(3, &[1], &[0]).await, ["docs resolved eu-west"]);
+        assert_eq!(env.run_slow_checks(3, &[], &[]).await, ["all resolved eu-west"]);
         assert_eq!(latest_summary(&env).await, "the unusual latency in eu-west is over");
     })
     .await;
@@ -43,43 +43,43 @@ async fn slow_region_notifies_each_subscribed_team_once() {
 
 #[tokio::test]
 async fn slowdown_spreading_across_regions_is_one_incident() {
-    on_both(async |store| {
-        let mut env = Checked::new(store).await;
+    on_both_databases(async |store| {
+        let mut env = LatencyFixture::new(store).await;
         add_latency_route(&env, "all", json!({})).await;
-        env.slow(1, &[0], &[0]).await;
-        assert_eq!(env.slow(4, &[0], &[0, 1, 2]).await, NO_NOTIFICATIONS);
-        assert_eq!(env.slow(1, &[0], &[0, 1, 2]).await, ["all opened all regions"]);
-        env.slow(1, &[0], &[2]).await;
-        assert_eq!(env.slow(2, &[], &[]).await, ["all resolved all regions"]);
-        assert_eq!(env.scene.incidents().await.len(), 1);
+        env.run_slow_checks(1, &[0], &[0]).await;
+        assert_eq!(env.run_slow_checks(4, &[0], &[0, 1, 2]).await, NO_NOTIFICATIONS);
+        assert_eq!(env.run_slow_checks(1, &[0], &[0, 1, 2]).await, ["all opened all regions"]);
+        env.run_slow_checks(1, &[0], &[2]).await;
+        assert_eq!(env.run_slow_checks(2, &[], &[]).await, ["all resolved all regions"]);
+        assert_eq!(env.regions.incidents().await.len(), 1);
     })
     .await;
 }
 
 #[tokio::test]
 async fn silenced_monitor_opens_no_latency_incident() {
-    on_both(async |store| {
-        let mut env = Checked::new(store).await;
+    on_both_databases(async |store| {
+        let mut env = LatencyFixture::new(store).await;
         add_latency_route(&env, "all", json!({})).await;
-        let ends_at = hyperverge_test_fixtures::editor::time(env.next_at + TimeDelta::from_hours(2));
+        let ends_at = hyperverge_test_fixtures::editor::timestamp_json(env.next_check_at + TimeDelta::from_hours(2));
         let silence = json!({ "matchers": { "monitors": ["cart"] }, "comment": "deploy", "ends_at": ends_at });
-        env.app.post("/api/v1/silences", &env.token, silence).await.expect(201);
-        assert_eq!(env.slow(5, &[0], &[0]).await, NO_NOTIFICATIONS);
-        assert_eq!(env.slow(5, &[0, 1], &[0]).await, ["all opened eu-west"]);
+        env.app.post("/api/v1/silences", &env.token, silence).await.assert_status(201);
+        assert_eq!(env.run_slow_checks(5, &[0], &[0]).await, NO_NOTIFICATIONS);
+        assert_eq!(env.run_slow_checks(5, &[0, 1], &[0]).await, ["all opened eu-west"]);
     })
     .await;
 }
 
 #[tokio::test]
 async fn disabling_learning_resolves_without_recovery() {
-    on_both(async |store| {
-        let mut env = Checked::new(store).await;
+    on_both_databases(async |store| {
+        let mut env = LatencyFixture::new(store).await;
         add_latency_route(&env, "all", json!({})).await;
-        env.slow(5, &[0], &[0]).await;
+        env.run_slow_checks(5, &[0], &[0]).await;
         let mut settings = Settings::default();
         settings.latency.learn = false;
-        env.scene.fixture.shared.set_settings(settings);
-        assert_eq!(env.slow(1, &[0], &[0]).await, ["all resolved eu-west"]);
+        env.regions.base.shared.set_settings(settings);
+        assert_eq!(env.run_slow_checks(1, &[0], &[0]).await, ["all resolved eu-west"]);
         assert!(latest_summary(&env).await.contains("cannot be followed"));
     })
     .await;
@@ -87,22 +87,22 @@ async fn disabling_learning_resolves_without_recovery() {
 
 #[tokio::test]
 async fn incident_reflects_region_rename_and_further_slow_regions() {
-    on_both(async |store| {
-        let mut env = Checked::new(store).await;
+    on_both_databases(async |store| {
+        let mut env = LatencyFixture::new(store).await;
         add_latency_route(&env, "all", json!({})).await;
-        env.slow(5, &[0], &[0]).await;
+        env.run_slow_checks(5, &[0], &[0]).await;
 
-        let (mut tx, organisation) = (env.scene.begin().await, env.scene.organisation());
+        let (mut tx, organisation) = (env.regions.begin().await, env.regions.organisation());
         let region = regions::find_by_name(&mut tx, organisation, "eu-west").await.unwrap().unwrap();
-        regions::rename(&mut tx, organisation, &region, "dublin", env.next_at).await.unwrap();
+        regions::rename(&mut tx, organisation, &region, "dublin", env.next_check_at).await.unwrap();
         tx.commit().await.unwrap();
 
-        env.slow(5, &[0], &[0, 1]).await;
-        let summary = env.scene.incident("dublin").await.summary;
+        env.run_slow_checks(5, &[0], &[0, 1]).await;
+        let summary = env.regions.incident_for("dublin").await.summary;
         assert!(summary.starts_with("dublin:") && summary.contains("Another region"), "{summary}");
-        let recovered_at = env.next_at;
-        env.slow(3, &[], &[]).await;
-        assert_eq!(env.scene.incident("dublin").await.recovered_at, Some(recovered_at));
+        let recovered_at = env.next_check_at;
+        env.run_slow_checks(3, &[], &[]).await;
+        assert_eq!(env.regions.incident_for("dublin").await.recovered_at, Some(recovered_at));
     })
     .await;
 }

@@ -9,7 +9,7 @@ use hyperverge_control_scheduler::liveness::{Cursor, check_organisations, run_on
 use hyperverge_control_scheduler::planner;
 use hyperverge_control_store::{heartbeats, leases, params, presence};
 use hyperverge_test_fixtures::fixture::Fixture;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 const SELECT_VERDICT: &str = "SELECT verdict AS answer FROM monitor_states";
 const SELECT_REGION_INCIDENT: &str = "SELECT summary AS answer FROM incidents
@@ -19,73 +19,73 @@ const SELECT_INTENT: &str = "SELECT kind AS answer FROM page_intents WHERE NOT q
 
 #[tokio::test]
 async fn agent_goes_offline_only_after_gateway_grace_period() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let holder = clock::new_id();
-        fixture.monitor("checkout").await;
+        fixture.create_monitor("checkout").await;
         planner::run_once(&fixture.shared, holder).await.unwrap();
         let backdate_assignments = "UPDATE assignments SET first_slot = first_slot - 10";
-        fixture.run(backdate_assignments, params![]).await;
+        fixture.execute_sql(backdate_assignments, params![]).await;
         let mut tx = fixture.shared.store.read().await.unwrap();
         let now = tx.now().await.unwrap();
         drop(tx);
-        fixture.run("UPDATE agents SET complete_through = $1", params![now]).await;
+        fixture.execute_sql("UPDATE agents SET complete_through = $1", params![now]).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
 
         let mut cursor = Cursor::default();
-        fixture.listened(TimeDelta::ZERO, TimeDelta::ZERO).await;
+        fixture.record_gateway_uptime(TimeDelta::ZERO, TimeDelta::ZERO).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await, None, "we began to listen just now");
+        assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await, None, "we began to listen just now");
 
         // End the grace period by simulating a gateway that has been running for over a minute.
-        fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
+        fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
-        let summary = fixture.text(SELECT_REGION_INCIDENT).await.unwrap();
+        assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
+        let summary = fixture.query_string(SELECT_REGION_INCIDENT).await.unwrap();
         assert!(summary.starts_with("region eu-west is offline"), "{summary}");
-        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("up"), "its last report is fresh");
+        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("up"), "its last report is fresh");
 
         let age_results = "UPDATE agents SET complete_through = complete_through - 600000";
-        fixture.run(age_results, params![]).await;
+        fixture.execute_sql(age_results, params![]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("unknown"));
-        assert_eq!(fixture.text(SELECT_INTENT).await, None, "nobody is paged about the monitor");
+        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"));
+        assert_eq!(fixture.query_string(SELECT_INTENT).await, None, "nobody is paged about the monitor");
 
-        fixture.run("UPDATE agents SET last_heartbeat_at = lost_at + 1", params![]).await;
-        fixture.run("UPDATE agents SET complete_through = $1", params![now]).await;
+        fixture.execute_sql("UPDATE agents SET last_heartbeat_at = lost_at + 1", params![]).await;
+        fixture.execute_sql("UPDATE agents SET complete_through = $1", params![now]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await, None);
-        assert_eq!(fixture.text(SELECT_REGION_INCIDENT).await, None);
-        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("up"));
+        assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await, None);
+        assert_eq!(fixture.query_string(SELECT_REGION_INCIDENT).await, None);
+        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("up"));
     })
     .await;
 }
 
 #[tokio::test]
 async fn delayed_heartbeats_keep_agent_online_but_expire_verdict() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
-        fixture.monitor("checkout").await;
+        fixture.create_monitor("checkout").await;
         planner::run_once(&fixture.shared, holder).await.unwrap();
-        fixture.run("UPDATE monitor_states SET verdict = 'up'", params![]).await;
-        fixture.run("UPDATE assignments SET first_slot = first_slot - 100", params![]).await;
+        fixture.execute_sql("UPDATE monitor_states SET verdict = 'up'", params![]).await;
+        fixture.execute_sql("UPDATE assignments SET first_slot = first_slot - 100", params![]).await;
         fixture
-            .run("UPDATE agents SET complete_through = last_heartbeat_at - 600000", params![])
+            .execute_sql("UPDATE agents SET complete_through = last_heartbeat_at - 600000", params![])
             .await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
-        fixture.listened(TimeDelta::from_secs(700), TimeDelta::ZERO).await;
+        fixture.record_gateway_uptime(TimeDelta::from_secs(700), TimeDelta::ZERO).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         presence::record_heartbeat_delay(&mut tx).await.unwrap();
         tx.commit().await.unwrap();
 
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("unknown"));
-        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await, None);
+        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"));
+        assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await, None);
 
-        fixture.run("UPDATE leases SET held_until = held_until - 61000", params![]).await;
+        fixture.execute_sql("UPDATE leases SET held_until = held_until - 61000", params![]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
+        assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
     })
     .await;
 }
@@ -94,23 +94,23 @@ async fn delayed_heartbeats_keep_agent_online_but_expire_verdict() {
 /// down.
 #[tokio::test]
 async fn agents_are_not_marked_offline_while_gateways_are_down() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
         let mut is_marked_offline = async |case: &str| {
             run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-            let region_incident = fixture.text(SELECT_REGION_INCIDENT).await;
-            assert_eq!(region_incident.is_some(), fixture.text(SELECT_OFFLINE_AGENT).await.is_some(), "{case}");
+            let region_incident = fixture.query_string(SELECT_REGION_INCIDENT).await;
+            assert_eq!(region_incident.is_some(), fixture.query_string(SELECT_OFFLINE_AGENT).await.is_some(), "{case}");
             region_incident.is_some()
         };
 
         fixture.age_heartbeat(TimeDelta::from_secs(90)).await;
         assert!(!is_marked_offline("no gateway was ever there").await);
-        fixture.listened(TimeDelta::from_secs(500), TimeDelta::from_secs(89)).await;
+        fixture.record_gateway_uptime(TimeDelta::from_secs(500), TimeDelta::from_secs(89)).await;
         assert!(!is_marked_offline("the only one went before the agent").await);
-        fixture.listened(TimeDelta::from_secs(3), TimeDelta::ZERO).await;
+        fixture.record_gateway_uptime(TimeDelta::from_secs(3), TimeDelta::ZERO).await;
         assert!(!is_marked_offline("another came after a gap").await);
-        fixture.listened(TimeDelta::from_secs(95), TimeDelta::from_secs(2)).await;
+        fixture.record_gateway_uptime(TimeDelta::from_secs(95), TimeDelta::from_secs(2)).await;
         assert!(is_marked_offline("one was there all along").await);
     })
     .await;
@@ -118,9 +118,9 @@ async fn agents_are_not_marked_offline_while_gateways_are_down() {
 
 #[tokio::test]
 async fn run_renews_expired_lease_unless_taken_over() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
+        fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let (holder, nil) = (clock::new_id(), OrganisationId::nil());
@@ -132,11 +132,11 @@ async fn run_renews_expired_lease_unless_taken_over() {
         let organisation_ids = vec![fixture.organisation];
         let mut cursor = Cursor::default();
         check_organisations(&fixture.shared, expired.clone(), organisation_ids.clone(), &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
+        assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await.as_deref(), Some(fixture.agent.as_str()));
 
         // The run must stop if another process has taken the lease in the meantime.
         fixture.age_heartbeat(TimeDelta::from_secs(-65)).await;
-        fixture.run("UPDATE leases SET held_until = 1", params![]).await;
+        fixture.execute_sql("UPDATE leases SET held_until = 1", params![]).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let other_lease =
             leases::acquire(&mut tx, nil, "liveness", clock::new_id(), TimeDelta::from_mins(1))
@@ -144,16 +144,16 @@ async fn run_renews_expired_lease_unless_taken_over() {
         assert!(other_lease.unwrap().is_some());
         tx.commit().await.unwrap();
         check_organisations(&fixture.shared, expired, organisation_ids, &mut cursor).await.unwrap();
-        assert!(fixture.text(SELECT_OFFLINE_AGENT).await.is_some(), "it is the other's to find it");
+        assert!(fixture.query_string(SELECT_OFFLINE_AGENT).await.is_some(), "it is the other's to find it");
     })
     .await;
 }
 
 #[tokio::test]
 async fn offline_region_with_open_incident_is_not_counted_again() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
+        fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
         let opened_count = || {
@@ -165,16 +165,16 @@ async fn offline_region_with_open_incident_is_not_counted_again() {
         assert_eq!(opened_count(), 1);
 
         // Simulate a region that was distrusted before it went offline.
-        fixture.run("UPDATE incidents SET cause = 'discredited'", params![]).await;
+        fixture.execute_sql("UPDATE incidents SET cause = 'discredited'", params![]).await;
         let count_events = "SELECT CAST(COUNT(*) AS TEXT) AS answer FROM incident_events";
-        let before = fixture.text(count_events).await;
+        let before = fixture.query_string(count_events).await;
         for _ in 0..3 {
             run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
         }
-        assert_eq!((opened_count(), fixture.text(count_events).await), (1, before));
+        assert_eq!((opened_count(), fixture.query_string(count_events).await), (1, before));
 
         // Once the distrust incident resolves, an offline incident is opened.
-        fixture.run("UPDATE incidents SET resolved_at = 1", params![]).await;
+        fixture.execute_sql("UPDATE incidents SET resolved_at = 1", params![]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(opened_count(), 2);
     })
@@ -183,69 +183,69 @@ async fn offline_region_with_open_incident_is_not_counted_again() {
 
 #[tokio::test]
 async fn region_is_offline_when_only_agent_is_quarantined() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
-        fixture.listened(TimeDelta::from_secs(95), TimeDelta::ZERO).await;
+        fixture.record_gateway_uptime(TimeDelta::from_secs(95), TimeDelta::ZERO).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
-        fixture.run("UPDATE agents SET state = 'quarantined'", params![]).await;
+        fixture.execute_sql("UPDATE agents SET state = 'quarantined'", params![]).await;
 
         for _ in 0..2 {
             run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-            let summary = fixture.text(SELECT_REGION_INCIDENT).await.expect("it stays open");
+            let summary = fixture.query_string(SELECT_REGION_INCIDENT).await.expect("it stays open");
             assert!(summary.starts_with("region eu-west is offline"), "{summary}");
-            assert_eq!(fixture.text(SELECT_OFFLINE_AGENT).await, None, "an agent that is barred is not lost too");
+            assert_eq!(fixture.query_string(SELECT_OFFLINE_AGENT).await, None, "an agent that is barred is not lost too");
         }
 
-        fixture.run("UPDATE agents SET state = 'revoked'", params![]).await;
+        fixture.execute_sql("UPDATE agents SET state = 'revoked'", params![]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_REGION_INCIDENT).await, None, "nobody is left to wait for");
+        assert_eq!(fixture.query_string(SELECT_REGION_INCIDENT).await, None, "nobody is left to wait for");
     })
     .await;
 }
 
 #[tokio::test]
 async fn missed_ping_marks_heartbeat_monitor_down_after_grace() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
         let job = r#"{"name": "backup", "kind": "heartbeat", "target": "a job", "interval": "1h"}"#;
-        let id = fixture.monitor_from(job).await;
+        let id = fixture.create_monitor_from_json(job).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let job = (fixture.organisation, id);
         heartbeats::register(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
         tx.commit().await.unwrap();
 
-        fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
+        fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         planner::run_once(&fixture.shared, holder).await.unwrap();
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("unknown"));
+        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"));
 
         let backdate =
             "UPDATE heartbeats SET watched_since = watched_since - $1, look_at = look_at - $1";
-        fixture.run(backdate, params![64 * 60_000]).await;
+        fixture.execute_sql(backdate, params![64 * 60_000]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("unknown"), "it has a grace");
+        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"), "it has a grace");
 
-        fixture.run(backdate, params![2 * 60_000]).await;
+        fixture.execute_sql(backdate, params![2 * 60_000]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("down"));
+        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("down"));
         let summary = "SELECT summary AS answer FROM incidents";
-        let summary = fixture.text(summary).await;
+        let summary = fixture.query_string(summary).await;
         assert_eq!(summary.as_deref(), Some("backup is down: no report yet"));
-        assert_eq!(fixture.text(SELECT_INTENT).await.as_deref(), Some("opened"));
+        assert_eq!(fixture.query_string(SELECT_INTENT).await.as_deref(), Some("opened"));
     })
     .await;
 }
 
 #[tokio::test]
 async fn ping_missed_during_api_downtime_gives_unknown_verdict() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let (holder, mut cursor) = (clock::new_id(), Cursor::default());
         let job = r#"{"name": "backup", "kind": "heartbeat", "target": "a job", "interval": "1h"}"#;
-        let id = fixture.monitor_from(job).await;
+        let id = fixture.create_monitor_from_json(job).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let job = (fixture.organisation, id);
@@ -256,13 +256,13 @@ async fn ping_missed_during_api_downtime_gives_unknown_verdict() {
         tx.commit().await.unwrap();
 
         let set_last_ping = "UPDATE heartbeats SET watched_since = $1, ended_at = $1, look_at = $1";
-        fixture.run(set_last_ping, params![now - TimeDelta::from_mins(1)]).await;
+        fixture.execute_sql(set_last_ping, params![now - TimeDelta::from_mins(1)]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("up"));
+        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("up"));
 
-        fixture.run(set_last_ping, params![now - TimeDelta::from_mins(70)]).await;
+        fixture.execute_sql(set_last_ping, params![now - TimeDelta::from_mins(70)]).await;
         run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(SELECT_VERDICT).await.as_deref(), Some("unknown"));
+        assert_eq!(fixture.query_string(SELECT_VERDICT).await.as_deref(), Some("unknown"));
     })
     .await;
 }

@@ -7,7 +7,7 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::retention;
 use hyperverge_control_store::{Store, monitors, params};
 use hyperverge_test_fixtures::fixture::Fixture;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 const DAY: TimeDelta = TimeDelta::from_days(1);
@@ -18,12 +18,12 @@ async fn query_strings(store: &Store, sql: &'static str) -> Vec<String> {
 
 #[tokio::test]
 async fn revisions_and_verdicts_covering_retained_period_are_kept() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store.clone()).await;
         let (organisation, keys) = (fixture.organisation, &fixture.shared.keys);
         let days_ago = |days| clock::wall() - days * DAY;
         for (name, deleted_days_ago) in [("present", None), ("recent", Some(399)), ("old", Some(401))] {
-            let id = fixture.monitor(name).await;
+            let id = fixture.create_monitor(name).await;
             let mut tx = store.begin().await.unwrap();
             let mut monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
             for days in [600, 500] {
@@ -59,14 +59,14 @@ async fn revisions_and_verdicts_covering_retained_period_are_kept() {
 
 #[tokio::test]
 async fn expired_notifications_are_deleted_and_noted_in_explanation() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store.clone(), 3).await;
         for name in ["dead", "old", "open"] {
-            let id = api.env.monitor(name, &format!("{name}.example"), json!({})).await;
-            api.env.see(&[id], &[0, 1, 2]).await;
+            let id = api.env.create_monitor(name, &format!("{name}.example"), json!({})).await;
+            api.env.set_failing_regions(&[id], &[0, 1, 2]).await;
         }
         api.flush_notifications().await;
-        let old_incident = api.env.incident("old").await.id;
+        let old_incident = api.env.incident_for("old").await.id;
 
         let mut tx = store.begin().await.unwrap();
         for sql in [
@@ -79,7 +79,7 @@ async fn expired_notifications_are_deleted_and_noted_in_explanation() {
         }
         tx.commit().await.unwrap();
 
-        retention::run_once(&api.env.fixture.shared, clock::new_id()).await.unwrap();
+        retention::run_once(&api.env.base.shared, clock::new_id()).await.unwrap();
         let with_deliveries = "SELECT subject_name AS found FROM incidents
             WHERE id IN (SELECT incident_id FROM deliveries) ORDER BY 1";
         assert_eq!(query_strings(&store, with_deliveries).await, ["dead", "open"]);

@@ -9,7 +9,7 @@ use hyperverge_control_core::incident::Failure;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::incidents::{self, Subject};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -41,16 +41,16 @@ impl ApiFixture {
 
 #[tokio::test]
 async fn unacknowledging_group_resumes_forecast_escalation() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = fixture_with_escalation(store).await;
         let first = api.add_failing_monitor("first", json!({})).await;
         api.add_failing_monitor("second", json!({})).await;
         api.sent_after(TimeDelta::ZERO).await;
-        let lead = api.env.incident("first").await.id;
+        let lead = api.env.incident_for("first").await.id;
         assert_eq!(api.next_follow_up(lead, "escalation").await, Some((10, json!(["lead"]))));
         api.call(&format!("POST incidents/{lead}/acknowledge"), 200).await;
         assert_eq!(api.next_follow_up(lead, "escalation").await, None);
-        api.env.see(&[first], &[]).await;
+        api.env.set_failing_regions(&[first], &[]).await;
         assert_eq!(api.sent_after(12 * MINUTE).await, NO_NOTIFICATIONS);
 
         for _ in 0..2 {
@@ -63,7 +63,7 @@ async fn unacknowledging_group_resumes_forecast_escalation() {
         assert_eq!(api.sent_after(MINUTE).await, ["lead reminder second", "boss opened second"]);
         assert_eq!(api.next_follow_up(lead, "escalation").await, None);
 
-        let mut events = api.env.timeline(api.env.incident("second").await.id).await;
+        let mut events = api.env.timeline(api.env.incident_for("second").await.id).await;
         events.retain(|(kind, ..)| kind == "unacknowledged");
         let [(_, summary, _)] = &events[..] else { panic!("{events:?}") };
         assert!(summary.contains('@') && summary.ends_with("undid the acknowledgement"));
@@ -73,7 +73,7 @@ async fn unacknowledging_group_resumes_forecast_escalation() {
 
 #[tokio::test]
 async fn unacknowledging_resends_withdrawn_reminder() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let config = json!({ "url": "https://example.com/pager" });
         let channel =
@@ -81,7 +81,7 @@ async fn unacknowledging_resends_withdrawn_reminder() {
         api.post("channels", channel).await;
         api.add_failing_monitor("shop", json!({})).await;
         api.sent_after(TimeDelta::ZERO).await;
-        let id = api.env.incident("shop").await.id;
+        let id = api.env.incident_for("shop").await.id;
         assert_eq!(api.next_follow_up(id, "reminder").await, Some((5, json!(["pager"]))));
         assert_eq!(api.sent_after(5 * MINUTE).await, ["pager reminder shop"]);
 
@@ -89,17 +89,17 @@ async fn unacknowledging_resends_withdrawn_reminder() {
             api.call(&format!("{method} incidents/{id}/acknowledge"), 200).await;
         }
         let sent_before = api.env.outbox().await.len();
-        api.env.round().await;
-        assert_eq!(api.env.sent(sent_before).await, ["pager reminder shop"]);
+        api.env.run_correlator().await;
+        assert_eq!(api.env.sent_since(sent_before).await, ["pager reminder shop"]);
     })
     .await;
 }
 
 #[tokio::test]
 async fn incident_silence_pauses_only_own_escalation() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        api.env.channel("lead", false).await;
+        api.env.create_channel("lead", false).await;
         let kinds = [SubjectKind::Region, SubjectKind::Agent, SubjectKind::Objective];
         let route = json!({ "name": "all", "channels": ["hook"],
             "match": { "subject": ["region", "agent", "objective"] },
@@ -135,13 +135,13 @@ async fn incident_silence_pauses_only_own_escalation() {
 
 #[tokio::test]
 async fn silencing_lead_incident_covers_whole_group() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = fixture_with_escalation(store).await;
         for name in ["first", "second"] {
             api.add_failing_monitor(name, json!({})).await;
         }
         api.sent_after(TimeDelta::ZERO).await;
-        api.silence_incident(api.env.incident("first").await.id, 30).await;
+        api.silence_incident(api.env.incident_for("first").await.id, 30).await;
         assert_eq!(api.get("silences").await["items"][0]["matchers"]["monitors"][0], "first");
         let dashboard = api.get("board").await;
         let silenced_until = |index: usize| dashboard["items"][index]["held_until"].as_str();
@@ -154,21 +154,21 @@ async fn silencing_lead_incident_covers_whole_group() {
 
 #[tokio::test]
 async fn manually_resolving_flapping_incident_requires_recovery() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let flap = json!({ "changes": 2, "within": "30m", "settle": "10m" });
         let shop = api.add_failing_monitor("shop", json!({ "policy": { "flap": flap } })).await;
         api.sent_after(TimeDelta::ZERO).await;
-        let id = api.env.incident("shop").await.id;
+        let id = api.env.incident_for("shop").await.id;
         let (path, resolve) = (format!("incidents/{id}"), format!("POST incidents/{id}/resolve"));
         assert!(api.call(&resolve, 409).await.contains("not flapping"));
-        api.env.see(&[shop], &[]).await;
-        api.env.see(&[shop], &[0, 1, 2]).await;
+        api.env.set_failing_regions(&[shop], &[]).await;
+        api.env.set_failing_regions(&[shop], &[0, 1, 2]).await;
         let flapping = api.get(&path).await["flapping"].clone();
         assert_eq!((&flapping["settle"], &flapping["resolves_at"]), (&json!("10m"), &Value::Null));
         assert!(api.call(&resolve, 409).await.contains("is failing"));
 
-        api.env.see(&[shop], &[]).await;
+        api.env.set_failing_regions(&[shop], &[]).await;
         let resolves_at = api.get(&path).await["flapping"]["resolves_at"].clone();
         let up_at =
             Timestamp::from(resolves_at.as_str().unwrap().parse::<ApiTimestamp>().unwrap()) - 10 * MINUTE;
@@ -179,15 +179,15 @@ async fn manually_resolving_flapping_incident_requires_recovery() {
         assert!(api.call(&resolve, 409).await.contains("no check shows"));
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
 
-        api.env.see(&[shop], &[]).await;
+        api.env.set_failing_regions(&[shop], &[]).await;
         api.call(&resolve, 200).await;
         let resolved = api.get(&path).await;
         assert_eq!(
             (&resolved["end"]["kind"], &resolved["flapping"]),
             (&json!("recovered"), &Value::Null)
         );
-        assert!(api.env.incident("shop").await.recovered_at.is_some_and(|recovered_at| recovered_at <= up_at));
-        api.env.everything_is_due().await;
+        assert!(api.env.incident_for("shop").await.recovered_at.is_some_and(|recovered_at| recovered_at <= up_at));
+        api.env.make_all_due().await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved shop"]);
 
         let decisions = api.explain(id).await["decisions"].as_array().unwrap().clone();

@@ -8,7 +8,7 @@ use hyperverge_control_store::{assignments, monitors, params};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::wire;
 use hyperverge_test_fixtures::fixture::Fixture;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use prost::Message;
 use std::collections::BTreeMap;
 
@@ -48,11 +48,11 @@ async fn execute(fixture: &Fixture, sql: &'static str) {
 
 #[tokio::test]
 async fn single_change_reads_one_spec_and_rewrites_one_part() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let mut ids = Vec::new();
         for index in 0..MONITOR_COUNT {
-            ids.push(fixture.monitor(&format!("m{index}")).await);
+            ids.push(fixture.create_monitor(&format!("m{index}")).await);
         }
 
         let mut planner = Planner::new(clock::new_id());
@@ -72,7 +72,7 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
         for change in ["made", "changed", "deleted"] {
             let middle = ids[MONITOR_COUNT / 2];
             match change {
-                "made" => drop(expected.insert(fixture.monitor("new").await, 1)),
+                "made" => drop(expected.insert(fixture.create_monitor("new").await, 1)),
                 "changed" => {
                     let mut tx = fixture.shared.store.begin().await.unwrap();
                     monitors::replace(
@@ -114,11 +114,11 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
 
 #[tokio::test]
 async fn revision_secrets_are_deleted_once_unassigned() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let (keys, organisation) = (&fixture.shared.keys, fixture.organisation);
         let json = r#"{"name": "a", "target": "https://example.com/?token=s3cret"}"#;
-        let id = fixture.monitor_from(json).await;
+        let id = fixture.create_monitor_from_json(json).await;
         let mut planner = Planner::new(clock::new_id());
         let revisions_with_secrets = async || {
             let sql =

@@ -5,27 +5,27 @@ use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
-async fn report_degraded(env: &mut Scene, monitors: &[MonitorId]) {
+async fn report_degraded(env: &mut MultiRegionFixture, monitors: &[MonitorId]) {
     let mut tx = env.begin().await;
-    env.degrade(&mut tx, monitors).await;
+    env.set_degraded(&mut tx, monitors).await;
     tx.commit().await.unwrap();
-    env.round().await;
+    env.run_correlator().await;
 }
 
-async fn report_and_correlate(env: &mut Scene, monitor: MonitorId, failing_regions: &[usize]) {
-    env.see(&[monitor], failing_regions).await;
-    env.round().await;
+async fn report_and_correlate(env: &mut MultiRegionFixture, monitor: MonitorId, failing_regions: &[usize]) {
+    env.set_failing_regions(&[monitor], failing_regions).await;
+    env.run_correlator().await;
 }
 
 #[tokio::test]
 async fn outage_during_warning_gets_separate_incident() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
-        let shop = env.monitor("shop", "shop.example", json!({})).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        let shop = env.create_monitor("shop", "shop.example", json!({})).await;
         report_degraded(&mut env, &[shop]).await;
         report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
         let [outage, warning] = env.incidents().await.try_into().unwrap();
@@ -51,31 +51,31 @@ async fn outage_during_warning_gets_separate_incident() {
 
 #[tokio::test]
 async fn full_recovery_resolves_outage_and_warning() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
-        let shop = env.monitor("shop", "shop.example", json!({})).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        let shop = env.create_monitor("shop", "shop.example", json!({})).await;
         report_degraded(&mut env, &[shop]).await;
         report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
         report_and_correlate(&mut env, shop, &[]).await;
         let incidents = env.incidents().await;
         assert!(incidents.iter().all(|incident| incident.resolved_at.is_some() && !incident.flaps), "{incidents:?}");
-        assert_eq!(env.sent(2).await, ["hook resolved shop", "hook resolved shop"]);
+        assert_eq!(env.sent_since(2).await, ["hook resolved shop", "hook resolved shop"]);
     })
     .await;
 }
 
 #[tokio::test]
 async fn outage_resolves_while_one_region_keeps_failing() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
-        let shop = env.monitor("shop", "shop.example", json!({})).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        let shop = env.create_monitor("shop", "shop.example", json!({})).await;
         report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
         report_and_correlate(&mut env, shop, &[0]).await;
-        assert_eq!(env.sent(1).await, [""; 0], "the last region may still recover");
+        assert_eq!(env.sent_since(1).await, [""; 0], "the last region may still recover");
 
-        env.time_passes(TimeDelta::from_secs(140)).await;
+        env.deliver_and_advance(TimeDelta::from_secs(140)).await;
         report_and_correlate(&mut env, shop, &[0]).await;
-        assert_eq!(env.sent(1).await, ["hook resolved shop"]);
+        assert_eq!(env.sent_since(1).await, ["hook resolved shop"]);
         let [local, outage] = env.incidents().await.try_into().unwrap();
         assert!(outage.summary.contains("It still fails in eu-west"), "{}", outage.summary);
         assert_eq!((local.scope, local.resolved_at), (Scope::Local, None));
@@ -85,22 +85,22 @@ async fn outage_resolves_while_one_region_keeps_failing() {
 
 #[tokio::test]
 async fn lagging_region_is_not_reported_as_still_failing() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
-        let shop = env.monitor("shop", "shop.example", json!({})).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        let shop = env.create_monitor("shop", "shop.example", json!({})).await;
         report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
         report_and_correlate(&mut env, shop, &[0]).await;
-        env.time_passes(TimeDelta::from_secs(140)).await;
+        env.deliver_and_advance(TimeDelta::from_secs(140)).await;
 
         let mut tx = env.begin().await;
         let sql = "UPDATE region_states SET observed_at = observed_at - 141000";
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
-        env.round().await;
-        assert_eq!(env.sent(1).await, [""; 0]);
+        env.run_correlator().await;
+        assert_eq!(env.sent_since(1).await, [""; 0]);
 
         report_and_correlate(&mut env, shop, &[]).await;
-        assert_eq!(env.sent(1).await, ["hook resolved shop"]);
+        assert_eq!(env.sent_since(1).await, ["hook resolved shop"]);
         assert_eq!(env.incidents().await.len(), 1);
     })
     .await;
@@ -108,55 +108,55 @@ async fn lagging_region_is_not_reported_as_still_failing() {
 
 #[tokio::test]
 async fn notify_after_ignores_only_shorter_outages() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
         let policy = json!({ "policy": { "notify_after": "5m" } });
-        let shop = env.monitor("shop", "shop.example", policy).await;
+        let shop = env.create_monitor("shop", "shop.example", policy).await;
         report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
-        env.time_passes(TimeDelta::from_secs(290)).await;
-        env.round().await;
+        env.deliver_and_advance(TimeDelta::from_secs(290)).await;
+        env.run_correlator().await;
         report_and_correlate(&mut env, shop, &[]).await;
-        assert_eq!(env.sent(0).await, [""; 0]);
+        assert_eq!(env.sent_since(0).await, [""; 0]);
 
         report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
-        env.time_passes(TimeDelta::from_mins(5)).await;
-        env.round().await;
+        env.deliver_and_advance(TimeDelta::from_mins(5)).await;
+        env.run_correlator().await;
         report_and_correlate(&mut env, shop, &[]).await;
-        assert_eq!(env.sent(0).await, ["hook opened shop", "hook resolved shop"]);
+        assert_eq!(env.sent_since(0).await, ["hook opened shop", "hook resolved shop"]);
     })
     .await;
 }
 
 #[tokio::test]
 async fn outages_shorter_than_notify_after_do_not_cause_flapping() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
         let policy = json!({ "policy": { "notify_after": "5m" } });
-        let shop = env.monitor("shop", "shop.example", policy).await;
+        let shop = env.create_monitor("shop", "shop.example", policy).await;
         report_degraded(&mut env, &[shop]).await;
-        env.time_passes(TimeDelta::from_secs(400)).await;
+        env.deliver_and_advance(TimeDelta::from_secs(400)).await;
         report_degraded(&mut env, &[shop]).await;
         for _ in 0..6 {
             report_and_correlate(&mut env, shop, &[0, 1, 2]).await;
             report_and_correlate(&mut env, shop, &[]).await;
             assert!(env.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
         }
-        assert_eq!(env.sent(0).await, ["hook opened shop", "hook resolved shop"], "the warning");
+        assert_eq!(env.sent_since(0).await, ["hook opened shop", "hook resolved shop"], "the warning");
     })
     .await;
 }
 
 #[tokio::test]
 async fn severity_override_does_not_affect_other_monitors() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
         let info_severity = json!({ "labels": { "severity": "info" } });
         let monitors = [
-            env.monitor("blog", "edge.example", info_severity).await,
-            env.monitor("shop", "edge.example", json!({})).await,
+            env.create_monitor("blog", "edge.example", info_severity).await,
+            env.create_monitor("shop", "edge.example", json!({})).await,
         ];
-        env.see(&monitors, &[0, 1, 2]).await;
-        env.round().await;
+        env.set_failing_regions(&monitors, &[0, 1, 2]).await;
+        env.run_correlator().await;
         let outbox = env.outbox().await;
         let sent: Vec<_> =
             outbox.iter().map(|(_, notice)| (&*notice.subject.name, &*notice.severity)).collect();

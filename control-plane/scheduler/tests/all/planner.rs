@@ -15,7 +15,7 @@ use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::wire;
 use hyperverge_test_fixtures::fixture::Fixture;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use prost::Message;
 use sha2::{Digest, Sha256};
 
@@ -41,7 +41,7 @@ fn verify_set(fixture: &Fixture, set: &StoredSet) -> (wire::AssignmentSet, Vec<w
 
 #[tokio::test]
 async fn monitor_is_assigned_and_replanning_is_idempotent() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let holder = clock::new_id();
         planner::run_once(&fixture.shared, holder).await.unwrap();
@@ -51,7 +51,7 @@ async fn monitor_is_assigned_and_replanning_is_idempotent() {
             "an agent without monitors still gets a set: it is known and idle"
         );
 
-        let monitor = fixture.monitor("checkout").await;
+        let monitor = fixture.create_monitor("checkout").await;
         planner::run_once(&fixture.shared, holder).await.unwrap();
         let set = latest_set(&fixture).await;
         let (manifest, rows) = verify_set(&fixture, &set);
@@ -81,12 +81,12 @@ async fn monitor_is_assigned_and_replanning_is_idempotent() {
 
 #[tokio::test]
 async fn large_set_is_split_and_drops_deleted_monitors() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let holder = clock::new_id();
         let long_target = format!("https://example.com/{}", "x".repeat(1_900));
         for index in 0..320 {
-            fixture.monitor_of(&format!("m{index}"), &long_target).await;
+            fixture.create_monitor_with_target(&format!("m{index}"), &long_target).await;
         }
         planner::run_once(&fixture.shared, holder).await.unwrap();
         let set = latest_set(&fixture).await;
@@ -106,9 +106,9 @@ async fn large_set_is_split_and_drops_deleted_monitors() {
 
 #[tokio::test]
 async fn successor_ignores_state_of_distrusted_agent() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let monitor = fixture.monitor("checkout").await;
+        let monitor = fixture.create_monitor("checkout").await;
         let holder = clock::new_id();
         planner::run_once(&fixture.shared, holder).await.unwrap();
 
@@ -165,11 +165,11 @@ async fn successor_ignores_state_of_distrusted_agent() {
 
 #[tokio::test]
 async fn monitor_is_unassigned_until_agent_supports_its_kind() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let holder = clock::new_id();
         let monitor = r#"{"name": "clock", "kind": "ntp", "target": "time.example.com"}"#;
-        let monitor = fixture.monitor_from(monitor).await;
+        let monitor = fixture.create_monitor_from_json(monitor).await;
         let is_assigned = async || {
             planner::run_once(&fixture.shared, holder).await.unwrap();
             let mut tx = fixture.shared.store.read().await.unwrap();
@@ -209,9 +209,9 @@ async fn deactivate_agent(fixture: &Fixture, monitor: MonitorId, state: AgentSta
 
 #[tokio::test]
 async fn revoking_agent_reevaluates_ongoing_outage() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fixture, holder) = (Fixture::new(store).await, clock::new_id());
-        let monitor = fixture.monitor("shop").await;
+        let monitor = fixture.create_monitor("shop").await;
         planner::run_once(&fixture.shared, holder).await.unwrap();
         deactivate_agent(&fixture, monitor, AgentState::Revoked).await;
 
@@ -239,11 +239,11 @@ async fn revoking_agent_reevaluates_ongoing_outage() {
 
 #[tokio::test]
 async fn monitor_without_eligible_agents_becomes_unknown() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let holder = clock::new_id();
         for state in [AgentState::Quarantined, AgentState::Revoked] {
-            let monitor = fixture.monitor(state.as_str()).await;
+            let monitor = fixture.create_monitor(state.as_str()).await;
             planner::run_once(&fixture.shared, holder).await.unwrap();
             deactivate_agent(&fixture, monitor, state).await;
             assert_eq!(monitor_state(&fixture, monitor).await.verdict, Verdict::Up);
@@ -267,9 +267,9 @@ async fn monitor_without_eligible_agents_becomes_unknown() {
 
 #[tokio::test]
 async fn new_regions_without_active_agents_make_verdict_unknown() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let monitor = fixture.monitor("checkout").await;
+        let monitor = fixture.create_monitor("checkout").await;
         let holder = clock::new_id();
         planner::run_once(&fixture.shared, holder).await.unwrap();
 

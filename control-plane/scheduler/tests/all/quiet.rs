@@ -9,25 +9,25 @@ use hyperverge_control_core::notification::route::RouteMatcher;
 use hyperverge_control_core::paging::CauseKind;
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 type SentNotice = (String, NoticeKind, String);
 
-async fn setup(store: Store) -> Scene {
-    Scene::new(store, 3).await
+async fn setup(store: Store) -> MultiRegionFixture {
+    MultiRegionFixture::new(store, 3).await
 }
 
 /// Creates a fixture that routes local incidents to the `near` channel.
-async fn setup_with_local_route(store: Store) -> Scene {
-    let env = Scene::new(store, 3).await;
-    env.route("near", RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() }).await;
+async fn setup_with_local_route(store: Store) -> MultiRegionFixture {
+    let env = MultiRegionFixture::new(store, 3).await;
+    env.create_route("near", RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() }).await;
     env
 }
 
 /// Returns the channel, kind and monitor names of each notification after the first `skip`.
-async fn sent_notices(env: &Scene, skip: usize) -> Vec<SentNotice> {
+async fn sent_notices(env: &MultiRegionFixture, skip: usize) -> Vec<SentNotice> {
     let outbox = env.outbox().await.into_iter().skip(skip);
     let mut sent: Vec<SentNotice> = outbox
         .map(|(channel, notice)| {
@@ -45,30 +45,30 @@ fn notices(entries: &[(&str, NoticeKind, &str)]) -> Vec<SentNotice> {
     entries.iter().map(|(channel, kind, names)| ((*channel).to_owned(), *kind, (*names).to_owned())).collect()
 }
 
-async fn run_until_settled(env: &mut Scene) {
+async fn run_until_settled(env: &mut MultiRegionFixture) {
     for _ in 0..3 {
-        env.everything_is_due().await;
-        env.round().await;
+        env.make_all_due().await;
+        env.run_correlator().await;
     }
 }
 
-async fn all_groups(env: &Scene) -> Vec<StoredGroup> {
-    let mut tx = env.fixture.shared.store.read().await.unwrap();
+async fn all_groups(env: &MultiRegionFixture) -> Vec<StoredGroup> {
+    let mut tx = env.base.shared.store.read().await.unwrap();
     groups::list_page(&mut tx, env.organisation(), None, None, 99).await.unwrap()
 }
 
 #[tokio::test]
 async fn outage_starting_in_one_region_alerts_and_resolves_once() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut env = setup(store).await;
-        let first = env.monitor("one", "edge.example", json!({})).await;
-        let second = env.monitor("two", "edge.example", json!({})).await;
-        env.see(&[first, second], &[0]).await;
+        let first = env.create_monitor("one", "edge.example", json!({})).await;
+        let second = env.create_monitor("two", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first, second], &[0]).await;
         run_until_settled(&mut env).await;
         let low_priority = all_groups(&env).await;
         assert_eq!((low_priority.len(), low_priority[0].quiet, low_priority[0].paged), (1, true, false));
 
-        env.see(&[first, second], &[0, 1]).await;
+        env.set_failing_regions(&[first, second], &[0, 1]).await;
         run_until_settled(&mut env).await;
         assert_eq!(sent_notices(&env, 0).await, notices(&[("hook", Opened, "one+two")]));
         let groups = all_groups(&env).await;
@@ -78,7 +78,7 @@ async fn outage_starting_in_one_region_alerts_and_resolves_once() {
             assert_eq!(incident.group_id, Some(groups[0].id));
         }
 
-        env.see(&[first, second], &[]).await;
+        env.set_failing_regions(&[first, second], &[]).await;
         run_until_settled(&mut env).await;
         assert_eq!(sent_notices(&env, 1).await, notices(&[("hook", Resolved, "one+two")]));
         assert!(all_groups(&env).await[0].resolved_at.is_some());
@@ -88,21 +88,21 @@ async fn outage_starting_in_one_region_alerts_and_resolves_once() {
 
 #[tokio::test]
 async fn low_priority_group_and_outage_resolve_separately() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut env = setup_with_local_route(store).await;
-        let first = env.monitor("one", "edge.example", json!({})).await;
-        let second = env.monitor("two", "edge.example", json!({})).await;
-        env.see(&[first, second], &[0]).await;
+        let first = env.create_monitor("one", "edge.example", json!({})).await;
+        let second = env.create_monitor("two", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first, second], &[0]).await;
         run_until_settled(&mut env).await;
         assert_eq!(sent_notices(&env, 0).await, notices(&[("near", Opened, "one+two")]));
 
-        env.see(&[first, second], &[0, 1]).await;
+        env.set_failing_regions(&[first, second], &[0, 1]).await;
         run_until_settled(&mut env).await;
         assert_eq!(sent_notices(&env, 1).await, notices(&[("hook", Opened, "one+two")]));
         let is_open = |group: &&StoredGroup| group.resolved_at.is_none();
         assert_eq!(all_groups(&env).await.iter().filter(is_open).count(), 2);
 
-        env.see(&[first, second], &[]).await;
+        env.set_failing_regions(&[first, second], &[]).await;
         run_until_settled(&mut env).await;
         let expected = [("hook", Resolved, "one+two"), ("near", Resolved, "one+two")];
         assert_eq!(sent_notices(&env, 2).await, notices(&expected));
@@ -112,34 +112,34 @@ async fn low_priority_group_and_outage_resolve_separately() {
 
 #[tokio::test]
 async fn low_priority_lead_can_lead_later_outage_group() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut env = setup(store).await;
-        let first = env.monitor("one", "edge.example", json!({})).await;
-        let second = env.monitor("two", "edge.example", json!({})).await;
-        let late = env.monitor("late", "edge.example", json!({})).await;
-        env.see(&[first, second], &[0]).await;
+        let first = env.create_monitor("one", "edge.example", json!({})).await;
+        let second = env.create_monitor("two", "edge.example", json!({})).await;
+        let late = env.create_monitor("late", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first, second], &[0]).await;
         run_until_settled(&mut env).await;
 
-        env.see(&[second], &[]).await;
-        env.see(&[first], &[0, 1]).await;
+        env.set_failing_regions(&[second], &[]).await;
+        env.set_failing_regions(&[first], &[0, 1]).await;
         run_until_settled(&mut env).await;
-        env.see(&[late], &[0, 1]).await;
+        env.set_failing_regions(&[late], &[0, 1]).await;
         run_until_settled(&mut env).await;
         assert_eq!(sent_notices(&env, 0).await.len(), 1, "named when a minute is over");
 
-        env.a_minute_passes().await;
+        env.advance_one_minute().await;
         run_until_settled(&mut env).await;
         // The late member wasn't in the first notification, so the channel gets an update.
         let expected = [("hook", Opened, "one"), ("hook", Widened, "late+one")];
         assert_eq!(sent_notices(&env, 0).await, notices(&expected));
 
-        let lead = env.incident("one").await;
+        let lead = env.incident_for("one").await;
         let groups = all_groups(&env).await;
         let outage_group = groups.iter().find(|group| !group.quiet).unwrap();
         assert_eq!((outage_group.lead_incident_id, outage_group.paged), (lead.id, true));
-        assert_eq!(env.incident("late").await.group_id, Some(outage_group.id));
+        assert_eq!(env.incident_for("late").await.group_id, Some(outage_group.id));
 
-        env.see(&[first, late], &[]).await;
+        env.set_failing_regions(&[first, late], &[]).await;
         run_until_settled(&mut env).await;
         assert_eq!(sent_notices(&env, 2).await, notices(&[("hook", Resolved, "late+one")]));
     })
@@ -148,53 +148,53 @@ async fn low_priority_lead_can_lead_later_outage_group() {
 
 #[tokio::test]
 async fn low_priority_lead_alerts_together_with_dependants() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut env = setup_with_local_route(store).await;
-        let gateway = env.monitor("gateway", "edge.example", json!({})).await;
-        let other = env.monitor("other", "edge.example", json!({})).await;
+        let gateway = env.create_monitor("gateway", "edge.example", json!({})).await;
+        let other = env.create_monitor("other", "edge.example", json!({})).await;
         let child_spec = json!({ "depends_on": ["gateway"] });
-        let child = env.monitor("child", "child.example", child_spec).await;
-        env.see(&[gateway, other], &[0]).await;
+        let child = env.create_monitor("child", "child.example", child_spec).await;
+        env.set_failing_regions(&[gateway, other], &[0]).await;
         run_until_settled(&mut env).await;
 
-        env.see(&[gateway, child], &[0, 1]).await;
+        env.set_failing_regions(&[gateway, child], &[0, 1]).await;
         run_until_settled(&mut env).await;
         let groups = all_groups(&env).await;
         let outage_group = groups.iter().find(|group| !group.quiet).unwrap();
         assert_eq!(outage_group.cause.kind, CauseKind::Parent);
         let expected = [("hook", Opened, "child+gateway")];
         assert_eq!(sent_notices(&env, 1).await, notices(&expected));
-        assert!(!env.incident("child").await.paged);
+        assert!(!env.incident_for("child").await.paged);
     })
     .await;
 }
 
 #[tokio::test]
 async fn low_priority_incident_notifies_own_channels_on_reaching_quorum() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut env = setup_with_local_route(store).await;
-        env.channel("shop", false).await;
+        env.create_channel("shop", false).await;
         let notify_shop = json!({ "notify": ["shop"] });
-        let first_monitor = env.monitor("one", "edge.example", json!({})).await;
-        let second_monitor = env.monitor("two", "edge.example", json!({})).await;
-        let third_monitor = env.monitor("three", "edge.example", notify_shop).await;
+        let first_monitor = env.create_monitor("one", "edge.example", json!({})).await;
+        let second_monitor = env.create_monitor("two", "edge.example", json!({})).await;
+        let third_monitor = env.create_monitor("three", "edge.example", notify_shop).await;
 
-        env.see(&[first_monitor, second_monitor], &[0, 1]).await;
-        env.see(&[third_monitor], &[2]).await;
+        env.set_failing_regions(&[first_monitor, second_monitor], &[0, 1]).await;
+        env.set_failing_regions(&[third_monitor], &[2]).await;
         run_until_settled(&mut env).await;
-        let low_priority = env.incident("three").await;
+        let low_priority = env.incident_for("three").await;
         assert!(low_priority.stays_warning && !low_priority.paged && low_priority.group_id.is_none());
         let initial_notices = [("hook", Opened, "one+two"), ("near", Opened, "three")];
         assert_eq!(sent_notices(&env, 0).await, notices(&initial_notices));
 
-        env.see(&[third_monitor], &[1, 2]).await;
-        env.a_minute_passes().await;
+        env.set_failing_regions(&[third_monitor], &[1, 2]).await;
+        env.advance_one_minute().await;
         run_until_settled(&mut env).await;
         let later_notices = [("shop", Opened, "one+three+two")];
         assert_eq!(sent_notices(&env, 2).await, notices(&later_notices));
-        assert!(env.incident("three").await.paged);
+        assert!(env.incident_for("three").await.paged);
 
-        env.see(&[first_monitor, second_monitor, third_monitor], &[]).await;
+        env.set_failing_regions(&[first_monitor, second_monitor, third_monitor], &[]).await;
         run_until_settled(&mut env).await;
         let resolutions = sent_notices(&env, 3).await;
         let count_for = |channel: &str| resolutions.iter().filter(|(recipient, ..)| recipient == channel).count();
@@ -207,23 +207,23 @@ async fn low_priority_incident_notifies_own_channels_on_reaching_quorum() {
 /// member recovers either before or after the lead.
 async fn check_lead_alerting_alone(store: Store, member_recovers_first: bool) {
     let mut env = setup_with_local_route(store).await;
-    let first = env.monitor("one", "edge.example", json!({})).await;
-    let second = env.monitor("two", "edge.example", json!({})).await;
-    env.see(&[first, second], &[0]).await;
+    let first = env.create_monitor("one", "edge.example", json!({})).await;
+    let second = env.create_monitor("two", "edge.example", json!({})).await;
+    env.set_failing_regions(&[first, second], &[0]).await;
     run_until_settled(&mut env).await;
     let lead = all_groups(&env).await[0].lead_incident_id;
-    let [(lead, name), (member, _)] = match env.incident("one").await.id == lead {
+    let [(lead, name), (member, _)] = match env.incident_for("one").await.id == lead {
         true => [(first, "one"), (second, "two")],
         false => [(second, "two"), (first, "one")],
     };
 
     if member_recovers_first {
-        env.see(&[member], &[]).await;
+        env.set_failing_regions(&[member], &[]).await;
         run_until_settled(&mut env).await;
         assert_eq!(sent_notices(&env, 1).await, [], "the lead still fails");
     }
     for (monitor, failing) in [(lead, &[0, 1][..]), (lead, &[]), (member, &[])] {
-        env.see(&[monitor], failing).await;
+        env.set_failing_regions(&[monitor], failing).await;
         run_until_settled(&mut env).await;
     }
 
@@ -236,25 +236,25 @@ async fn check_lead_alerting_alone(store: Store, member_recovers_first: bool) {
 
 #[tokio::test]
 async fn low_priority_group_resolves_when_lead_recovers_first() {
-    on_both(async |store| check_lead_alerting_alone(store, false).await).await;
+    on_both_databases(async |store| check_lead_alerting_alone(store, false).await).await;
 }
 
 #[tokio::test]
 async fn low_priority_group_resolves_when_member_recovers_first() {
-    on_both(async |store| check_lead_alerting_alone(store, true).await).await;
+    on_both_databases(async |store| check_lead_alerting_alone(store, true).await).await;
 }
 
 #[tokio::test]
 async fn unnotified_group_notifies_once_channel_exists() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut env = setup(store).await;
         let mut tx = env.begin().await;
         tx.execute("DELETE FROM channels", params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let first = env.monitor("one", "edge.example", json!({})).await;
-        let second = env.monitor("two", "edge.example", json!({})).await;
-        env.see(&[first, second], &[0, 1]).await;
+        let first = env.create_monitor("one", "edge.example", json!({})).await;
+        let second = env.create_monitor("two", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first, second], &[0, 1]).await;
         run_until_settled(&mut env).await;
         let group = &all_groups(&env).await[0];
         assert_eq!((group.resolved_at, sent_notices(&env, 0).await), (None, vec![]));
@@ -265,15 +265,15 @@ async fn unnotified_group_notifies_once_channel_exists() {
         }
 
         // Add a channel, then widen the outage to all regions.
-        env.channel("hook", true).await;
-        env.see(&[first, second], &[0, 1, 2]).await;
+        env.create_channel("hook", true).await;
+        env.set_failing_regions(&[first, second], &[0, 1, 2]).await;
         run_until_settled(&mut env).await;
         assert_eq!(sent_notices(&env, 0).await, notices(&[("hook", Opened, "one+two")]));
         let groups = all_groups(&env).await;
         assert_eq!((groups.len(), groups[0].paged), (1, true));
         assert!(env.incidents().await.iter().all(|incident| incident.paged));
 
-        env.see(&[first, second], &[]).await;
+        env.set_failing_regions(&[first, second], &[]).await;
         run_until_settled(&mut env).await;
         assert_eq!(sent_notices(&env, 1).await, notices(&[("hook", Resolved, "one+two")]));
     })
@@ -282,17 +282,17 @@ async fn unnotified_group_notifies_once_channel_exists() {
 
 #[tokio::test]
 async fn unnotified_group_resolves_silently_with_last_member() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut env = setup(store).await;
-        let first = env.monitor("one", "edge.example", json!({})).await;
-        let second = env.monitor("two", "edge.example", json!({})).await;
-        env.see(&[first, second], &[0]).await;
+        let first = env.create_monitor("one", "edge.example", json!({})).await;
+        let second = env.create_monitor("two", "edge.example", json!({})).await;
+        env.set_failing_regions(&[first, second], &[0]).await;
         run_until_settled(&mut env).await;
-        env.see(&[first], &[]).await;
+        env.set_failing_regions(&[first], &[]).await;
         run_until_settled(&mut env).await;
         assert_eq!(all_groups(&env).await[0].resolved_at, None);
 
-        env.see(&[second], &[]).await;
+        env.set_failing_regions(&[second], &[]).await;
         run_until_settled(&mut env).await;
         assert!(all_groups(&env).await[0].resolved_at.is_some());
         assert_eq!(sent_notices(&env, 0).await, []);

@@ -9,7 +9,7 @@ use hyperverge_control_core::notification::{DeliveryContext, Message, compose};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{deliveries, monitors, params, presence};
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 const MINUTE: TimeDelta = TimeDelta::from_mins(1);
@@ -28,7 +28,7 @@ impl ApiFixture {
             .unwrap();
         monitors::replace(
             &mut tx,
-            &self.env.fixture.shared.keys,
+            &self.env.base.shared.keys,
             organisation,
             id,
             1,
@@ -63,7 +63,7 @@ impl ApiFixture {
 
 #[tokio::test]
 async fn headline_shows_currently_failing_count_and_names() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.execute("UPDATE channels SET remind_every = 120000").await;
         let cart = api.add_failing_monitor("cart", json!({})).await;
@@ -78,7 +78,7 @@ async fn headline_shows_currently_failing_count_and_names() {
         let expected = "[DOWN] 5 monitors on the host edge.example: login, shop, blog and 2 more";
         assert_eq!(api.last_message().await.headline, expected);
 
-        api.env.see(&[&[cart], &others[1..]].concat(), &[]).await;
+        api.env.set_failing_regions(&[&[cart], &others[1..]].concat(), &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
         assert_eq!(api.sent_after(2 * MINUTE).await, ["hook reminder login"]);
         let expected = "[STILL DOWN] 1 of 5 monitors on the host edge.example: login";
@@ -91,12 +91,12 @@ async fn headline_shows_currently_failing_count_and_names() {
 
 #[tokio::test]
 async fn headline_names_only_members_routed_to_channel() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = crate::follow_ups::fixture_with_escalation(store).await;
         api.add_failing_monitor("cart", json!({})).await;
         api.add_failing_monitor("shop", json!({})).await;
         api.sent_after(TimeDelta::ZERO).await;
-        let lead = api.env.incident("cart").await.id;
+        let lead = api.env.incident_for("cart").await.id;
         api.call(&format!("POST incidents/{lead}/acknowledge"), 200).await;
 
         let search = api.add_failing_monitor("search", json!({})).await;
@@ -106,7 +106,7 @@ async fn headline_names_only_members_routed_to_channel() {
         assert_eq!(api.sent_after(10 * MINUTE).await, ["lead opened search"]);
         assert_eq!(api.last_message().await.headline, format!("{title}: search and 2 more"));
 
-        api.env.see(&[search], &[]).await;
+        api.env.set_failing_regions(&[search], &[]).await;
         api.sent_after(TimeDelta::ZERO).await;
         assert_eq!(api.sent_after(2 * MINUTE).await, ["lead resolved search"]);
     })
@@ -115,24 +115,24 @@ async fn headline_names_only_members_routed_to_channel() {
 
 #[tokio::test]
 async fn recovered_flapping_member_is_not_reported_as_down() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let cart = api.add_failing_monitor("cart", json!({})).await;
         let shop = api.add_failing_monitor("shop", json!({ "policy": { "flap": { "changes": 2 } } })).await;
         api.sent_after(TimeDelta::ZERO).await;
 
-        api.env.see(&[shop], &[0]).await;
-        api.env.see(&[cart, shop], &[]).await;
+        api.env.set_failing_regions(&[shop], &[0]).await;
+        api.env.set_failing_regions(&[cart, shop], &[]).await;
         assert_eq!(api.sent_after(MINUTE).await, NO_NOTIFICATIONS);
         let summary = &api.get("groups").await["items"][0]["summary"];
         assert_eq!(summary, "2 monitors on the host edge.example were down; 1 is flapping");
-        let id = api.env.incident("shop").await.id;
+        let id = api.env.incident_for("shop").await.id;
         let post_mortem = api.call(&format!("GET incidents/{id}/post-mortem"), 200).await;
         let expected =
             "was down in every region with data at its worst, and is up again, but flapping";
         assert!(post_mortem.contains(expected), "{post_mortem}");
 
-        api.env.see(&[shop], &[0, 1, 2]).await;
+        api.env.set_failing_regions(&[shop], &[0, 1, 2]).await;
         api.sent_after(MINUTE).await;
         let summary = &api.get("groups").await["items"][0]["summary"];
         assert_eq!(summary, "1 of 2 monitors on the host edge.example are down");
@@ -142,7 +142,7 @@ async fn recovered_flapping_member_is_not_reported_as_down() {
 
 #[tokio::test]
 async fn update_mentions_member_that_already_recovered() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.add_failing_monitor("cart", json!({})).await;
         api.add_failing_monitor("shop", json!({})).await;
@@ -150,7 +150,7 @@ async fn update_mentions_member_that_already_recovered() {
 
         let login = api.add_failing_monitor("login", json!({})).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
-        api.env.see(&[login], &[]).await;
+        api.env.set_failing_regions(&[login], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::from_secs(20)).await, NO_NOTIFICATIONS);
         assert_eq!(api.sent_after(TimeDelta::from_secs(40)).await, ["hook widened cart"]);
         let intro = api.last_message().await.lead;
@@ -161,11 +161,11 @@ async fn update_mentions_member_that_already_recovered() {
 
 #[tokio::test]
 async fn group_sends_one_scope_update_for_all_members() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut ids = Vec::new();
         for name in ["a", "b", "c"] {
-            ids.push(api.env.monitor(name, "edge.example", json!({})).await);
+            ids.push(api.env.create_monitor(name, "edge.example", json!({})).await);
         }
         for (monitors, regions, expected) in [
             (&ids[..], &[0, 1][..], &["hook opened a"][..]),
@@ -177,7 +177,7 @@ async fn group_sends_one_scope_update_for_all_members() {
             (&ids[..1], &[0], &[]),
             (&ids[..1], &[0, 1], &["hook widened a"]),
         ] {
-            api.env.see(monitors, regions).await;
+            api.env.set_failing_regions(monitors, regions).await;
             assert_eq!(api.sent_after(TimeDelta::ZERO).await, expected, "{regions:?}");
         }
     })
@@ -186,45 +186,45 @@ async fn group_sends_one_scope_update_for_all_members() {
 
 #[tokio::test]
 async fn raising_severity_notifies_route_and_clears_acknowledgement() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        api.env.channel("pager", false).await;
+        api.env.create_channel("pager", false).await;
         let route = json!({ "name": "critical", "match": { "severity": ["critical"] }, "channels": ["pager"] });
         api.post("routes", route).await;
         let shop = api.add_failing_monitor("shop", json!({ "notify": ["hook"], "labels": { "severity": "warning" } })).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
 
-        api.acknowledge(api.env.incident("shop").await.id).await;
+        api.acknowledge(api.env.incident_for("shop").await.id).await;
         api.edit_monitor(shop, |spec| spec.labels.clear()).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook widened shop", "pager opened shop"]);
-        let incident = api.env.incident("shop").await;
+        let incident = api.env.incident_for("shop").await;
         assert_eq!((incident.state, incident.severity.as_str()), (IncidentState::Open, "critical"));
 
         api.acknowledge(incident.id).await;
         api.edit_monitor(shop, |_| {}).await;
         assert_eq!(api.sent_after(MINUTE).await, NO_NOTIFICATIONS);
-        assert_eq!(api.env.incident("shop").await.state, IncidentState::Acknowledged);
+        assert_eq!(api.env.incident_for("shop").await.state, IncidentState::Acknowledged);
     })
     .await;
 }
 
 #[tokio::test]
 async fn parent_resolution_omits_children_still_failing() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        let db = api.env.monitor("db", "db.example", json!({})).await;
+        let db = api.env.create_monitor("db", "db.example", json!({})).await;
         let shop = api.add_failing_monitor("shop", json!({ "depends_on": ["db"] })).await;
-        api.env.see(&[db], ALL_REGIONS).await;
+        api.env.set_failing_regions(&[db], ALL_REGIONS).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened db"]);
         assert_eq!(api.sent_after(10 * MINUTE).await, NO_NOTIFICATIONS);
 
-        api.env.see(&[db], &[]).await;
+        api.env.set_failing_regions(&[db], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved db"]);
         let resolution = api.last_message().await;
         assert!(resolution.members.is_empty() && resolution.lead.starts_with("db is up again"), "{resolution:?}");
 
-        api.env.move_back(TimeDelta::from_secs(10)).await;
-        api.env.see(&[shop], ALL_REGIONS).await;
+        api.env.advance_time(TimeDelta::from_secs(10)).await;
+        api.env.set_failing_regions(&[shop], ALL_REGIONS).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
     })
     .await;
@@ -232,14 +232,14 @@ async fn parent_resolution_omits_children_still_failing() {
 
 #[tokio::test]
 async fn disabled_channel_is_notified_once_reenabled() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.execute("UPDATE channels SET state = 'disabled', state_reason = 'by hand'").await;
         let shop = api.add_failing_monitor("shop", json!({})).await;
-        api.env.round().await;
+        api.env.run_correlator().await;
         api.execute("UPDATE deliveries SET state = 'dead', settled_at = created_at").await;
 
-        let id = api.env.incident("shop").await.id;
+        let id = api.env.incident_for("shop").await.id;
         assert_eq!(api.get(&format!("incidents/{id}")).await["notified"], false);
         assert_eq!(api.env.timeline(id).await.pop().unwrap().1, "Nobody was notified (opened): hook is disabled");
         let summary = api.get(&format!("monitors/{shop}/explain")).await["summary"].to_string();
@@ -248,10 +248,10 @@ async fn disabled_channel_is_notified_once_reenabled() {
         assert_eq!(api.get("channels/coverage").await["warning"], warning);
 
         api.execute("UPDATE channels SET state = 'active', state_reason = NULL").await;
-        hyperverge_control_scheduler::channels::run_once(&api.env.fixture.shared, ProcessId::max()).await.unwrap();
+        hyperverge_control_scheduler::channels::run_once(&api.env.base.shared, ProcessId::max()).await.unwrap();
         assert_eq!(api.get("deliveries").await["items"][0]["state"], "pending");
         assert_eq!(api.get("channels/coverage").await["uncovered_count"], 0);
-        api.env.deliver().await;
+        api.env.deliver_all().await;
         assert_eq!(api.get(&format!("incidents/{id}")).await["notified"], true);
     })
     .await;
@@ -259,9 +259,9 @@ async fn disabled_channel_is_notified_once_reenabled() {
 
 #[tokio::test]
 async fn legacy_alerts_are_not_resent_and_keep_their_key() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        api.env.channel("boss", false).await;
+        api.env.create_channel("boss", false).await;
         let steps = json!([{ "after": "10m", "channels": ["boss"] }]);
         api
             .post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps }))
@@ -279,7 +279,7 @@ async fn legacy_alerts_are_not_resent_and_keep_their_key() {
         assert_eq!(api.sent_after(5 * MINUTE).await, NO_NOTIFICATIONS);
         assert_eq!(api.sent_after(5 * MINUTE).await, ["boss opened a"]);
 
-        api.env.see(&ids, &[]).await;
+        api.env.set_failing_regions(&ids, &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved a", "boss resolved a"]);
         let outbox = api.env.outbox().await;
         assert!(outbox.iter().all(|(_, notice)| notice.incident_id == outbox[0].1.incident_id));
@@ -289,12 +289,12 @@ async fn legacy_alerts_are_not_resent_and_keep_their_key() {
 
 #[tokio::test]
 async fn parent_alert_counts_transitive_dependants() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        let net = api.env.monitor("net", "net.example", json!({})).await;
+        let net = api.env.create_monitor("net", "net.example", json!({})).await;
         api.add_failing_monitor("api", json!({ "depends_on": ["net"] })).await;
         api.add_failing_monitor("ui", json!({ "depends_on": ["api"] })).await;
-        api.env.see(&[net], ALL_REGIONS).await;
+        api.env.set_failing_regions(&[net], ALL_REGIONS).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened net"]);
         let expected = "[DOWN] net and 2 monitors that depend on it";
         assert_eq!(api.last_message().await.headline, expected);
@@ -304,13 +304,13 @@ async fn parent_alert_counts_transitive_dependants() {
 
 #[tokio::test]
 async fn reminder_after_downtime_waits_for_new_failure() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.execute("UPDATE channels SET remind_every = 120000").await;
         let shop = api.add_failing_monitor("shop", json!({})).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened shop"]);
 
-        api.env.time_passes(2 * MINUTE).await;
+        api.env.deliver_and_advance(2 * MINUTE).await;
         let mut tx = api.env.begin().await;
         let now = tx.now().await.unwrap();
         tx.execute("DELETE FROM presence", params![]).await.unwrap();
@@ -324,7 +324,7 @@ async fn reminder_after_downtime_waits_for_new_failure() {
         tx.commit().await.unwrap();
 
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
-        api.env.see(&[shop], ALL_REGIONS).await;
+        api.env.set_failing_regions(&[shop], ALL_REGIONS).await;
         api.execute("UPDATE alert_marks SET due_at = 1").await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook reminder shop"]);
     })
@@ -333,14 +333,14 @@ async fn reminder_after_downtime_waits_for_new_failure() {
 
 #[tokio::test]
 async fn delayed_group_delivery_stays_open_while_any_member_fails() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let members =
             [api.add_failing_monitor("cart", json!({})).await, api.add_failing_monitor("login", json!({})).await];
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened cart"]);
 
         for (member, expected_state) in members.into_iter().zip(["open", "resolved"]) {
-            api.env.see(&[member], &[]).await;
+            api.env.set_failing_regions(&[member], &[]).await;
             api.sent_after(TimeDelta::ZERO).await;
             let mut tx = api.env.begin().await;
             let query =

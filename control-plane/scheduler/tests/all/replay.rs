@@ -10,39 +10,39 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::liveness::{Cursor, run_once};
 use hyperverge_control_store::history::{self, MonitorSpan};
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 /// A correlator fixture with an authenticated API client.
 pub(crate) struct ApiFixture {
-    pub(crate) env: Scene,
-    app: App,
+    pub(crate) env: MultiRegionFixture,
+    app: TestApp,
     token: String,
 }
 
 impl ApiFixture {
     pub(crate) async fn new(store: Store, regions: u8) -> Self {
-        let env = Scene::new(store, regions).await;
-        let app = App::over(env.fixture.shared.store.clone());
-        let token = app.member(env.organisation(), Role::Editor).await;
+        let env = MultiRegionFixture::new(store, regions).await;
+        let app = TestApp::with_store(env.base.shared.store.clone());
+        let token = app.create_member_token(env.organisation(), Role::Editor).await;
         Self { env, app, token }
     }
 
     pub(crate) async fn get(&self, path: &str) -> Value {
-        self.app.get(&format!("/api/v1/{path}"), &self.token).await.expect(200).json()
+        self.app.get(&format!("/api/v1/{path}"), &self.token).await.assert_status(200).json()
     }
 
     pub(crate) async fn post(&self, path: &str, body: Value) -> Value {
-        self.app.post(&format!("/api/v1/{path}"), &self.token, body).await.expect(201).json()
+        self.app.post(&format!("/api/v1/{path}"), &self.token, body).await.assert_status(201).json()
     }
 
     /// Sends a request without a body, such as `DELETE silences/ID`, and asserts its status.
     pub(crate) async fn call(&self, request: &str, status: u16) -> String {
         let (method, path) = request.split_once(' ').unwrap();
         let (method, path) = (method.parse().unwrap(), format!("/api/v1/{path}"));
-        self.app.call(method, &path, &self.token, Value::Null).await.expect(status).text
+        self.app.request(method, &path, &self.token, Value::Null).await.assert_status(status).text
     }
 
     pub(crate) async fn explain(&self, incident: IncidentId) -> Value {
@@ -51,22 +51,22 @@ impl ApiFixture {
 
     /// Makes all pending notifications due and runs the correlator.
     pub(crate) async fn flush_notifications(&mut self) {
-        self.env.everything_is_due().await;
-        self.env.round().await;
+        self.env.make_all_due().await;
+        self.env.run_correlator().await;
     }
 
     /// Asserts that the outage history used by backtests includes the notifications that were sent.
     async fn assert_history_has_notifications(&self, monitors: [MonitorId; 2]) {
-        let opened_at = self.env.incident("two").await.opened_at;
+        let opened_at = self.env.incident_for("two").await.opened_at;
         for monitor in monitors {
-            let now = self.env.fixture.shared.store.now().await.unwrap();
+            let now = self.env.base.shared.store.now().await.unwrap();
             let span = MonitorSpan {
                 organisation_id: self.env.organisation(),
                 monitor_id: monitor,
                 from: opened_at,
                 until: now,
             };
-            let mut tx = self.env.fixture.shared.store.read().await.unwrap();
+            let mut tx = self.env.base.shared.store.read().await.unwrap();
             let outages = history::load_outages(&mut tx, span, 9).await.unwrap();
             let pages = &outages[0].notifications;
             let kinds: Vec<NoticeKind> = pages.iter().map(|page| page.kind).collect();
@@ -78,7 +78,7 @@ impl ApiFixture {
 
     /// Asserts that both the incident and the monitor explanations describe the monitors' group.
     async fn assert_group_is_explained(&self, [lead_monitor, second_monitor, late_monitor]: [MonitorId; 3]) {
-        let incident_id = async |name: &str| self.env.incident(name).await.id;
+        let incident_id = async |name: &str| self.env.incident_for(name).await.id;
         let (lead, late) = (incident_id("one").await, incident_id("three").await);
         let explanation = self.explain(late).await;
         let group = &explanation["group"];
@@ -113,7 +113,7 @@ impl ApiFixture {
         );
 
         self.assert_history_has_notifications([second_monitor, late_monitor]).await;
-        let resolved_at = self.env.incident("two").await.resolved_at.unwrap();
+        let resolved_at = self.env.incident_for("two").await.resolved_at.unwrap();
         let explain_at = async |monitor: MonitorId, at: Timestamp| {
             let at = self::json_timestamp(at);
             self.get(&format!("monitors/{monitor}/explain?at={}", at.as_str().unwrap())).await
@@ -123,11 +123,11 @@ impl ApiFixture {
         let outage_summary = during_outage["summary"].as_str().unwrap();
         assert!(outage_summary.contains("with one, which leads its group"), "{outage_summary}");
         assert_eq!(during_outage["deliveries"][0]["through"], json!(lead));
-        let opened_at = self.env.incident("one").await.opened_at;
+        let opened_at = self.env.incident_for("one").await.opened_at;
         let before_grouping = explain_at(lead_monitor, opened_at).await;
         assert_eq!(before_grouping["group"], Value::Null, "there was no group yet");
         let path = format!("/api/v1/incidents/{late}/post-mortem");
-        let post_mortem = self.app.get(&path, &self.token).await.expect(200).text;
+        let post_mortem = self.app.get(&path, &self.token).await.assert_status(200).text;
         assert!(post_mortem.contains("late, with its group"), "{post_mortem}");
 
         // The explanation uses the group membership at that time, not the current membership.
@@ -186,28 +186,28 @@ fn quorum_any() -> Value {
 
 #[tokio::test]
 async fn individual_withdrawn_and_unrouted_notifications_are_reproducible() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let env = &mut api.env;
         // Put all monitors on one site, so that failures from a single region aren't blamed on its
         // agent.
-        let standalone = env.monitor("alone", "alone.site.example", quorum_any()).await;
-        let brief = env.monitor("brief", "brief.site.example", json!({})).await;
-        let narrowing = env.monitor("narrow", "narrow.site.example", json!({})).await;
-        let below_quorum = env.monitor("quiet", "quiet.site.example", json!({})).await;
-        let stale = env.monitor("old", "old.site.example", json!({})).await;
+        let standalone = env.create_monitor("alone", "alone.site.example", quorum_any()).await;
+        let brief = env.create_monitor("brief", "brief.site.example", json!({})).await;
+        let narrowing = env.create_monitor("narrow", "narrow.site.example", json!({})).await;
+        let below_quorum = env.create_monitor("quiet", "quiet.site.example", json!({})).await;
+        let stale = env.create_monitor("old", "old.site.example", json!({})).await;
 
-        env.see(&[standalone, below_quorum], &[0]).await;
-        env.see(&[brief, narrowing], &[0, 1]).await;
-        env.see(&[brief], &[]).await;
-        env.see(&[narrowing], &[0]).await;
+        env.set_failing_regions(&[standalone, below_quorum], &[0]).await;
+        env.set_failing_regions(&[brief, narrowing], &[0, 1]).await;
+        env.set_failing_regions(&[brief], &[]).await;
+        env.set_failing_regions(&[narrowing], &[0]).await;
         api.flush_notifications().await;
-        api.env.see(&[standalone], &[0, 1, 2]).await;
+        api.env.set_failing_regions(&[standalone], &[0, 1, 2]).await;
         api.flush_notifications().await;
-        api.env.see(&[standalone, narrowing, below_quorum], &[]).await;
+        api.env.set_failing_regions(&[standalone, narrowing, below_quorum], &[]).await;
         api.flush_notifications().await;
 
-        api.env.see(&[stale], &[0, 1]).await;
+        api.env.set_failing_regions(&[stale], &[0, 1]).await;
         let mut tx = api.env.begin().await;
         let backdate = "UPDATE agents SET complete_through = complete_through - 3600000";
         tx.execute(backdate, params![]).await.unwrap();
@@ -230,41 +230,41 @@ async fn individual_withdrawn_and_unrouted_notifications_are_reproducible() {
 
 #[tokio::test]
 async fn grouping_decisions_are_reproducible() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
         let env = &mut api.env;
-        env.channel("shop", false).await;
-        let lead = env.monitor("one", "edge.example", json!({})).await;
-        let member = env.monitor("two", "edge.example", json!({ "notify": ["shop"] })).await;
-        env.see(&[lead, member], &[0]).await;
-        env.round().await;
+        env.create_channel("shop", false).await;
+        let lead = env.create_monitor("one", "edge.example", json!({})).await;
+        let member = env.create_monitor("two", "edge.example", json!({ "notify": ["shop"] })).await;
+        env.set_failing_regions(&[lead, member], &[0]).await;
+        env.run_correlator().await;
 
-        env.channel("late", false).await;
-        let late_member = env.monitor("three", "edge.example", json!({ "notify": ["late"] })).await;
-        env.see(&[late_member], &[0]).await;
-        env.a_minute_passes().await;
-        env.round().await;
+        env.create_channel("late", false).await;
+        let late_member = env.create_monitor("three", "edge.example", json!({ "notify": ["late"] })).await;
+        env.set_failing_regions(&[late_member], &[0]).await;
+        env.advance_one_minute().await;
+        env.run_correlator().await;
 
         // The lead recovers before the other members.
-        env.see(&[lead], &[]).await;
-        env.round().await;
-        env.see(&[member, late_member], &[]).await;
+        env.set_failing_regions(&[lead], &[]).await;
+        env.run_correlator().await;
+        env.set_failing_regions(&[member, late_member], &[]).await;
         api.flush_notifications().await;
-        api.env.deliver().await;
+        api.env.deliver_all().await;
         api.assert_group_is_explained([lead, member, late_member]).await;
 
         // An incident that was notified on its own becomes the lead for others that start at about
         // the same time.
         let env = &mut api.env;
-        let first = env.monitor("first", "host.example", json!({})).await;
-        env.see(&[first], &[0]).await;
-        env.began_earlier().await;
-        env.round().await;
-        let second = env.monitor("second", "host.example", json!({ "notify": ["shop"] })).await;
-        env.see(&[second], &[0]).await;
-        env.began_earlier().await;
-        env.round().await;
-        env.a_minute_passes().await;
+        let first = env.create_monitor("first", "host.example", json!({})).await;
+        env.set_failing_regions(&[first], &[0]).await;
+        env.backdate_unnotified_incidents().await;
+        env.run_correlator().await;
+        let second = env.create_monitor("second", "host.example", json!({ "notify": ["shop"] })).await;
+        env.set_failing_regions(&[second], &[0]).await;
+        env.backdate_unnotified_incidents().await;
+        env.run_correlator().await;
+        env.advance_one_minute().await;
         api.flush_notifications().await;
 
         let decisions = api.replay_all_decisions().await;
@@ -280,17 +280,17 @@ async fn grouping_decisions_are_reproducible() {
 
 #[tokio::test]
 async fn large_group_decisions_are_reproducible_from_truncated_evidence() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut tx = api.env.begin().await;
         let (mut failing, mut healthy) = (Vec::new(), Vec::new());
         for number in 0..180 {
             let (name, host) = (format!("m{number}"), format!("m{number}.site.example"));
             let ids = if number < 130 { &mut failing } else { &mut healthy };
-            ids.push(api.env.add(&mut tx, &name, &host, quorum_any()).await);
+            ids.push(api.env.insert_monitor(&mut tx, &name, &host, quorum_any()).await);
         }
-        api.env.saw(&mut tx, &failing, &[0]).await;
-        api.env.saw(&mut tx, &healthy, &[]).await;
+        api.env.set_failing_regions_in_tx(&mut tx, &failing, &[0]).await;
+        api.env.set_failing_regions_in_tx(&mut tx, &healthy, &[]).await;
         tx.commit().await.unwrap();
 
         api.flush_notifications().await;
@@ -305,10 +305,10 @@ async fn large_group_decisions_are_reproducible_from_truncated_evidence() {
 
 #[tokio::test]
 async fn suppression_decisions_are_reproducible() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
-        let noisy = api.env.monitor("noisy", "noisy.example", json!({})).await;
-        let in_maintenance = api.env.monitor("moved", "moved.example", json!({})).await;
+        let noisy = api.env.create_monitor("noisy", "noisy.example", json!({})).await;
+        let in_maintenance = api.env.create_monitor("moved", "moved.example", json!({})).await;
         let mut tx = api.env.begin().await;
         let now = tx.now().await.unwrap();
         let ends_at = json_timestamp(now + TimeDelta::from_hours(1));
@@ -320,16 +320,16 @@ async fn suppression_decisions_are_reproducible() {
             "ends_at": ends_at, "matchers": { "monitors": ["moved"] } });
         let window = api.post("maintenance-windows", window).await;
 
-        api.env.see(&[noisy, in_maintenance], &[0]).await;
+        api.env.set_failing_regions(&[noisy, in_maintenance], &[0]).await;
         api.flush_notifications().await;
-        api.env.see(&[in_maintenance], &[]).await;
+        api.env.set_failing_regions(&[in_maintenance], &[]).await;
         api.flush_notifications().await;
 
         for (kind, suppression) in [("silences", silence), ("maintenance-windows", window)] {
             let path = format!("/api/v1/{kind}/{}", suppression["id"].as_str().unwrap());
-            api.app.call(http::Method::DELETE, &path, &api.token, Value::Null).await;
+            api.app.request(http::Method::DELETE, &path, &api.token, Value::Null).await;
         }
-        api.env.began_earlier().await;
+        api.env.backdate_unnotified_incidents().await;
         api.flush_notifications().await;
 
         let decisions = api.replay_all_decisions().await;
@@ -343,27 +343,27 @@ async fn suppression_decisions_are_reproducible() {
 
 #[tokio::test]
 async fn dependency_decisions_are_reproducible() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
         let child_spec = json!({ "depends_on": ["gateway"], "interval": "1s", "timeout": "1s",
             "policy": { "recover_after": 1 } });
         let env = &mut api.env;
-        let gateway = env.monitor("gateway", "gateway.example", json!({})).await;
-        let early = env.monitor("early", "early.example", child_spec.clone()).await;
-        env.see(&[gateway, early], &[0]).await;
-        env.round().await;
-        let late = env.monitor("late", "late.example", child_spec).await;
-        env.see(&[late], &[0]).await;
+        let gateway = env.create_monitor("gateway", "gateway.example", json!({})).await;
+        let early = env.create_monitor("early", "early.example", child_spec.clone()).await;
+        env.set_failing_regions(&[gateway, early], &[0]).await;
+        env.run_correlator().await;
+        let late = env.create_monitor("late", "late.example", child_spec).await;
+        env.set_failing_regions(&[late], &[0]).await;
         api.flush_notifications().await;
 
-        api.env.see(&[gateway], &[]).await;
+        api.env.set_failing_regions(&[gateway], &[]).await;
         api.flush_notifications().await;
         let mut tx = api.env.begin().await;
         let sql = "UPDATE incidents SET resolved_at = started_at WHERE subject_id = $1";
         tx.execute(sql, params![gateway.to_string()]).await.unwrap();
         tx.commit().await.unwrap();
-        api.env.began_earlier().await;
-        api.env.see(&[early, late], &[0]).await;
+        api.env.backdate_unnotified_incidents().await;
+        api.env.set_failing_regions(&[early, late], &[0]).await;
         api.flush_notifications().await;
 
         let decisions = api.replay_all_decisions().await;
@@ -381,15 +381,15 @@ async fn dependency_decisions_are_reproducible() {
 
 #[tokio::test]
 async fn flapping_decisions_are_reproducible() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
         let flap_policy =
             json!({ "policy": { "flap": { "changes": 2, "within": "1h", "settle": "1h" } } });
-        let monitor = api.env.monitor("flaps", "flaps.example", flap_policy).await;
+        let monitor = api.env.create_monitor("flaps", "flaps.example", flap_policy).await;
         for _ in 0..2 {
-            api.env.see(&[monitor], &[0]).await;
+            api.env.set_failing_regions(&[monitor], &[0]).await;
             api.flush_notifications().await;
-            api.env.see(&[monitor], &[]).await;
+            api.env.set_failing_regions(&[monitor], &[]).await;
             api.flush_notifications().await;
         }
 
@@ -402,21 +402,21 @@ async fn flapping_decisions_are_reproducible() {
 
 #[tokio::test]
 async fn trust_loss_and_recovery_are_reproducible() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut tx = api.env.begin().await;
         let mut ids = Vec::new();
         // Create more monitors than fit in an incident's evidence.
         for number in 0..210 {
             let host = format!("www.site-{number}.example");
-            ids.push(api.env.add(&mut tx, &format!("m{number}"), &host, json!({})).await);
+            ids.push(api.env.insert_monitor(&mut tx, &format!("m{number}"), &host, json!({})).await);
         }
-        api.env.saw(&mut tx, &ids, &[1]).await;
+        api.env.set_failing_regions_in_tx(&mut tx, &ids, &[1]).await;
         tx.commit().await.unwrap();
         api.flush_notifications().await;
         api.flush_notifications().await;
 
-        api.env.see(&ids, &[]).await;
+        api.env.set_failing_regions(&ids, &[]).await;
         let mut tx = api.env.begin().await;
         let backdate_distrust = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
         tx.execute(backdate_distrust, params![]).await.unwrap();
@@ -424,7 +424,7 @@ async fn trust_loss_and_recovery_are_reproducible() {
         api.flush_notifications().await;
         api.flush_notifications().await;
 
-        let agent_incident = api.env.incident("probe-1").await;
+        let agent_incident = api.env.incident_for("probe-1").await;
         let explanation = api.explain(agent_incident.id).await;
         let decisions = explanation["decisions"].as_array().unwrap();
         let kinds: Vec<_> = decisions.iter().map(|decision| decision["kind"].as_str().unwrap()).collect();
@@ -440,14 +440,14 @@ async fn trust_loss_and_recovery_are_reproducible() {
 
 #[tokio::test]
 async fn resolutions_caused_by_distrust_are_reproducible() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut ids = Vec::new();
         for number in 0..5 {
             let host = format!("www.site-{number}.example");
-            ids.push(api.env.monitor(&format!("m{number}"), &host, quorum_any()).await);
+            ids.push(api.env.create_monitor(&format!("m{number}"), &host, quorum_any()).await);
         }
-        api.env.see(&ids, &[1]).await;
+        api.env.set_failing_regions(&ids, &[1]).await;
         api.flush_notifications().await;
         api.flush_notifications().await;
 
@@ -461,9 +461,9 @@ async fn resolutions_caused_by_distrust_are_reproducible() {
 
 #[tokio::test]
 async fn region_offline_and_online_decisions_are_reproducible() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
-        let shared = api.env.fixture.shared.clone();
+        let shared = api.env.base.shared.clone();
         let holder = clock::new_id();
         let set_heartbeat_age = async |age: TimeDelta| {
             let mut tx = shared.store.begin().await.unwrap();
@@ -473,7 +473,7 @@ async fn region_offline_and_online_decisions_are_reproducible() {
             tx.commit().await.unwrap();
         };
 
-        api.env.fixture.listened(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
+        api.env.base.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         set_heartbeat_age(TimeDelta::from_secs(65)).await;
         let mut cursor = Cursor::default();
         run_once(&shared, holder, &mut cursor).await.unwrap();
@@ -490,15 +490,15 @@ async fn region_offline_and_online_decisions_are_reproducible() {
 
 #[tokio::test]
 async fn suppressed_child_is_listed_without_deliveries() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
         let child_spec = json!({ "depends_on": ["gateway"] });
-        let gateway = api.env.monitor("gateway", "gateway.example", json!({})).await;
-        let child = api.env.monitor("child", "child.example", child_spec).await;
-        api.env.see(&[gateway, child], &[0]).await;
+        let gateway = api.env.create_monitor("gateway", "gateway.example", json!({})).await;
+        let child = api.env.create_monitor("child", "child.example", child_spec).await;
+        api.env.set_failing_regions(&[gateway, child], &[0]).await;
         api.flush_notifications().await;
 
-        let explanation = api.explain(api.env.incident("child").await.id).await;
+        let explanation = api.explain(api.env.incident_for("child").await.id).await;
         assert_eq!(
             (&explanation["group"]["role"], &explanation["deliveries"]),
             (&json!("listed"), &json!([]))
@@ -516,15 +516,15 @@ async fn suppressed_child_is_listed_without_deliveries() {
 
 #[tokio::test]
 async fn evidence_size_stays_bounded_for_many_late_members() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut ids = Vec::new();
         for number in 0..80 {
-            ids.push(api.env.monitor(&format!("m{number}"), "edge.example", json!({})).await);
+            ids.push(api.env.create_monitor(&format!("m{number}"), "edge.example", json!({})).await);
         }
         for failing in [&ids[..2], &ids[2..]] {
-            api.env.see(failing, &[0, 1, 2]).await;
-            api.env.round().await;
+            api.env.set_failing_regions(failing, &[0, 1, 2]).await;
+            api.env.run_correlator().await;
         }
 
         let mut candidate_counts = Vec::new();
@@ -536,8 +536,8 @@ async fn evidence_size_stays_bounded_for_many_late_members() {
         assert_eq!(candidate_counts.len(), 78);
         assert!(candidate_counts.iter().sum::<usize>() < 1_500, "{candidate_counts:?}");
 
-        api.env.a_minute_passes().await;
-        api.env.round().await;
+        api.env.advance_one_minute().await;
+        api.env.run_correlator().await;
         assert_eq!(api.env.outbox().await.pop().unwrap().1.group.unwrap().count, 80);
     })
     .await;

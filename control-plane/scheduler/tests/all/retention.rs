@@ -12,7 +12,7 @@ use hyperverge_control_store::suppressions::{
 };
 use hyperverge_control_store::{Table, agents, params, presence};
 use hyperverge_test_fixtures::fixture::Fixture;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 const DAY: TimeDelta = TimeDelta::from_days(1);
 /// The suppression tables and their retention in days. Silences are kept as long as results, and
@@ -24,7 +24,7 @@ const SUPPRESSION_TABLES: [(&Table<StoredSuppression>, SuppressionKind, i64); 2]
 
 #[tokio::test]
 async fn only_expired_batch_records_are_deleted() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
@@ -50,7 +50,7 @@ async fn only_expired_batch_records_are_deleted() {
 
 #[tokio::test]
 async fn suppressions_are_retained_as_long_as_related_data() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
@@ -96,7 +96,7 @@ async fn suppressions_are_retained_as_long_as_related_data() {
 
 #[tokio::test]
 async fn confirmations_expire_with_results() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
@@ -129,7 +129,7 @@ async fn confirmations_expire_with_results() {
 
 #[tokio::test]
 async fn distrust_and_skipped_confirmations_expire_with_results() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();

@@ -6,21 +6,21 @@ use hyperverge_control_core::notification::{DeliveryContext, compose};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::monitors;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
 async fn deleted_and_disabled_members_are_not_reported_as_recovered() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
         let (organisation, mut ids) = (api.env.organisation(), Vec::new());
         for name in ["one", "two", "three"] {
-            ids.push(api.env.monitor(name, "edge.example", json!({})).await);
+            ids.push(api.env.create_monitor(name, "edge.example", json!({})).await);
         }
-        api.env.see(&ids, &[0]).await;
+        api.env.set_failing_regions(&ids, &[0]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened one"]);
 
-        api.env.see(&ids[..1], &[]).await;
+        api.env.set_failing_regions(&ids[..1], &[]).await;
         let mut tx = api.env.begin().await;
         let now = tx.now().await.unwrap();
         for (id, ending) in [(ids[1], ClosureReason::Deleted), (ids[2], ClosureReason::Disabled)] {

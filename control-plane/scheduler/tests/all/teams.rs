@@ -3,28 +3,28 @@
 use crate::replay::ApiFixture;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 const NO_NOTIFICATIONS: [&str; 0] = [];
 
 #[tokio::test]
 async fn group_stays_open_while_late_member_is_pending() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let never_flaps = json!({ "policy": { "flap": { "changes": 0 } } });
         let initial_members = [api.add_failing_monitor("a", never_flaps).await, api.add_failing_monitor("b", json!({})).await];
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
         let late = api.add_failing_monitor("c", json!({})).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
-        api.env.see(&initial_members, &[]).await;
+        api.env.set_failing_regions(&initial_members, &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook widened c"]);
 
-        api.env.see(&initial_members[..1], &[0, 1, 2]).await;
+        api.env.set_failing_regions(&initial_members[..1], &[0, 1, 2]).await;
         assert_eq!(api.sent_after(TimeDelta::from_secs(61)).await.len(), 1);
         let group = api.env.outbox().await.pop().unwrap().1.group.unwrap();
         assert_eq!(group.count, 3, "a monitor that fails again counts once");
-        api.env.see(&[initial_members[0], late], &[]).await;
+        api.env.set_failing_regions(&[initial_members[0], late], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::from_secs(61)).await, ["hook resolved a"]);
     })
     .await;
@@ -32,9 +32,9 @@ async fn group_stays_open_while_late_member_is_pending() {
 
 #[tokio::test]
 async fn late_member_notifies_own_team_immediately_with_own_labels() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        api.env.channel("search", false).await;
+        api.env.create_channel("search", false).await;
         let (a, b) = (api.add_failing_monitor("a", json!({})).await, api.add_failing_monitor("b", json!({})).await);
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
 
@@ -42,9 +42,9 @@ async fn late_member_notifies_own_team_immediately_with_own_labels() {
             api.add_failing_monitor("c", json!({ "notify": ["search"], "labels": { "team": "c" } })).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["search opened c"]);
 
-        api.env.see(&[late], &[]).await;
+        api.env.set_failing_regions(&[late], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, NO_NOTIFICATIONS);
-        api.env.see(&[a, b], &[]).await;
+        api.env.set_failing_regions(&[a, b], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook resolved a", "search resolved c"]);
         for (channel, notice) in api.env.outbox().await {
             assert_eq!(notice.labels.contains_key("team"), channel == "search");
@@ -55,13 +55,13 @@ async fn late_member_notifies_own_team_immediately_with_own_labels() {
 
 #[tokio::test]
 async fn member_dropping_below_quorum_sends_no_recovery() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        api.env.channel("search", false).await;
+        api.env.create_channel("search", false).await;
         let (a, b) = (api.add_failing_monitor("a", json!({})).await, api.add_failing_monitor("b", json!({})).await);
         api.add_failing_monitor("c", json!({ "notify": ["search"] })).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await.len(), 2);
-        api.env.see(&[b], &[]).await;
+        api.env.set_failing_regions(&[b], &[]).await;
         assert_eq!(api.sent_after(TimeDelta::from_mins(2)).await, NO_NOTIFICATIONS);
 
         let mut tx = api.env.begin().await;
@@ -75,7 +75,7 @@ async fn member_dropping_below_quorum_sends_no_recovery() {
 
 #[tokio::test]
 async fn late_outage_stays_critical_when_lead_is_downgraded() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let (a, _) = (api.add_failing_monitor("a", json!({})).await, api.add_failing_monitor("b", json!({})).await);
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
@@ -99,9 +99,9 @@ async fn late_outage_stays_critical_when_lead_is_downgraded() {
 
 #[tokio::test]
 async fn newly_routed_channel_receives_outage_and_reminders() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        api.env.channel("night", false).await;
+        api.env.create_channel("night", false).await;
         let mut tx = api.env.begin().await;
         tx.execute("UPDATE channels SET remind_every = 60000", params![]).await.unwrap();
         tx.commit().await.unwrap();
@@ -111,7 +111,7 @@ async fn newly_routed_channel_receives_outage_and_reminders() {
         api.post("routes", json!({ "name": "night", "channels": ["night"] })).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["night opened shop"]);
         assert_eq!(api.sent_after(TimeDelta::from_mins(1)).await, ["night reminder shop"]);
-        api.env.see(&[shop], &[]).await;
+        api.env.set_failing_regions(&[shop], &[]).await;
         assert_eq!(
             api.sent_after(TimeDelta::ZERO).await,
             ["hook resolved shop", "night resolved shop"]
@@ -122,14 +122,14 @@ async fn newly_routed_channel_receives_outage_and_reminders() {
 
 #[tokio::test]
 async fn http_errors_from_unrelated_targets_are_not_grouped_by_region() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
         let mut ids = Vec::new();
         for name in ["a", "b", "c"] {
-            ids.push(api.env.monitor(name, &format!("{name}.example"), json!({})).await);
+            ids.push(api.env.create_monitor(name, &format!("{name}.example"), json!({})).await);
         }
         let mut tx = api.env.begin().await;
-        api.env.saw_fail(&mut tx, &ids, &[0], "status").await;
+        api.env.set_failing_regions_with_reason(&mut tx, &ids, &[0], "status").await;
         tx.commit().await.unwrap();
         assert_eq!(
             api.sent_after(TimeDelta::from_mins(1)).await,

@@ -9,13 +9,13 @@ use hyperverge_control_core::notification::route::{RouteMatcher, Route};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::params;
 use hyperverge_control_store::routes::{ROUTES, StoredRoute};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 
 impl ApiFixture {
     /// Routes single-region failures to a dedicated channel.
     async fn add_local_route(&self) {
-        self.env.channel("team", false).await;
+        self.env.create_channel("team", false).await;
         let matcher = RouteMatcher { scope: vec![Scope::Local], ..RouteMatcher::default() };
         let route = Route {
             name: "quiet".to_owned(),
@@ -56,18 +56,18 @@ impl ApiFixture {
 
 #[tokio::test]
 async fn pending_alert_explanation_ignores_unsent_low_priority_notice() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        let shop = api.env.monitor("shop", "shop.example", json!({})).await;
-        api.env.see(&[shop], &[0]).await;
+        let shop = api.env.create_monitor("shop", "shop.example", json!({})).await;
+        api.env.set_failing_regions(&[shop], &[0]).await;
         api.flush_notifications().await;
-        api.env.see(&[shop], &[0, 1]).await;
+        api.env.set_failing_regions(&[shop], &[0, 1]).await;
         api.extend_group_wait().await;
 
         let (_, summary) = api.explain_monitor(shop).await;
         let expected = "the notification waited: other incidents with the same cause may begin until";
         assert!(summary.contains(expected), "{summary}");
-        let incident = api.explain(api.env.incident("shop").await.id).await;
+        let incident = api.explain(api.env.incident_for("shop").await.id).await;
         let summary = incident["summary"].as_str().unwrap();
         assert!(summary.contains("nobody was notified (its notification waits)"), "{summary}");
     })
@@ -76,13 +76,13 @@ async fn pending_alert_explanation_ignores_unsent_low_priority_notice() {
 
 #[tokio::test]
 async fn low_priority_notification_does_not_count_as_alert() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.add_local_route().await;
-        let shop = api.env.monitor("shop", "shop.example", json!({})).await;
-        api.env.see(&[shop], &[0]).await;
+        let shop = api.env.create_monitor("shop", "shop.example", json!({})).await;
+        api.env.set_failing_regions(&[shop], &[0]).await;
         api.flush_notifications().await;
-        api.env.deliver().await;
+        api.env.deliver_all().await;
         let (explanation, summary) = api.explain_monitor(shop).await;
         assert!(summary.starts_with("Only a low-priority notification had been sent, at"), "{summary}");
         assert!(summary.contains("shop was down in 1 of 3 regions, and its quorum is 2"), "{summary}");
@@ -94,7 +94,7 @@ async fn low_priority_notification_does_not_count_as_alert() {
         let silence = json!({ "comment": "we know", "ends_at": json_timestamp(now + TimeDelta::from_hours(1)),
             "matchers": { "monitors": ["shop"] } });
         api.post("silences", silence).await;
-        api.env.see(&[shop], &[0, 1]).await;
+        api.env.set_failing_regions(&[shop], &[0, 1]).await;
         let (_, due_summary) = api.explain_monitor(shop).await;
         assert!(due_summary.starts_with("No notification yet: shop was down in 2 of 3 regions"), "{due_summary}");
         assert!(due_summary.contains("the notification waited: it was due"), "{due_summary}");
@@ -104,7 +104,7 @@ async fn low_priority_notification_does_not_count_as_alert() {
         assert!(suppressed_summary.contains("waited: suppressed by the silence we know"), "{suppressed_summary}");
         assert_eq!(explanation["intents"][0]["quiet"], false);
         assert!(explanation["intents"][0]["held"].as_str().unwrap().contains("we know"));
-        let incident = api.explain(api.env.incident("shop").await.id).await;
+        let incident = api.explain(api.env.incident_for("shop").await.id).await;
         let summary = incident["summary"].as_str().unwrap();
         let expected = "nobody was notified (suppressed by";
         assert!(summary.contains(expected), "{summary}");

@@ -4,8 +4,8 @@
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{Dialect, params};
-use hyperverge_test_fixtures::scene::Scene;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 /// Returns the migration statement that requeues the notifications suppressed by the older version.
@@ -19,16 +19,16 @@ fn requeue_sql(dialect: Dialect) -> &'static str {
 
 #[tokio::test]
 async fn monitors_degraded_before_upgrade_share_one_notification() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let dialect = store.dialect();
-        let mut env = Scene::new(store, 3).await;
+        let mut env = MultiRegionFixture::new(store, 3).await;
         let mut ids = Vec::new();
         for name in ["one", "two", "three"] {
-            ids.push(env.monitor(name, &format!("{name}.example"), json!({})).await);
+            ids.push(env.create_monitor(name, &format!("{name}.example"), json!({})).await);
         }
 
         let mut tx = env.begin().await;
-        env.degrade(&mut tx, &ids).await;
+        env.set_degraded(&mut tx, &ids).await;
         // Simulate the older version, which by default didn't notify about degraded monitors.
         let suppress_intents = "UPDATE page_intents SET settled_at = 1, outcome = 'held', hold_reason = 'x'";
         assert_eq!(tx.execute(suppress_intents, params![]).await.unwrap(), 3);
@@ -41,10 +41,10 @@ async fn monitors_degraded_before_upgrade_share_one_notification() {
         tx.execute(set_upgrade_time, params![now - TimeDelta::from_mins(1)]).await.unwrap();
         tx.commit().await.unwrap();
 
-        env.round().await;
+        env.run_correlator().await;
         assert_eq!(env.outbox().await.len(), 0, "two minutes for the agents to come back");
-        env.everything_is_due().await;
-        env.round().await;
+        env.make_all_due().await;
+        env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(outbox.len(), 1, "{outbox:?}");
         let notice = &outbox[0].1;

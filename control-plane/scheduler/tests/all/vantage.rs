@@ -9,24 +9,24 @@ use hyperverge_control_scheduler::correlator::{self, Correlator};
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::incidents::Incident;
 use hyperverge_control_store::{intents, params, states};
-use hyperverge_test_fixtures::scene::{Scene, failed};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::scene::{MultiRegionFixture, down_state_row};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
 async fn failures_from_single_agent_open_agent_incident() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
         let matches = RouteMatcher { subject: vec![SubjectKind::Agent], ..RouteMatcher::default() };
-        env.route("fleet", matches).await;
+        env.create_route("fleet", matches).await;
         let mut ids = Vec::new();
         for number in 0..5 {
             let quorum_any = json!({ "policy": { "quorum": "any" } });
             let host = format!("www.site-{number}.example");
-            ids.push(env.monitor(&format!("m{number}"), &host, quorum_any).await);
+            ids.push(env.create_monitor(&format!("m{number}"), &host, quorum_any).await);
         }
-        env.see(&ids, &[1]).await;
-        env.round().await;
+        env.set_failing_regions(&ids, &[1]).await;
+        env.run_correlator().await;
 
         let agent_incidents = |incidents: Vec<_>| {
             let all_incidents: Vec<Incident> = incidents;
@@ -49,8 +49,8 @@ async fn failures_from_single_agent_open_agent_incident() {
         assert_eq!(standings.iter().filter(|agent| agent.distrusted_at.is_some()).count(), 1);
         drop(tx);
 
-        env.everything_is_due().await;
-        env.round().await;
+        env.make_all_due().await;
+        env.run_correlator().await;
         let outbox = env.outbox().await;
         assert_eq!(outbox.len(), 1, "{outbox:?}");
         assert_eq!(
@@ -59,14 +59,14 @@ async fn failures_from_single_agent_open_agent_incident() {
         );
 
         // Once the agent agrees with the others, it regains its vote and its incident resolves.
-        env.see(&ids, &[]).await;
+        env.set_failing_regions(&ids, &[]).await;
         let mut tx = env.begin().await;
         let backdate = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
         tx.execute(backdate, params![]).await.unwrap();
         tx.commit().await.unwrap();
         for _ in 0..2 {
-            env.everything_is_due().await;
-            env.round().await;
+            env.make_all_due().await;
+            env.run_correlator().await;
         }
         assert!(agent_incidents(env.incidents().await)[0].resolved_at.is_some());
         let outbox = env.outbox().await;
@@ -78,15 +78,15 @@ async fn failures_from_single_agent_open_agent_incident() {
 
 /// Makes the second region's agent distrusted by having it alone fail five unrelated monitors with
 /// a quorum of one. Returns the monitor IDs.
-async fn distrust_second_agent(env: &mut Scene) -> Vec<MonitorId> {
+async fn distrust_second_agent(env: &mut MultiRegionFixture) -> Vec<MonitorId> {
     let mut ids = Vec::new();
     for number in 0..5 {
         let quorum_any = json!({ "policy": { "quorum": "any" } });
         let host = format!("www.site-{number}.example");
-        ids.push(env.monitor(&format!("m{number}"), &host, quorum_any).await);
+        ids.push(env.create_monitor(&format!("m{number}"), &host, quorum_any).await);
     }
-    env.see(&ids, &[1]).await;
-    env.round().await;
+    env.set_failing_regions(&ids, &[1]).await;
+    env.run_correlator().await;
 
     let mut tx = env.begin().await;
     let standings = agents::list_trust_states(&mut tx, env.organisation()).await.unwrap();
@@ -94,7 +94,7 @@ async fn distrust_second_agent(env: &mut Scene) -> Vec<MonitorId> {
     ids
 }
 
-async fn backdate_distrust(env: &Scene) {
+async fn backdate_distrust(env: &MultiRegionFixture) {
     let mut tx = env.begin().await;
     let sql = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
     tx.execute(sql, params![]).await.unwrap();
@@ -103,18 +103,18 @@ async fn backdate_distrust(env: &Scene) {
 
 #[tokio::test]
 async fn revoking_distrusted_agent_resolves_its_incident() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
         distrust_second_agent(&mut env).await;
-        let agent = env.seat(1).1.to_owned();
+        let agent = env.region_agent(1).1.to_owned();
         let mut tx = env.begin().await;
         let organisation = env.organisation();
         let state = AgentState::Revoked;
         assert!(agents::set_state(&mut tx, organisation, &agent, state, "gone").await.unwrap());
         tx.commit().await.unwrap();
         for _ in 0..3 {
-            env.everything_is_due().await;
-            env.round().await;
+            env.make_all_due().await;
+            env.run_correlator().await;
         }
 
         let is_agent_incident = |incident: &Incident| incident.subject_kind == SubjectKind::Agent;
@@ -123,7 +123,7 @@ async fn revoking_distrusted_agent_resolves_its_incident() {
         assert!(incident.resolved_at.is_some());
         assert!(incident.summary.starts_with("probe-1 was distrusted for"), "{}", incident.summary);
 
-        env.see(&[], &[]).await;
+        env.set_failing_regions(&[], &[]).await;
         let mut tx = env.begin().await;
         tx.execute("DELETE FROM region_states", params![]).await.unwrap();
         let now = tx.now().await.unwrap();
@@ -135,26 +135,26 @@ async fn revoking_distrusted_agent_resolves_its_incident() {
 
 #[tokio::test]
 async fn regaining_trust_preserves_concurrently_ingested_state() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
         let ids = distrust_second_agent(&mut env).await;
-        env.see(&ids[1..], &[]).await;
-        env.see(&ids[..1], &[1]).await;
+        env.set_failing_regions(&ids[1..], &[]).await;
+        env.set_failing_regions(&ids[..1], &[1]).await;
         backdate_distrust(&env).await;
-        let (organisation, (region, _)) = (env.organisation(), env.seat(1));
+        let (organisation, (region, _)) = (env.organisation(), env.region_agent(1));
 
         // Keep an ingest transaction open while the correlator runs.
         let mut ingest_tx = env.begin().await;
         states::lock(&mut ingest_tx, organisation, vec![ids[0]]).await.unwrap();
         let now = ingest_tx.now().await.unwrap();
-        let newer = StateRow { latest_slot: now.as_millis() / 60_000 + 7, ..failed(now, "status") };
+        let newer = StateRow { latest_slot: now.as_millis() / 60_000 + 7, ..down_state_row(now, "status") };
         states::upsert_region_state(&mut ingest_tx, organisation, ids[0], region, &newer).await.unwrap();
 
-        let shared = env.fixture.shared.clone();
+        let shared = env.base.shared.clone();
         let mut correlator = std::mem::replace(&mut env.correlator, Correlator::new(shared.instance_id));
         let correlator_task = tokio::spawn(async move { correlator::run_once(&shared, &mut correlator).await });
-        let store = env.fixture.shared.store.clone();
-        env.until_a_lock_is_awaited().await;
+        let store = env.base.shared.store.clone();
+        env.wait_for_blocked_session().await;
         ingest_tx.commit().await.unwrap();
         correlator_task.await.unwrap().unwrap();
 
@@ -170,25 +170,25 @@ async fn regaining_trust_preserves_concurrently_ingested_state() {
 
 #[tokio::test]
 async fn region_with_only_faulty_agents_gets_one_incident() {
-    on_both(async |store| {
-        let mut env = Scene::new(store, 3).await;
-        let second_agent = env.enroll(1, 77).await;
+    on_both_databases(async |store| {
+        let mut env = MultiRegionFixture::new(store, 3).await;
+        let second_agent = env.enroll_agent(1, 77).await;
         let mut ids = Vec::new();
         for number in 0..8 {
             let quorum_any = json!({ "policy": { "quorum": "any" } });
             let host = format!("www.site-{number}.example");
-            ids.push(env.monitor(&format!("m{number}"), &host, quorum_any).await);
+            ids.push(env.create_monitor(&format!("m{number}"), &host, quorum_any).await);
         }
 
         let mut tx = env.begin().await;
         for monitor in &ids[4..] {
             let sql =
                 "UPDATE assignments SET agent_id = $1 WHERE monitor_id = $2 AND region_id = $3";
-            let values = params![&second_agent, *monitor, env.seat(1).0];
+            let values = params![&second_agent, *monitor, env.region_agent(1).0];
             assert_eq!(tx.execute(sql, values).await.unwrap(), 1);
         }
         tx.commit().await.unwrap();
-        env.see(&ids, &[1]).await;
+        env.set_failing_regions(&ids, &[1]).await;
 
         // Store a recent success from another region for comparison.
         let mut tx = env.begin().await;
@@ -198,15 +198,15 @@ async fn region_with_only_faulty_agents_gets_one_incident() {
             failures: 0,
             successes: 1,
             reason: None,
-            ..failed(now, "")
+            ..down_state_row(now, "")
         };
         for monitor in &ids {
-            let region = env.seat(0).0;
+            let region = env.region_agent(0).0;
             states::upsert_region_state(&mut tx, env.organisation(), *monitor, region, &up).await.unwrap();
         }
         tx.commit().await.unwrap();
 
-        env.round().await;
+        env.run_correlator().await;
         let all_incidents: Vec<Incident> = env.incidents().await;
         let fleet_incidents: Vec<_> =
             all_incidents.iter().filter(|incident| incident.subject_kind != SubjectKind::Monitor).collect();

@@ -4,15 +4,15 @@
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_scheduler::report_mails;
 use hyperverge_control_store::{params, record};
-use hyperverge_test_fixtures::editor::{Editor, HOUR_MS};
-use hyperverge_test_servers::back_ends::on_both;
-use hyperverge_test_servers::python::{SmtpServer, rest};
+use hyperverge_test_fixtures::editor::{EditorClient, HOUR};
+use hyperverge_test_servers::back_ends::on_both_databases;
+use hyperverge_test_servers::python::{SmtpServer, remaining_output};
 use serde_json::json;
 
 #[tokio::test]
 async fn missed_periods_are_emailed_once_and_failures_recorded() {
-    on_both(async |store| {
-        let (editor, mut server) = (Editor::new(store.clone()).await, SmtpServer::start().await);
+    on_both_databases(async |store| {
+        let (editor, mut server) = (EditorClient::new(store.clone()).await, SmtpServer::start().await);
         let mut settings = Settings::clone(&editor.app.shared.settings());
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
         editor.app.shared.set_settings(settings);
@@ -20,7 +20,7 @@ async fn missed_periods_are_emailed_once_and_failures_recorded() {
         let mut manifest = json!([{ "kind": "ReportSchedule", "name": "daily", "every": "Daily", "to": "later@example.com, ann@example.com" }]);
         editor.apply(manifest.clone()).await;
         let mut tx = store.begin().await.unwrap();
-        tx.execute("UPDATE report_schedules SET due_at = due_at - $1", params![48 * HOUR_MS]).await.unwrap();
+        tx.execute("UPDATE report_schedules SET due_at = due_at - $1", params![48 * HOUR]).await.unwrap();
         tx.commit().await.unwrap();
         manifest[0]["title"] = json!("<b>Shop");
         editor.apply(manifest).await;
@@ -28,13 +28,13 @@ async fn missed_periods_are_emailed_once_and_failures_recorded() {
         for _ in 0..2 {
             report_mails::run_once(&editor.app.shared).await.unwrap();
         }
-        let (first, second) = (server.next().await, server.next().await);
+        let (first, second) = (server.next_email().await, server.next_email().await);
         assert_ne!(first.headers["subject"], second.headers["subject"]);
         assert!(first.text.contains("Average uptime: no data"), "{first:?}");
         assert!(first.html.contains("&lt;b&gt;Shop</h1>") && !first.html.contains("var("), "{first:?}");
         assert!(first.attachments[0].as_str().unwrap().contains("<h1>&lt;b&gt;Shop</h1>"), "{first:?}");
         assert!(first.attachments[1].as_str().unwrap().starts_with("monitor,title,"), "{first:?}");
-        assert_eq!(rest(server).await, "");
+        assert_eq!(remaining_output(server).await, "");
 
         let emails = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"].take();
         assert!(emails[0]["failure"].as_str().unwrap().contains("451") && emails[0]["next_at"].is_string(), "{emails}");
@@ -47,13 +47,13 @@ assert_eq!(editor.get("/api/v1/report-schedules").await["items"], json!([]));
 
 #[tokio::test]
 async fn report_email_waits_for_complete_history() {
-    on_both(async |store| {
-        let (editor, mut server) = (Editor::new(store.clone()).await, SmtpServer::start().await);
+    on_both_databases(async |store| {
+        let (editor, mut server) = (EditorClient::new(store.clone()).await, SmtpServer::start().await);
         let mut settings = Settings::clone(&editor.app.shared.settings());
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
         editor.app.shared.set_settings(settings);
 
-        editor.monitor("shop", json!({})).await;
+        editor.create_monitor("shop", json!({})).await;
         editor
             .create(
                 "report-schedules",
@@ -63,10 +63,10 @@ async fn report_email_waits_for_complete_history() {
 
         let mut tx = store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
-        tx.execute("UPDATE report_schedules SET due_at = due_at - $1", params![24 * HOUR_MS])
+        tx.execute("UPDATE report_schedules SET due_at = due_at - $1", params![24 * HOUR])
             .await
             .unwrap();
-        record::mark_all_outdated(&mut tx, now - 72 * HOUR_MS, now).await.unwrap();
+        record::mark_all_outdated(&mut tx, now - 72 * HOUR, now).await.unwrap();
         tx.commit().await.unwrap();
 
         report_mails::run_once(&editor.app.shared).await.unwrap();
@@ -82,7 +82,7 @@ async fn report_email_waits_for_complete_history() {
         }
         tx.commit().await.unwrap();
         report_mails::run_once(&editor.app.shared).await.unwrap();
-        assert!(server.next().await.text.contains("Average uptime: no data"));
+        assert!(server.next_email().await.text.contains("Average uptime: no data"));
     })
     .await;
 }

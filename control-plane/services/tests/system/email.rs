@@ -9,7 +9,7 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::{DeliveryTimings, send_test};
 use hyperverge_control_store::channels;
 use hyperverge_test_servers::python::{self, SmtpServer};
-use hyperverge_test_servers::receiver::silent_peer;
+use hyperverge_test_servers::receiver::spawn_silent_server;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ async fn each_recipient_receives_threaded_opening_and_resolution() {
     let opening_ids = fixture.enqueue(channel, &opened_notice(incident)).await;
     let mut recipients = BTreeSet::new();
     for _ in 0..2 {
-        let email = server.next().await;
+        let email = server.next_email().await;
         let header = |name: &str| email.headers[name].as_str().unwrap_or_default().to_owned();
         assert_eq!(header("to"), email.to, "an envelope of its own");
         assert_eq!(header("from"), "HyperVerge <hv@example.org>");
@@ -55,7 +55,7 @@ async fn each_recipient_receives_threaded_opening_and_resolution() {
 
     let resolution_ids = fixture.enqueue(channel, &resolved_notice(incident)).await;
     for _ in 0..2 {
-        let email = server.next().await;
+        let email = server.next_email().await;
         let header = |name: &str| email.headers[name].as_str().unwrap_or_default().to_owned();
         assert_eq!(
             header("subject"),
@@ -71,7 +71,7 @@ async fn each_recipient_receives_threaded_opening_and_resolution() {
     }
 
     notifier.stop().await;
-    assert_eq!(python::rest(server).await, "", "no mail more");
+    assert_eq!(python::remaining_output(server).await, "", "no mail more");
 }
 
 /// Simulates a deployment that restarts services one after another.
@@ -87,19 +87,19 @@ async fn emails_beyond_rate_limit_are_merged_into_summary() {
         fixture.enqueue_rate_limited(channel, &notice).await;
     }
     for _ in 0..5 {
-        let subject = server.next().await.headers["subject"].to_string();
+        let subject = server.next_email().await.headers["subject"].to_string();
         assert!(subject.contains("[DOWN] service-"), "{subject}");
     }
 
     fixture.skip_summary_window().await;
-    let summary = server.next().await;
+    let summary = server.next_email().await;
     assert_eq!(summary.headers["subject"], "[SUMMARY] 3 open incidents");
     for number in 6..=8 {
         let line = format!("[DOWN] service-{number}: connection refused");
         assert!(summary.text.contains(&line), "{line} in\n{}", summary.text);
     }
     notifier.stop().await;
-    assert_eq!(python::rest(server).await, "", "no mail more");
+    assert_eq!(python::remaining_output(server).await, "", "no mail more");
 }
 
 #[tokio::test]
@@ -115,7 +115,7 @@ async fn smtp_server_change_applies_immediately() {
     settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
     fixture.shared.set_settings(settings);
     fixture.skip_retry_delays().await;
-    assert_eq!(server.next().await.to, "ann@example.com");
+    assert_eq!(server.next_email().await.to, "ann@example.com");
 }
 
 #[tokio::test]
@@ -126,7 +126,7 @@ async fn rejected_recipient_does_not_affect_others() {
         fixture.add_email_channel(&["nobody@example.com", "later@example.com", "ann@example.com"]).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let ids = fixture.enqueue(channel, &opened_notice(clock::new_id())).await;
-    assert_eq!(server.next().await.to, "ann@example.com");
+    assert_eq!(server.next_email().await.to, "ann@example.com");
     for (id, code) in [(ids[0], "550"), (ids[1], "451")] {
         let failed = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
         assert!(failed.last_error.as_ref().unwrap().contains(code), "{failed:?}");
@@ -160,11 +160,11 @@ async fn disconnect_after_data_has_unknown_outcome() {
     let channel = fixture.add_email_channel(&["hangup@example.com"]).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    server.next().await;
+    server.next_email().await;
     let delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
     assert!(delivery.outcome_unknown && delivery.state == DeliveryState::Pending);
     fixture.skip_retry_delays().await;
-    let resent = server.next().await;
+    let resent = server.next_email().await;
     assert_eq!(resent.headers["message-id"], format!("<{id}@example.org>"), "the same id again");
 }
 
@@ -176,7 +176,7 @@ async fn slow_server_receives_no_duplicate() {
     let timings = DeliveryTimings { lease: Duration::from_secs(3), ..TEST_TIMINGS };
     let notifiers = [fixture.spawn_notifier(timings), fixture.spawn_notifier(timings)];
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
-    server.next().await;
+    server.next_email().await;
 
     let initial_expiry = fixture.lease_expiry(id).await;
     // Wait a full lease period. Without lease renewal, the other notifier would take over the
@@ -185,18 +185,18 @@ async fn slow_server_receives_no_duplicate() {
         (fixture.lease_expiry(id).await > initial_expiry.map(|expiry| expiry + TimeDelta::from_secs(3))).then_some(())
     })
     .await;
-    server.go_on().await;
+    server.accept_slow_email().await;
     let delivered = fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     assert_eq!(delivered.attempts, 1);
     for notifier in notifiers {
         notifier.stop().await;
     }
-    assert_eq!(python::rest(server).await, "", "no second copy");
+    assert_eq!(python::remaining_output(server).await, "", "no second copy");
 }
 
 #[tokio::test]
 async fn missing_greeting_times_out_as_unsent() {
-    let (port, peer) = silent_peer().await;
+    let (port, peer) = spawn_silent_server().await;
     let fixture = Fixture::with_smtp(&format!("smtp://127.0.0.1:{port}")).await;
     let channel = fixture.add_email_channel(&["ann@example.com"]).await;
     let _notifier = fixture.spawn_notifier(DeliveryTimings { email_timeout: Duration::from_millis(200), ..TEST_TIMINGS });
@@ -218,7 +218,7 @@ async fn untrusted_text_cannot_inject_headers_html_or_commands() {
     hostile.regions[0].message = Some("\r\n.\r\nQUIT\r\n".into());
     fixture.enqueue_one(channel, &hostile).await;
 
-    let email = server.next().await;
+    let email = server.next_email().await;
     assert_eq!(email.to, "ann@example.com");
     assert!(email.headers.get("bcc").is_none());
     assert!(!email.html.contains("<img"));
@@ -233,7 +233,7 @@ async fn test_email_reports_result_per_recipient() {
     let results = send_test(&fixture.shared, &fixture.channel(channel).await).await.unwrap();
     assert!(results[0].accepted && !results[1].accepted);
     assert!(results[1].error.as_ref().unwrap().contains("550"));
-    let email = server.next().await;
+    let email = server.next_email().await;
     assert!(email.headers["subject"].as_str().unwrap().starts_with("[TEST]"));
     assert!(email.text.contains("This is a test"));
 }
@@ -252,11 +252,11 @@ async fn removed_recipient_does_not_receive_queued_email() {
     tx.commit().await.unwrap();
 
     let notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    assert_eq!(server.next().await.to, "ben@example.com");
+    assert_eq!(server.next_email().await.to, "ben@example.com");
     let dead_letter = fixture.wait_until(ids[0], |delivery| delivery.state == DeliveryState::Dead).await;
     assert_eq!(dead_letter.last_error.as_deref(), Some("no longer a recipient of the channel"));
     notifier.stop().await;
-    assert_eq!(python::rest(server).await, "");
+    assert_eq!(python::remaining_output(server).await, "");
 }
 
 #[tokio::test]
@@ -289,7 +289,7 @@ async fn password_login_requires_trusted_certificate() {
         fixture.trust_ca(&certified.cert.pem());
         let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
         fixture.skip_retry_delays().await;
-        assert_eq!(server.next().await.to, "ben@example.com");
+        assert_eq!(server.next_email().await.to, "ben@example.com");
         fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
     }
 }
@@ -318,5 +318,5 @@ async fn required_tls_fails_without_starttls() {
     let delivery = fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
     assert!(delivery.last_error.unwrap().contains("STARTTLS"));
     notifier.stop().await;
-    assert_eq!(python::rest(server).await, "");
+    assert_eq!(python::remaining_output(server).await, "");
 }

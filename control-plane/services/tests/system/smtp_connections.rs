@@ -4,14 +4,14 @@ use crate::support::stage::{TEST_TIMINGS, Fixture, deliver, opened_notice, wait_
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Secret;
 use hyperverge_test_servers::python::SmtpServer;
-use hyperverge_test_servers::receiver::{Answer, Receiver};
+use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
 use tokio::net::TcpListener;
 
 #[tokio::test]
 async fn oauth_login_reuses_access_token() {
     let mut server = SmtpServer::start_with(&[("SMTP_PASSWORD", "t0ken")]).await;
     let token_server =
-        Receiver::start([Answer::Text(200, r#"{"access_token":"t0ken","expires_in":3599}"#)]).await;
+        MockReceiver::start([MockResponse::Text(200, r#"{"access_token":"t0ken","expires_in":3599}"#)]).await;
     let fixture =
         Fixture::with_smtp(&format!("smtp://ann%40example.com@127.0.0.1:{}", server.port)).await;
     fixture.configure(|settings| {
@@ -23,7 +23,7 @@ async fn oauth_login_reuses_access_token() {
     let channel = fixture.add_email_channel(&["ben@example.com"]).await;
     for _ in 0..2 {
         deliver(&fixture, channel, &opened_notice(clock::new_id())).await;
-        assert_eq!(server.next().await.to, "ben@example.com");
+        assert_eq!(server.next_email().await.to, "ben@example.com");
     }
     let [request] = token_server.received().try_into().unwrap();
     assert_eq!(
@@ -35,7 +35,7 @@ async fn oauth_login_reuses_access_token() {
 #[tokio::test]
 async fn rejected_access_token_reports_server_error() {
     let server = SmtpServer::start_with(&[("SMTP_PASSWORD", "t0ken")]).await;
-    let token_server = Receiver::start([Answer::Text(200, r#"{"access_token":"other"}"#)]).await;
+    let token_server = MockReceiver::start([MockResponse::Text(200, r#"{"access_token":"other"}"#)]).await;
     let fixture =
         Fixture::with_smtp(&format!("smtp://ann%40example.com@127.0.0.1:{}", server.port)).await;
     fixture.configure(|settings| {

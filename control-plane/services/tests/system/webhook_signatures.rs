@@ -7,7 +7,7 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::{rotate_signing_keys, send_test};
 use hyperverge_control_store::channels;
 use hyperverge_test_servers::python;
-use hyperverge_test_servers::receiver::{Answer, Receiver};
+use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
 use rustls_pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
@@ -15,7 +15,7 @@ use tokio_rustls::TlsAcceptor;
 #[tokio::test]
 async fn signature_verifies_with_standard_webhooks_library() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([]).await;
+    let receiver = MockReceiver::start([]).await;
     let (channel, secret) = fixture.add_webhook(&receiver.url()).await;
     let notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
@@ -28,7 +28,7 @@ async fn signature_verifies_with_standard_webhooks_library() {
     let received = receiver.received();
     assert_eq!(received.len(), 2);
     for (request, id) in received.iter().zip([first, second]) {
-        assert_eq!(request.line, "POST /hook?team=a HTTP/1.1");
+        assert_eq!(request.request_line, "POST /hook?team=a HTTP/1.1");
         assert_eq!(request.header("host"), format!("127.0.0.1:{}", receiver.port));
         assert_eq!(request.header("content-type"), "application/json");
         assert_eq!(request.header("webhook-id"), id.to_string());
@@ -62,7 +62,7 @@ async fn https_receiver_requires_trusted_ca() {
         .with_single_cert(vec![certified.cert.der().clone()], PrivateKeyDer::from(key))
         .unwrap();
     let tls = TlsAcceptor::from(Arc::new(config));
-    let receiver = Receiver::listen([], Some(tls)).await;
+    let receiver = MockReceiver::listen([], Some(tls)).await;
     let fixture = Fixture::new().await;
     let (channel, secret) =
         fixture.add_webhook(&format!("https://localhost:{}/hook", receiver.port)).await;
@@ -85,7 +85,7 @@ async fn https_receiver_requires_trusted_ca() {
 #[tokio::test]
 async fn test_message_is_signed_and_reports_result() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([Answer::status(500)]).await;
+    let receiver = MockReceiver::start([MockResponse::status(500)]).await;
     let (channel, secret) = fixture.add_webhook(&receiver.url()).await;
     let channel = fixture.channel(channel).await;
     let results = send_test(&fixture.shared, &channel).await.unwrap();
@@ -100,7 +100,7 @@ async fn test_message_is_signed_and_reports_result() {
 #[tokio::test]
 async fn rotated_secret_stays_valid_during_grace_period() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([]).await;
+    let receiver = MockReceiver::start([]).await;
     let (id, first_secret) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let rotate = async |grace: TimeDelta| {

@@ -7,11 +7,11 @@ use hyperverge_control_core::ids::AgentSessionId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::agents::{self, AgentState, Batch, AgentHello, NewAgent};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
 async fn duplicate_enrolment_and_stale_session_reports_are_rejected() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let (organisation, id) = (fleet.organisation_id, &fleet.agents[0]);
         let mut tx = store.begin().await.unwrap();
@@ -66,7 +66,7 @@ async fn duplicate_enrolment_and_stale_session_reports_are_rejected() {
 
 #[tokio::test]
 async fn blocked_agents_are_listed_and_revocation_is_permanent() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 3).await;
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();
@@ -98,7 +98,7 @@ async fn blocked_agents_are_listed_and_revocation_is_permanent() {
 
 #[tokio::test]
 async fn watermark_and_batch_numbers_advance_in_order() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
         let (organisation, id) = (fleet.organisation_id, &fleet.agents[0]);
         let mut tx = store.begin().await.unwrap();
@@ -140,7 +140,7 @@ async fn watermark_and_batch_numbers_advance_in_order() {
 
 #[tokio::test]
 async fn marking_agent_offline_and_online_is_idempotent() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
         let (organisation, id) = (fleet.organisation_id, &fleet.agents[0]);
         let mut tx = store.begin().await.unwrap();

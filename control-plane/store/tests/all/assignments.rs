@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::{MonitorId, RegionId};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::assignments::{self, Assignment, StoredSet, UnplannedMonitor};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 fn assignment(
     monitor_id: MonitorId,
@@ -36,7 +36,7 @@ fn assignment(
 
 #[tokio::test]
 async fn region_allows_one_current_assignment_and_keeps_history() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let (organisation, monitor) = (fleet.organisation_id, new_id());
         let (region, agent) = (fleet.regions[0], fleet.agents[0].as_str());
@@ -79,7 +79,7 @@ async fn region_allows_one_current_assignment_and_keeps_history() {
 
 #[tokio::test]
 async fn unstarted_assignment_can_return_to_original_agent() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
         let (organisation, monitor) = (fleet.organisation_id, new_id());
         let (region, agent) = (fleet.regions[0], fleet.agents[0].as_str());
@@ -103,7 +103,7 @@ async fn unstarted_assignment_can_return_to_original_agent() {
 
 #[tokio::test]
 async fn assignment_set_is_replaced_only_by_newer_version() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let (organisation, agent) = (fleet.organisation_id, fleet.agents[0].as_str());
         let make_set = |version, parts: &[&[u8]]| StoredSet {
@@ -162,7 +162,7 @@ async fn assignment_set_is_replaced_only_by_newer_version() {
 
 #[tokio::test]
 async fn fleet_excludes_regions_that_never_had_agents() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let mut tx = store.begin().await.unwrap();
         insert_region(&mut tx, fleet.organisation_id, "empty").await;
@@ -180,7 +180,7 @@ async fn fleet_excludes_regions_that_never_had_agents() {
 
 #[tokio::test]
 async fn monitor_edited_during_planning_stays_queued() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
         let (organisation, [unchanged, edited]) = (fleet.organisation_id, [new_id(), new_id()]);
         let mut tx = store.begin().await.unwrap();

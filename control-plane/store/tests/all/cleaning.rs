@@ -14,7 +14,7 @@ use hyperverge_control_store::{
     Tx, heartbeats, monitors, params, sealing, series, status_subscribers,
 };
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 const PING_KEY: &str = "pl4nted0123456789abcdef012345678";
@@ -126,7 +126,7 @@ async fn count_exposed_secrets(tx: &mut Tx, series: i64) -> (usize, usize) {
 
 #[tokio::test]
 async fn upgrade_removes_plaintext_and_keeps_secrets_usable() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (keys, fleet, id) = (random_keys(), create_test_fleet(&store, 1).await, clock::new_id());
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();
@@ -161,7 +161,7 @@ async fn upgrade_removes_plaintext_and_keeps_secrets_usable() {
 #[tokio::test]
 async fn background_redaction_removes_secrets_from_responses() {
     const SCHEDULE_REDACTION: &str = "INSERT INTO upkeep (name, position) VALUES ('redact_answers', 0)";
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (keys, fleet) = (random_keys(), create_test_fleet(&store, 1).await);
         let mut tx = store.begin().await.unwrap();
         let message = r#"`a` is false: response.headers["set-cookie"] is "sid=pl4nted""#;

@@ -11,7 +11,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::deliveries::{self, ClaimRequest, ClaimedDelivery, Delivery, NewDelivery};
 use hyperverge_control_store::{Store, StoreError, params};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use std::collections::BTreeSet;
 
 const LEASE: TimeDelta = TimeDelta::from_mins(1);
@@ -164,7 +164,7 @@ impl TestOutbox {
 
 #[tokio::test]
 async fn expired_lease_is_reclaimed_and_old_holder_fenced() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let id = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
         assert!(outbox.claim_one(at(99)).await.is_none(), "not due yet");
@@ -192,7 +192,7 @@ async fn expired_lease_is_reclaimed_and_old_holder_fenced() {
 
 #[tokio::test]
 async fn deliveries_are_ordered_per_incident() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let (incident, other_incident) = (clock::new_id(), clock::new_id());
         let opened = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
@@ -215,7 +215,7 @@ async fn deliveries_are_ordered_per_incident() {
 
 #[tokio::test]
 async fn undelivered_opening_is_merged_into_recovery_notification() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let incident = clock::new_id();
         let opened = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
@@ -235,7 +235,7 @@ async fn undelivered_opening_is_merged_into_recovery_notification() {
 
 #[tokio::test]
 async fn unconfirmed_delivery_is_retried_before_recovery_notification() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let incident = clock::new_id();
         let opened = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
@@ -261,7 +261,7 @@ async fn unconfirmed_delivery_is_retried_before_recovery_notification() {
 
 #[tokio::test]
 async fn releasing_claim_restores_delivery_state() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let id = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
         let claimed = outbox.claim_one(at(100)).await.unwrap();
@@ -277,7 +277,7 @@ async fn releasing_claim_restores_delivery_state() {
 
 #[tokio::test]
 async fn dead_letter_can_be_replayed_or_discarded_once() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let organisation = outbox.organisation;
         let id = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
@@ -310,7 +310,7 @@ async fn dead_letter_can_be_replayed_or_discarded_once() {
 
 #[tokio::test]
 async fn replayed_dead_letters_keep_event_order() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (outbox, incident) = (TestOutbox::new(store), clock::new_id());
         let opening = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
         let recovery = outbox.enqueue(incident, 2, NoticeKind::Resolved, at(100)).await;
@@ -333,7 +333,7 @@ async fn replayed_dead_letters_keep_event_order() {
 
 #[tokio::test]
 async fn dead_lettering_channel_skips_in_flight_deliveries() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let in_flight = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
         let claimed = outbox.claim_one(at(100)).await.unwrap();
@@ -354,7 +354,7 @@ async fn dead_lettering_channel_skips_in_flight_deliveries() {
 
 #[tokio::test]
 async fn concurrent_workers_claim_each_delivery_once() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         let mut expected = BTreeSet::new();
         for _ in 0..40 {
@@ -386,7 +386,7 @@ async fn concurrent_workers_claim_each_delivery_once() {
 
 #[tokio::test]
 async fn channels_support_name_lookup_and_optimistic_updates() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let organisation = clock::new_id();
         let mut first = channel(organisation, "one");
         let second = Channel { is_default: false, ..channel(organisation, "two") };
@@ -431,7 +431,7 @@ async fn channels_support_name_lookup_and_optimistic_updates() {
 
 #[tokio::test]
 async fn malformed_delivery_row_returns_error() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
         outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
         let mut tx = outbox.store.begin().await.unwrap();

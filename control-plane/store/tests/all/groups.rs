@@ -8,7 +8,7 @@ use hyperverge_control_core::paging::{Cause, CauseKind};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::{Tx, incidents, params};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 fn group(lead: IncidentId, newest_started_at: Timestamp) -> StoredGroup {
     StoredGroup {
@@ -40,7 +40,7 @@ async fn insert_incident(tx: &mut Tx, organisation: OrganisationId, group: Optio
 
 #[tokio::test]
 async fn group_with_same_lead_and_priority_is_reopened() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (organisation, lead) = (clock::new_id(), clock::new_id());
         let mut tx = store.begin().await.unwrap();
         let low_priority = StoredGroup { quiet: true, ..group(lead, at(1)) };
@@ -60,7 +60,7 @@ async fn group_with_same_lead_and_priority_is_reopened() {
 
 #[tokio::test]
 async fn groups_are_listed_by_recency_and_closed_when_resolved() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let organisation = clock::new_id();
         let mut tx = store.begin().await.unwrap();
         let older = group(clock::new_id(), at(10));

@@ -2,7 +2,7 @@
 
 use crate::support::schema::list_columns;
 use hyperverge_control_store::retention;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use std::collections::BTreeSet;
 
 /// Tables that need no retention rule, as `(reason, space-separated table names)`.
@@ -42,7 +42,7 @@ const EXEMPT_TABLES: &[(&str, &str)] = &[
 
 #[tokio::test]
 async fn every_table_has_retention_rule_or_exemption() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let columns = list_columns(&store).await;
         let tables: BTreeSet<&str> = columns.iter().map(|(table, _)| table.as_str()).collect();
         let exempt = EXEMPT_TABLES.iter().flat_map(|(_, tables)| tables.split_whitespace());

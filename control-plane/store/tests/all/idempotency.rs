@@ -5,7 +5,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::{Store, idempotency, retention};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 const DAY: TimeDelta = TimeDelta::from_days(1);
 
@@ -22,7 +22,7 @@ async fn claim_and_respond(store: Store, organisation: OrganisationId, body: Str
 
 #[tokio::test]
 async fn concurrent_requests_with_same_key_store_one_response() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let organisation = clock::new_id();
         let requests = (0..6).map(|n| claim_and_respond(store.clone(), organisation, format!("body {n}")));
         let outcomes = futures_util::future::join_all(requests).await;
@@ -41,7 +41,7 @@ async fn concurrent_requests_with_same_key_store_one_response() {
 
 #[tokio::test]
 async fn key_is_reusable_after_rollback_or_expiry() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let organisation = clock::new_id();
         let claim = async |now: Timestamp, should_commit: bool| {
             let mut tx = store.begin().await.unwrap();

@@ -16,7 +16,7 @@ use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_store::incidents::{self, Filter, Incident};
 use hyperverge_control_store::intents::{self, Intent};
 use hyperverge_control_store::{Store, Tx, monitors, params, states};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 const GROUP_WAIT: TimeDelta = TimeDelta::from_secs(5);
 
@@ -87,7 +87,7 @@ async fn setup(store: &Store) -> (TestFleet, Tx, MonitorId) {
 
 #[tokio::test]
 async fn local_incident_escalates_to_global_then_resolves() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fleet, mut tx, monitor) = setup(&store).await;
         let organisation = fleet.organisation_id;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, at(51_000)).await.changed_verdicts, 1, "now up");
@@ -169,7 +169,7 @@ async fn local_incident_escalates_to_global_then_resolves() {
 
 #[tokio::test]
 async fn deleting_monitor_resolves_incident_and_notifies() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fleet, mut tx, monitor) = setup(&store).await;
         let organisation = fleet.organisation_id;
         let mut spec = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap().spec;
@@ -197,7 +197,7 @@ async fn deleting_monitor_resolves_incident_and_notifies() {
 
 #[tokio::test]
 async fn second_outage_of_open_incident_notifies_again() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fleet, mut tx, monitor) = setup(&store).await;
         let organisation = fleet.organisation_id;
         for region in 0..3 {
@@ -237,7 +237,7 @@ async fn second_outage_of_open_incident_notifies_again() {
 
 #[tokio::test]
 async fn missing_results_leave_incident_open() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fleet, mut tx, monitor) = setup(&store).await;
         for region in 0..3 {
             fail_region(&mut tx, &fleet, monitor, region, at(40_000)).await;
@@ -261,7 +261,7 @@ async fn pending_intents(tx: &mut Tx, fleet: &TestFleet) -> Vec<Intent> {
 /// incidents.
 #[tokio::test]
 async fn batch_evaluation_updates_each_incident_independently() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (fleet, mut tx, first) = setup(&store).await;
         let organisation = fleet.organisation_id;
         let mut monitor_ids = vec![first];

@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::{AuditEntryId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::audit::{self, Filter};
 use hyperverge_control_store::{Dialect, Store, params, sealing};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -83,7 +83,7 @@ async fn is_token_on_disk(store: &Store) -> bool {
 
 #[tokio::test]
 async fn migration_erases_existing_tokens_from_entries_and_files() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (drop_trigger, migration) = match store.dialect() {
             Dialect::Sqlite => ("DROP TRIGGER audit_log_scrub_install_line", SQLITE_MIGRATION),
             Dialect::Postgres => {
@@ -108,7 +108,7 @@ async fn migration_erases_existing_tokens_from_entries_and_files() {
 
 #[tokio::test]
 async fn older_replica_cannot_store_token_after_migration() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         insert_old_entry(&store).await;
 
         assert_one_scrubbed_entry(&store).await;

@@ -8,11 +8,11 @@ use hyperverge_control_core::paging::{PostponedIntent, SettledIntent, Settlement
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::intents::{self, Intent};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
 async fn intent_is_pending_until_due_and_completes_once() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let organisation_id = clock::new_id();
         let opened = Intent {
             organisation_id,

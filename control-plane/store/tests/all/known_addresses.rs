@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::{OrganisationId, UserId};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Tx, known_addresses, limits, params};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use std::net::{IpAddr, Ipv4Addr};
 
 async fn insert_user(tx: &mut Tx) -> User {
@@ -29,7 +29,7 @@ async fn is_known_network(tx: &mut Tx, user: &User, n: i64) -> bool {
 
 #[tokio::test]
 async fn least_recently_used_network_is_evicted_first() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut tx = store.begin().await.unwrap();
         let (ann, bob) = (insert_user(&mut tx).await, insert_user(&mut tx).await);
         let sign_in = async |tx: &mut Tx, user: &User, n, now| {
@@ -56,7 +56,7 @@ async fn least_recently_used_network_is_evicted_first() {
 
 #[tokio::test]
 async fn deleting_user_removes_known_networks() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         const DELETE: &str = "DELETE FROM users WHERE organisation_id = $1 AND id = $2";
         let mut tx = store.begin().await.unwrap();
         let ann = insert_user(&mut tx).await;

@@ -4,11 +4,11 @@ use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::leases;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
 async fn lease_is_exclusive_and_takeover_increments_fencing_token() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (holder_a, holder_b) = (new_id(), new_id());
         let mut tx = store.begin().await.unwrap();
         let nil = OrganisationId::nil();

@@ -8,7 +8,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::login_sessions::{self, LoginSession, Redemption};
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, Tx, retention};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 const NOW: Timestamp = at(1_000);
 const EXPIRES_AT: Timestamp = at(2_000);
@@ -49,7 +49,7 @@ async fn redeem(store: Store, hash: Vec<u8>, now: Timestamp) -> Redemption {
 
 #[tokio::test]
 async fn concurrent_refreshes_accept_one_and_detect_reuse() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut tx = store.begin().await.unwrap();
         let session = create_session(&mut tx).await;
         tx.commit().await.unwrap();
@@ -65,7 +65,7 @@ async fn concurrent_refreshes_accept_one_and_detect_reuse() {
 
 #[tokio::test]
 async fn expired_revoked_and_unknown_tokens_are_rejected() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut tx = store.begin().await.unwrap();
         let (expiring, revoked) = (create_session(&mut tx).await, create_session(&mut tx).await);
         login_sessions::revoke_family(&mut tx, revoked.organisation, revoked.family, NOW).await.unwrap();
@@ -80,7 +80,7 @@ async fn expired_revoked_and_unknown_tokens_are_rejected() {
 
 #[tokio::test]
 async fn session_is_scoped_to_user_and_valid_until_revoked() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut tx = store.begin().await.unwrap();
         let (session, other) = (create_session(&mut tx).await, create_session(&mut tx).await);
         let LoginSession { organisation, user, family, .. } = session;

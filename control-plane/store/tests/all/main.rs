@@ -1,4 +1,4 @@
-//! Integration tests for the store. They use `back_ends::on_both` to run against both SQLite and
+//! Integration tests for the store. They use `back_ends::on_both_databases` to run against both SQLite and
 //! PostgreSQL.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]

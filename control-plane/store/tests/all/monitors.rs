@@ -6,7 +6,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_store::{StoreError, Tx, monitors, params};
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 fn spec(name: &str, regions: &[&str]) -> MonitorSpec {
     let json = serde_json::json!({
@@ -25,7 +25,7 @@ async fn revisions(tx: &mut Tx, id: MonitorId) -> Vec<(i64, bool)> {
 
 #[tokio::test]
 async fn revisions_are_kept_after_monitor_is_deleted() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (organisation, id) = (clock::new_id(), clock::new_id());
         let mut tx = store.begin().await.unwrap();
         monitors::insert(&mut tx, &random_keys(), organisation, id, &spec("a", &["*"]), at(5))
@@ -64,7 +64,7 @@ async fn revisions_are_kept_after_monitor_is_deleted() {
 
 #[tokio::test]
 async fn monitor_names_are_unique_and_paginated_in_order() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (organisation, other_organisation) = (clock::new_id(), clock::new_id());
         let mut tx = store.begin().await.unwrap();
         for name in ["c-1", "a", "c", "b"] {
@@ -102,7 +102,7 @@ async fn monitor_names_are_unique_and_paginated_in_order() {
 
 #[tokio::test]
 async fn region_lookup_matches_only_explicitly_listed_regions() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let organisation = clock::new_id();
         let mut tx = store.begin().await.unwrap();
         for (name, regions) in

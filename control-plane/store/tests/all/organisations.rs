@@ -5,7 +5,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::people::Role;
 use hyperverge_control_store::users::{self, User};
 use hyperverge_control_store::{Store, StoreError, organisations};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 fn user(email: &str) -> User {
     User {
@@ -34,7 +34,7 @@ async fn register(store: Store, email: String) -> bool {
 
 #[tokio::test]
 async fn concurrent_registrations_create_one_owner() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut tx = store.read().await.unwrap();
         assert!(!organisations::is_installed(&mut tx).await.unwrap());
         drop(tx);
@@ -56,7 +56,7 @@ async fn concurrent_registrations_create_one_owner() {
 
 #[tokio::test]
 async fn email_is_unique_and_role_change_increments_generation() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (ann, other) = (user("ann@example.com"), user("ann@example.com"));
         let mut tx = store.begin().await.unwrap();
         users::insert(&mut tx, &ann, "$a").await.unwrap();

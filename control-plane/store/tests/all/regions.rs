@@ -8,7 +8,7 @@ use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::regions::{self, Region};
 use hyperverge_control_store::tokens::{self, NewToken};
 use hyperverge_control_store::{Store, StoreError};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 async fn ensure_region(store: Store, organisation: OrganisationId) -> Region {
     let mut tx = store.begin().await.unwrap();
@@ -19,7 +19,7 @@ async fn ensure_region(store: Store, organisation: OrganisationId) -> Region {
 
 #[tokio::test]
 async fn concurrent_requests_create_region_once() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let organisation = clock::new_id();
         let requests = (0..6).map(|_| ensure_region(store.clone(), organisation));
         let created = futures_util::future::join_all(requests).await;
@@ -33,7 +33,7 @@ async fn concurrent_requests_create_region_once() {
 
 #[tokio::test]
 async fn retired_region_is_retrievable_but_not_listed() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let (organisation, first) = (fleet.organisation_id, fleet.regions[0]);
         let mut tx = store.begin().await.unwrap();
@@ -60,7 +60,7 @@ async fn retired_region_is_retrievable_but_not_listed() {
 
 #[tokio::test]
 async fn enrolment_token_can_be_redeemed_listed_and_deleted() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
         let (organisation, region_id) = (fleet.organisation_id, fleet.regions[0]);
         let mut tx = store.begin().await.unwrap();

@@ -8,7 +8,7 @@ use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{Micros, TimestampMicros};
 use hyperverge_control_store::params;
 use hyperverge_control_store::results::{self, NewMissedRange, NewResult, Origin};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use std::time::Duration;
 
 fn origin(fleet: &TestFleet, region: usize) -> Origin {
@@ -37,7 +37,7 @@ fn result(monitor_id: MonitorId, slot: i64) -> NewResult {
 
 #[tokio::test]
 async fn duplicate_results_for_slot_are_ignored() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let monitor = new_id();
         let mut tx = store.begin().await.unwrap();
@@ -71,7 +71,7 @@ async fn duplicate_results_for_slot_are_ignored() {
 
 #[tokio::test]
 async fn results_round_trip_and_paginate_in_order() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let monitor = new_id();
         let mut tx = store.begin().await.unwrap();
@@ -132,7 +132,7 @@ async fn results_round_trip_and_paginate_in_order() {
 
 #[tokio::test]
 async fn latest_slot_ignores_other_revisions_and_regions() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let mut tx = store.begin().await.unwrap();
         let monitor = insert_assigned_monitor(&mut tx, &fleet, 1).await;

@@ -5,11 +5,11 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_store::outboxes::OUTBOXES;
 use hyperverge_control_store::{StoreError, params};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
 async fn dropped_transaction_rolls_back_and_duplicate_key_conflicts() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         const INSERT: &str =
             "INSERT INTO organisations (organisation_id, name, created_at) VALUES ($1, $2, $3)";
         let id: OrganisationId = hyperverge_control_base::clock::new_id();
@@ -41,7 +41,7 @@ async fn dropped_transaction_rolls_back_and_duplicate_key_conflicts() {
 
 #[tokio::test]
 async fn tables_with_attempts_column_are_registered_as_outboxes() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let columns = list_columns(&store).await;
         for (table, _) in columns.iter().filter(|(_, column)| column == "attempts") {
             assert!(OUTBOXES.iter().any(|outbox| outbox.table == table), "{table}");

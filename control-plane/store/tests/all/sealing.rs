@@ -12,7 +12,7 @@ use hyperverge_control_store::channel_secrets::decrypt_config;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::{Store, Tx, monitors, params, sealing};
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 const SECRET: &str = "pl4nted-s3cret";
 
@@ -48,7 +48,7 @@ async fn dump_secret_columns(tx: &mut Tx) -> String {
 
 #[tokio::test]
 async fn monitor_secrets_are_never_stored_in_plaintext() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (keys, organisation, id) = (random_keys(), clock::new_id(), clock::new_id());
         let mut tx = store.begin().await.unwrap();
         monitors::insert(&mut tx, &keys, organisation, id, &spec(), at(1)).await.unwrap();
@@ -124,7 +124,7 @@ struct LegacyFixture {
 
 #[tokio::test]
 async fn legacy_secrets_are_encrypted_once_without_data_loss() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let keys = random_keys();
         let fixture = insert_legacy_data(&store, &keys).await;
         assert_eq!(sealing::migrate_plaintext_secrets(&store, &keys).await.unwrap(), 4);

@@ -11,7 +11,7 @@ use hyperverge_control_core::time::{Micros, Timestamp, TimestampMicros};
 use hyperverge_control_store::params;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::states::{self, MonitorState};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use std::time::Duration;
 
 fn down_state(latest_slot: i64) -> StateRow {
@@ -35,7 +35,7 @@ fn down_state(latest_slot: i64) -> StateRow {
 
 #[tokio::test]
 async fn region_state_can_be_replaced_and_deleted() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();
@@ -68,7 +68,7 @@ async fn region_state_can_be_replaced_and_deleted() {
 
 #[tokio::test]
 async fn steadily_up_monitors_are_not_due_for_evaluation() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();
@@ -133,7 +133,7 @@ async fn steadily_up_monitors_are_not_due_for_evaluation() {
 
 #[tokio::test]
 async fn overview_lists_each_region_with_latest_result() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 3).await;
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();
@@ -202,7 +202,7 @@ async fn overview_lists_each_region_with_latest_result() {
 
 #[tokio::test]
 async fn verdict_update_round_trips() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();

@@ -3,7 +3,7 @@
 
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{OverwriteProgress, Store, params};
-use hyperverge_test_servers::remains::Remains;
+use hyperverge_test_servers::remains::LegacyDatabase;
 use sqlx::sqlite::SqliteAutoVacuum;
 use std::time::Duration;
 use uuid::Uuid;
@@ -12,7 +12,7 @@ const OVERWRITE_BUDGET: Duration = Duration::from_millis(20);
 
 /// Inserts rows with random keys until the overwrite finishes, and returns the number of rows
 /// inserted.
-async fn write_during_overwrite(store: &Store, other_writer: &mut Remains) -> u64 {
+async fn write_during_overwrite(store: &Store, other_writer: &mut LegacyDatabase) -> u64 {
     const INSERT: &str = "INSERT INTO written VALUES ($1, $2)";
     let mut written = 0;
     let overwrite = async { while !store.overwrite_unused(OVERWRITE_BUDGET).await.unwrap().is_done {} };
@@ -23,7 +23,7 @@ async fn write_during_overwrite(store: &Store, other_writer: &mut Remains) -> u6
             let key = clock::new_id::<Uuid>().as_bytes().iter().rev().copied().collect::<Vec<u8>>();
             tx.execute(INSERT, params![key, "w".repeat(200)]).await.unwrap();
             tx.commit().await.unwrap();
-            other_writer.run("INSERT INTO written VALUES (randomblob(16), hex(randomblob(99)))").await;
+            other_writer.execute("INSERT INTO written VALUES (randomblob(16), hex(randomblob(99)))").await;
         };
         tokio::select! {
             biased;
@@ -43,13 +43,13 @@ async fn deleted_data_is_overwritten_during_concurrent_writes() {
     ] {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("a.db");
-        let mut fixture = Remains::plant(file.clone(), page_size, vacuum, 20).await;
+        let mut fixture = LegacyDatabase::create(file.clone(), page_size, vacuum, 20).await;
         let rows = fixture.rows().await;
-        let locations = fixture.places().await;
+        let locations = fixture.secret_locations().await;
         for location in ["free", "leaf", "overflow", "log"] {
             assert!(locations.contains(location), "{page_size} {vacuum:?}: {locations:?}");
         }
-        fixture.run("CREATE TABLE written (key BLOB PRIMARY KEY, value TEXT)").await;
+        fixture.execute("CREATE TABLE written (key BLOB PRIMARY KEY, value TEXT)").await;
 
         let store = Store::open(&format!("sqlite://{}", file.display())).await.unwrap();
         let written = write_during_overwrite(&store, &mut fixture).await;
@@ -58,8 +58,8 @@ async fn deleted_data_is_overwritten_during_concurrent_writes() {
         store.close().await;
 
         assert!(written > 0);
-        assert_eq!(fixture.places().await.len(), 0, "{:?}", fixture.places().await);
-        assert_eq!(fixture.text("PRAGMA integrity_check").await, "ok");
+        assert_eq!(fixture.secret_locations().await.len(), 0, "{:?}", fixture.secret_locations().await);
+        assert_eq!(fixture.query_string("PRAGMA integrity_check").await, "ok");
         assert!(fixture.rows().await == rows, "{page_size} {vacuum:?}: rows have changed");
     }
 }

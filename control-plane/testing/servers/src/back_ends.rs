@@ -10,19 +10,19 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use url::Url;
 
 /// Environment variable containing a PostgreSQL superuser URL, set by `scripts/test-environment`.
-const POSTGRES_URL: &str = "HYPERVERGE_TEST_POSTGRES_URL";
+const POSTGRES_URL_ENV: &str = "HYPERVERGE_TEST_POSTGRES_URL";
 /// Environment variable that `make test-system` sets when it reruns the `make test` suite on
 /// PostgreSQL.
-const SKIP_SQLITE: &str = "HYPERVERGE_TEST_SKIP_SQLITE";
+const SKIP_SQLITE_ENV: &str = "HYPERVERGE_TEST_SKIP_SQLITE";
 
 /// Runs `test` on a new SQLite database, and again on PostgreSQL if a server is configured.
 ///
 /// `make test-system` always configures one, so CI covers both databases.
-pub async fn on_both<F>(test: impl Fn(Store) -> F)
+pub async fn on_both_databases<F>(test: impl Fn(Store) -> F)
 where
     F: Future<Output = ()>,
 {
-    let skip_sqlite = std::env::var_os(SKIP_SQLITE).is_some();
+    let skip_sqlite = std::env::var_os(SKIP_SQLITE_ENV).is_some();
     if !skip_sqlite {
         let dir = tempfile::tempdir().unwrap();
         let store = sqlite_store(dir.path()).await;
@@ -30,7 +30,7 @@ where
         store.close().await;
     }
 
-    if skip_sqlite || std::env::var_os(POSTGRES_URL).is_some() {
+    if skip_sqlite || std::env::var_os(POSTGRES_URL_ENV).is_some() {
         on_postgres(test).await;
     }
 }
@@ -67,14 +67,14 @@ async fn sqlite_template() -> PathBuf {
     // Tests run in parallel threads or processes, and only the first one should migrate.
     let lock = File::create(binary.with_extension("template.lock")).unwrap();
     lock.lock().unwrap();
-    if !template.exists() || modified(&template) < modified(&binary) {
+    if !template.exists() || modified_at(&template) < modified_at(&binary) {
         let dir = tempfile::tempdir_in(binary.parent().unwrap()).unwrap();
-        let draft = dir.path().join("draft.db");
-        let store = open_sqlite(&draft).await;
+        let temp_path = dir.path().join("draft.db");
+        let store = open_sqlite(&temp_path).await;
         store.close().await;
-        let log = fs::metadata(dir.path().join("draft.db-wal")).map_or(0, |log| log.len());
-        assert_eq!(log, 0, "closing the store must move every page into the database file");
-        fs::rename(draft, &template).unwrap();
+        let wal = fs::metadata(dir.path().join("draft.db-wal")).map_or(0, |wal| wal.len());
+        assert_eq!(wal, 0, "closing the store must move every page into the database file");
+        fs::rename(temp_path, &template).unwrap();
     }
     lock.unlock().unwrap();
     template
@@ -83,8 +83,8 @@ async fn sqlite_template() -> PathBuf {
 /// Returns the name of the template database.
 async fn postgres_template() -> String {
     // The migrations are compiled into the test binary, so a rebuild needs a new template.
-    let built = modified(&std::env::current_exe().unwrap()).duration_since(UNIX_EPOCH).unwrap();
-    let template = format!("hv_template_{}", built.as_nanos());
+    let build_time = modified_at(&std::env::current_exe().unwrap()).duration_since(UNIX_EPOCH).unwrap();
+    let template = format!("hv_template_{}", build_time.as_nanos());
 
     // The lock is released when the connection closes.
     let mut admin = PgConnection::connect(&server_url()).await.unwrap();
@@ -92,9 +92,9 @@ async fn postgres_template() -> String {
     lock.execute(&mut admin).await.unwrap();
     let find = sqlx::query("SELECT 1 FROM pg_database WHERE datname = $1").bind(&template);
     if find.fetch_optional(&mut admin).await.unwrap().is_none() {
-        let draft = create_database("template1").await;
-        Store::open(&database_url(&draft)).await.unwrap().close().await;
-        execute_as_admin(format!("ALTER DATABASE {draft} RENAME TO {template}")).await;
+        let temp_name = create_database("template1").await;
+        Store::open(&database_url(&temp_name)).await.unwrap().close().await;
+        execute_as_admin(format!("ALTER DATABASE {temp_name} RENAME TO {template}")).await;
     }
     admin.close().await.unwrap();
     template
@@ -118,8 +118,8 @@ async fn open_sqlite(path: &Path) -> Store {
 }
 
 fn server_url() -> String {
-    std::env::var(POSTGRES_URL)
-        .unwrap_or_else(|_| panic!("{POSTGRES_URL} is not set; run this with `make test-system`"))
+    std::env::var(POSTGRES_URL_ENV)
+        .unwrap_or_else(|_| panic!("{POSTGRES_URL_ENV} is not set; run this with `make test-system`"))
 }
 
 fn database_url(name: &str) -> String {
@@ -128,6 +128,6 @@ fn database_url(name: &str) -> String {
     url.into()
 }
 
-fn modified(path: &Path) -> SystemTime {
+fn modified_at(path: &Path) -> SystemTime {
     fs::metadata(path).unwrap().modified().unwrap()
 }

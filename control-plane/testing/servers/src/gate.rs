@@ -6,26 +6,26 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
 
-pub struct Gate {
+pub struct DatabaseProxy {
     address: SocketAddr,
-    server: SocketAddr,
-    listening: Mutex<Option<JoinHandle<()>>>,
+    upstream: SocketAddr,
+    accept_task: Mutex<Option<JoinHandle<()>>>,
     /// Incremented to stop forwarding on all existing connections.
-    frozen: watch::Sender<u64>,
+    freeze_generation: watch::Sender<u64>,
 }
 
-impl Gate {
+impl DatabaseProxy {
     /// Starts a proxy for the server in `url`, and returns it with a URL that connects through it.
-    pub async fn before(url: &str) -> (Self, String) {
+    pub async fn start(url: &str) -> (Self, String) {
         let mut url = url::Url::parse(url).unwrap();
-        let server = url.socket_addrs(|| None).unwrap()[0];
+        let upstream = url.socket_addrs(|| None).unwrap()[0];
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         url.set_port(Some(address.port())).unwrap();
-        let gate =
-            Self { address, server, listening: Mutex::default(), frozen: watch::Sender::new(0) };
-        gate.listen(listener);
-        (gate, url.into())
+        let proxy =
+            Self { address, upstream, accept_task: Mutex::default(), freeze_generation: watch::Sender::new(0) };
+        proxy.listen(listener);
+        (proxy, url.into())
     }
 
     pub fn address(&self) -> SocketAddr {
@@ -34,34 +34,34 @@ impl Gate {
 
     /// Closes all connections and refuses new ones.
     pub async fn close(&self) {
-        let listening = self.listening.lock().unwrap().take().unwrap();
-        listening.abort();
-        listening.await.ok();
+        let accept_task = self.accept_task.lock().unwrap().take().unwrap();
+        accept_task.abort();
+        accept_task.await.ok();
     }
 
     /// Resumes accepting connections.
-    pub async fn open(&self) {
+    pub async fn reopen(&self) {
         self.listen(TcpListener::bind(self.address).await.unwrap());
     }
 
     /// Stops forwarding traffic on existing connections, without closing them.
     pub fn freeze(&self) {
-        self.frozen.send_modify(|count| *count += 1);
+        self.freeze_generation.send_modify(|count| *count += 1);
     }
 
     fn listen(&self, listener: TcpListener) {
-        let (server, frozen) = (self.server, self.frozen.subscribe());
-        let listening = tokio::spawn(async move {
+        let (server, frozen) = (self.upstream, self.freeze_generation.subscribe());
+        let accept_task = tokio::spawn(async move {
             let mut connections = JoinSet::new();
             while let Ok((client, _)) = listener.accept().await {
-                connections.spawn(carry(client, server, frozen.clone()));
+                connections.spawn(forward(client, server, frozen.clone()));
             }
         });
-        *self.listening.lock().unwrap() = Some(listening);
+        *self.accept_task.lock().unwrap() = Some(accept_task);
     }
 }
 
-async fn carry(mut client: TcpStream, server: SocketAddr, mut frozen: watch::Receiver<u64>) {
+async fn forward(mut client: TcpStream, server: SocketAddr, mut frozen: watch::Receiver<u64>) {
     frozen.mark_unchanged();
     let mut server = TcpStream::connect(server).await.unwrap();
     tokio::select! {

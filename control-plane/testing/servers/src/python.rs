@@ -5,8 +5,8 @@ use std::process::Stdio;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 
-const SMTP_SERVER: &str = include_str!("smtp_server.py");
-const VERIFY: &str = "
+const SMTP_SERVER_SCRIPT: &str = include_str!("smtp_server.py");
+const VERIFY_SCRIPT: &str = "
 import json, sys
 from standardwebhooks.webhooks import Webhook
 asked = json.load(sys.stdin)
@@ -15,7 +15,7 @@ print(json.dumps(Webhook(asked['secret']).verify(asked['body'], asked['headers']
 
 /// Verifies `v1a` signatures according to the specification, since the published library doesn't
 /// support them.
-const VERIFY_ASYMMETRIC: &str = "
+const VERIFY_ASYMMETRIC_SCRIPT: &str = "
 import base64, json, sys
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 asked = json.load(sys.stdin)
@@ -27,7 +27,7 @@ key.verify(base64.b64decode(signatures[0]), signed)
 print('{}')
 ";
 
-fn python(script: &str) -> Command {
+fn python_command(script: &str) -> Command {
     let python = std::env::var("HYPERVERGE_TEST_PYTHON").expect(
         "HYPERVERGE_TEST_PYTHON must name a Python with standardwebhooks and aiosmtpd: run the tests with `make test-system`",
     );
@@ -40,7 +40,7 @@ fn python(script: &str) -> Command {
 /// Verifies a webhook with the `standardwebhooks` library, and returns the parsed body or the
 /// error.
 pub async fn verify(secret: &str, headers: &Value, body: &str) -> Result<Value, String> {
-    verify_by(VERIFY, secret, headers, body).await
+    run_verifier(VERIFY_SCRIPT, secret, headers, body).await
 }
 
 /// Verifies a webhook's latest `v1a` signature.
@@ -49,19 +49,19 @@ pub async fn verify_asymmetric(
     headers: &Value,
     body: &str,
 ) -> Result<Value, String> {
-    verify_by(VERIFY_ASYMMETRIC, public_key, headers, body).await
+    run_verifier(VERIFY_ASYMMETRIC_SCRIPT, public_key, headers, body).await
 }
 
-async fn verify_by(
+async fn run_verifier(
     script: &str,
     secret: &str,
     headers: &Value,
     body: &str,
 ) -> Result<Value, String> {
-    let mut child = python(script).stderr(Stdio::piped()).spawn().unwrap();
-    let asked = json!({ "secret": secret, "headers": headers, "body": body }).to_string();
+    let mut child = python_command(script).stderr(Stdio::piped()).spawn().unwrap();
+    let input = json!({ "secret": secret, "headers": headers, "body": body }).to_string();
     let mut stdin = child.stdin.take().unwrap();
-    stdin.write_all(asked.as_bytes()).await.unwrap();
+    stdin.write_all(input.as_bytes()).await.unwrap();
     drop(stdin);
 
     let output = child.wait_with_output().await.unwrap();
@@ -85,7 +85,7 @@ pub struct SmtpServer {
 
 /// An email received by the SMTP server.
 #[derive(Debug)]
-pub struct Mail {
+pub struct ReceivedEmail {
     pub to: String,
     /// The headers, keyed by lowercase name.
     pub headers: Value,
@@ -103,7 +103,7 @@ impl SmtpServer {
     /// Starts the server with extra environment variables, which are documented at the top of
     /// `smtp_server.py`.
     pub async fn start_with(environment: &[(&str, &str)]) -> Self {
-        let mut command = python(SMTP_SERVER);
+        let mut command = python_command(SMTP_SERVER_SCRIPT);
         let mut child = command.envs(environment.iter().copied()).spawn().unwrap();
         let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
         let port = lines.next_line().await.unwrap().expect("the port").parse().unwrap();
@@ -111,30 +111,30 @@ impl SmtpServer {
     }
 
     /// Lets the server accept one email addressed to `slow`.
-    pub async fn go_on(&mut self) {
+    pub async fn accept_slow_email(&mut self) {
         self.child.stdin.as_mut().unwrap().write_all(b"\n").await.unwrap();
     }
 
     /// Waits for the next email.
-    pub async fn next(&mut self) -> Mail {
+    pub async fn next_email(&mut self) -> ReceivedEmail {
         let line = self.lines.next_line().await.unwrap().expect("a mail");
-        let mail: Value = serde_json::from_str(&line).unwrap();
-        let text = |key: &str| mail[key].as_str().unwrap().to_owned();
-        Mail {
+        let email: Value = serde_json::from_str(&line).unwrap();
+        let text = |key: &str| email[key].as_str().unwrap().to_owned();
+        ReceivedEmail {
             to: text("to"),
-            headers: mail["headers"].clone(),
+            headers: email["headers"].clone(),
             text: text("text"),
             html: text("html"),
-            attachments: mail["attachments"].clone(),
+            attachments: email["attachments"].clone(),
         }
     }
 }
 
 /// Stops the server and returns its unread output, so that a test can assert that no more email
 /// arrived.
-pub async fn rest(mut server: SmtpServer) -> String {
+pub async fn remaining_output(mut server: SmtpServer) -> String {
     server.child.start_kill().unwrap();
-    let mut left = String::new();
-    server.lines.into_inner().read_to_string(&mut left).await.unwrap();
-    left
+    let mut output = String::new();
+    server.lines.into_inner().read_to_string(&mut output).await.unwrap();
+    output
 }

@@ -13,7 +13,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// The mock server's behaviour for one request.
 #[derive(Debug, Clone)]
-pub enum Answer {
+pub enum MockResponse {
     /// Responds with a status code and CRLF-terminated headers.
     Status(u16, String),
     /// Responds with a status code and a body.
@@ -21,12 +21,12 @@ pub enum Answer {
     /// Reads the request and never responds.
     Hang,
     /// Reads the request and closes the connection.
-    HangUp,
+    Disconnect,
     /// Responds with a status code and an infinite body.
-    Endless(u16),
+    InfiniteBody(u16),
 }
 
-impl Answer {
+impl MockResponse {
     pub fn status(status: u16) -> Self {
         Self::Status(status, String::new())
     }
@@ -34,14 +34,14 @@ impl Answer {
 
 /// A request recorded by the mock server.
 #[derive(Debug, Clone)]
-pub struct Received {
-    pub line: String,
+pub struct ReceivedRequest {
+    pub request_line: String,
     /// The headers, keyed by lowercase name.
     pub headers: Value,
     pub body: String,
 }
 
-impl Received {
+impl ReceivedRequest {
     pub fn header(&self, name: &str) -> &str {
         self.headers[name].as_str().unwrap_or_default()
     }
@@ -53,23 +53,23 @@ impl Received {
 
 #[derive(Debug, Default)]
 struct State {
-    script: Mutex<VecDeque<Answer>>,
-    received: Mutex<Vec<Received>>,
+    script: Mutex<VecDeque<MockResponse>>,
+    received: Mutex<Vec<ReceivedRequest>>,
 }
 
-pub struct Receiver {
+pub struct MockReceiver {
     pub port: u16,
     state: Arc<State>,
     _stop: DropGuard,
 }
 
-impl Receiver {
-    pub async fn start(script: impl IntoIterator<Item = Answer>) -> Self {
+impl MockReceiver {
+    pub async fn start(script: impl IntoIterator<Item = MockResponse>) -> Self {
         Self::listen(script, None).await
     }
 
     pub async fn listen(
-        script: impl IntoIterator<Item = Answer>,
+        script: impl IntoIterator<Item = MockResponse>,
         tls: Option<TlsAcceptor>,
     ) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -87,18 +87,18 @@ impl Receiver {
         format!("http://127.0.0.1:{}/hook?team=a", self.port)
     }
 
-    pub fn received(&self) -> Vec<Received> {
+    pub fn received(&self) -> Vec<ReceivedRequest> {
         self.state.received.lock().unwrap().clone()
     }
 
     /// Counts the received requests that match `predicate`.
-    pub fn count(&self, wanted: impl Fn(&Received) -> bool) -> usize {
-        self.state.received.lock().unwrap().iter().filter(|request| wanted(request)).count()
+    pub fn count(&self, predicate: impl Fn(&ReceivedRequest) -> bool) -> usize {
+        self.state.received.lock().unwrap().iter().filter(|request| predicate(request)).count()
     }
 
     /// Returns the event type of each received webhook, such as `incident.opened`, in order.
-    pub fn types(&self) -> Vec<String> {
-        self.received().iter().map(|r| r.json()["type"].as_str().unwrap().to_owned()).collect()
+    pub fn event_types(&self) -> Vec<String> {
+        self.received().iter().map(|request| request.json()["type"].as_str().unwrap().to_owned()).collect()
     }
 }
 
@@ -121,24 +121,24 @@ async fn accept(listener: TcpListener, tls: Option<TlsAcceptor>, state: Arc<Stat
 }
 
 async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: &State) -> Option<()> {
-    let received = read(&mut stream).await?;
+    let received = read_request(&mut stream).await?;
     state.received.lock().unwrap().push(received);
-    let answer = state.script.lock().unwrap().pop_front().unwrap_or(Answer::status(204));
-    match answer {
-        Answer::Status(status, headers) => {
+    let response = state.script.lock().unwrap().pop_front().unwrap_or(MockResponse::status(204));
+    match response {
+        MockResponse::Status(status, headers) => {
             let text = format!("HTTP/1.1 {status} x\r\n{headers}content-length: 0\r\n\r\n");
             stream.write_all(text.as_bytes()).await.ok()?;
             stream.shutdown().await.ok()
         }
-        Answer::Text(status, body) => {
+        MockResponse::Text(status, body) => {
             let length = body.len();
             let text = format!("HTTP/1.1 {status} x\r\ncontent-length: {length}\r\n\r\n{body}");
             stream.write_all(text.as_bytes()).await.ok()?;
             stream.shutdown().await.ok()
         }
-        Answer::Hang => std::future::pending().await,
-        Answer::HangUp => Some(()),
-        Answer::Endless(status) => {
+        MockResponse::Hang => std::future::pending().await,
+        MockResponse::Disconnect => Some(()),
+        MockResponse::InfiniteBody(status) => {
             let head = format!("HTTP/1.1 {status} x\r\n\r\n");
             stream.write_all(head.as_bytes()).await.ok()?;
             loop {
@@ -148,11 +148,11 @@ async fn serve(mut stream: impl AsyncRead + AsyncWrite + Unpin, state: &State) -
     }
 }
 
-async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Option<Received> {
+async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> Option<ReceivedRequest> {
     let mut bytes = Vec::new();
     let head_end = loop {
-        if let Some(at) = bytes.windows(4).position(|window| window == b"\r\n\r\n") {
-            break at;
+        if let Some(index) = bytes.windows(4).position(|window| window == b"\r\n\r\n") {
+            break index;
         }
         if stream.read_buf(&mut bytes).await.ok()? == 0 {
             return None;
@@ -161,7 +161,7 @@ async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Option<Received> {
 
     let head = String::from_utf8(bytes[..head_end].to_vec()).unwrap();
     let mut lines = head.split("\r\n");
-    let line = lines.next()?.to_owned();
+    let request_line = lines.next()?.to_owned();
     let mut headers = json!({});
     for (name, value) in lines.filter_map(|line| line.split_once(": ")) {
         headers[name.to_ascii_lowercase()] = value.into();
@@ -174,33 +174,33 @@ async fn read(stream: &mut (impl AsyncRead + Unpin)) -> Option<Received> {
             return None;
         }
     }
-    Some(Received { line, headers, body: String::from_utf8(body).unwrap() })
+    Some(ReceivedRequest { request_line, headers, body: String::from_utf8(body).unwrap() })
 }
 
 /// Starts a server that accepts connections but never sends any data.
-pub async fn silent_peer() -> (u16, TcpListenerHandle) {
+pub async fn spawn_silent_server() -> (u16, TcpListenerHandle) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let stop = CancellationToken::new();
-    let held: Arc<Mutex<Vec<TcpStream>>> = Arc::default();
-    let accepted = held.clone();
+    let streams: Arc<Mutex<Vec<TcpStream>>> = Arc::default();
+    let accepted = streams.clone();
     tokio::spawn(stop.clone().run_until_cancelled_owned(async move {
         loop {
             let (tcp, _) = listener.accept().await.unwrap();
             accepted.lock().unwrap().push(tcp);
         }
     }));
-    (port, TcpListenerHandle { held, _stop: stop.drop_guard() })
+    (port, TcpListenerHandle { streams, _stop: stop.drop_guard() })
 }
 
 /// Keeps the connections accepted by [`spawn_silent_server`] open.
 pub struct TcpListenerHandle {
-    held: Arc<Mutex<Vec<TcpStream>>>,
+    streams: Arc<Mutex<Vec<TcpStream>>>,
     _stop: DropGuard,
 }
 
 impl TcpListenerHandle {
     pub fn connections(&self) -> usize {
-        self.held.lock().unwrap().len()
+        self.streams.lock().unwrap().len()
     }
 }

@@ -1,7 +1,7 @@
 //! End-to-end tests of the `backup` and `restore` commands.
 
-use crate::support::installed::{PASSPHRASE, count};
-use crate::support::program::Place;
+use crate::support::installed::{PASSPHRASE_ENV, query_count};
+use crate::support::program::TestInstallation;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::{Store, params};
 use std::fs;
@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 /// Repeatedly inserts two rows per transaction until `stop` is set, and returns the number of
 /// transactions.
-async fn write_all_the_time(url: String, stop: Arc<AtomicBool>) -> i64 {
+async fn write_continuously(url: String, stop: Arc<AtomicBool>) -> i64 {
     let store = Store::open(&url).await.unwrap();
     let mut written = 0;
     while !stop.load(Relaxed) {
@@ -33,148 +33,148 @@ async fn write_all_the_time(url: String, stop: Arc<AtomicBool>) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_backup_under_load_is_one_snapshot_and_runs_elsewhere() {
-    let place = Place::new();
-    let running = place.serve(&[]);
+async fn backup_under_load_is_consistent_and_restorable() {
+    let installation = TestInstallation::new();
+    let server = installation.serve(&[]);
     let stop = Arc::new(AtomicBool::new(false));
-    let (url, notified) = (place.url(), stop.clone());
+    let (url, writer_stop) = (installation.database_url(), stop.clone());
     let runtime = tokio::runtime::Handle::current();
-    let writing = std::thread::spawn(move || runtime.block_on(write_all_the_time(url, notified)));
+    let writer = std::thread::spawn(move || runtime.block_on(write_continuously(url, writer_stop)));
 
-    let file = place.at("daily.backup");
+    let file = installation.path_to("daily.backup");
     for _ in 0..3 {
-        place.succeeds(&["backup", "--overwrite", &file]);
+        installation.run_ok(&["backup", "--overwrite", &file]);
     }
     stop.store(true, Relaxed);
-    let written = writing.join().unwrap();
+    let written = writer.join().unwrap();
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
-    assert!(!Path::new(&place.at("daily.backup.incomplete")).exists());
-    drop(running);
+    assert!(!Path::new(&installation.path_to("daily.backup.incomplete")).exists());
+    drop(server);
 
-    let elsewhere = Place::new();
-    let said = elsewhere.succeeds(&["restore", &file]).stdout;
-    assert!(said.contains("Restored the backup of 20"), "{said}");
+    let destination = TestInstallation::new();
+    let output = destination.run_ok(&["restore", &file]).stdout;
+    assert!(output.contains("Restored the backup of 20"), "{output}");
     for key in ["link.pem", "assignment.pem", "session.pem", "wrapping.key", "assignment.pub"] {
-        assert_eq!(elsewhere.key(key).trim(), place.key(key).trim(), "{key}");
+        assert_eq!(destination.read_key(key).trim(), installation.read_key(key).trim(), "{key}");
     }
 
-    let pairs = [
+    let count_queries = [
         "SELECT COUNT(*) AS n FROM organisations WHERE name = 'load'",
         "SELECT COUNT(*) AS n FROM regions WHERE name = 'load'",
     ];
     let restored =
-        [count(&elsewhere.url(), pairs[0]).await, count(&elsewhere.url(), pairs[1]).await];
+        [query_count(&destination.database_url(), count_queries[0]).await, query_count(&destination.database_url(), count_queries[1]).await];
     assert_eq!(restored[0], restored[1], "the backup holds half a transaction");
     assert!(restored[0] > 0 && restored[0] <= written, "{restored:?} of {written}");
-    assert_eq!(elsewhere.serve(&[]).get("/ready").0, 200);
+    assert_eq!(destination.serve(&[]).get("/ready").0, 200);
 }
 
 #[test]
-fn a_backup_says_what_is_wrong_and_leaves_nothing() {
-    let place = Place::installed();
-    let file = place.at("b");
-    let short = place.refuses(&["backup", &file], &[("HYPERVERGE_BACKUP_PASSPHRASE", "short")]);
-    assert!(short.contains("at least 12 characters"), "{short}");
-    let none = place.refuses(&["backup", &file], &[]);
-    assert!(none.contains("no passphrase was given; use --passphrase-file"), "{none}");
+fn failed_backup_reports_error_and_cleans_up() {
+    let installation = TestInstallation::initialised();
+    let file = installation.path_to("b");
+    let stderr = installation.run_err(&["backup", &file], &[("HYPERVERGE_BACKUP_PASSPHRASE", "short")]);
+    assert!(stderr.contains("at least 12 characters"), "{stderr}");
+    let stderr = installation.run_err(&["backup", &file], &[]);
+    assert!(stderr.contains("no passphrase was given; use --passphrase-file"), "{stderr}");
 
-    fs::write(place.path().join("passphrase"), "correct horse battery\n").unwrap();
-    let given = ["backup", "--passphrase-file", &place.at("passphrase"), &file];
-    assert_eq!(place.run(&given, &[], "").code, Some(0));
-    let there = place.refuses(&["backup", &file], &[PASSPHRASE]);
-    assert!(there.contains("b exists; choose another name, or add --overwrite"), "{there}");
-    let nowhere = place.refuses(&["backup", &place.at("no/folder/b")], &[PASSPHRASE]);
-    assert!(nowhere.contains("no/folder/b.incomplete: No such file"), "{nowhere}");
+    fs::write(installation.path().join("passphrase"), "correct horse battery\n").unwrap();
+    let args = ["backup", "--passphrase-file", &installation.path_to("passphrase"), &file];
+    assert_eq!(installation.run(&args, &[], "").code, Some(0));
+    let stderr = installation.run_err(&["backup", &file], &[PASSPHRASE_ENV]);
+    assert!(stderr.contains("b exists; choose another name, or add --overwrite"), "{stderr}");
+    let stderr = installation.run_err(&["backup", &installation.path_to("no/folder/b")], &[PASSPHRASE_ENV]);
+    assert!(stderr.contains("no/folder/b.incomplete: No such file"), "{stderr}");
 
-    fs::remove_file(place.path().join("keys/wrapping.key")).unwrap();
-    let keyless = place.refuses(&["backup", &place.at("c")], &[PASSPHRASE]);
-    assert!(keyless.contains("wrapping.key: is missing"), "{keyless}");
-    assert!(keyless.contains("stored credentials open only with wrapping.key"), "{keyless}");
-    assert!(!place.path().join("c").exists() && !place.path().join("c.incomplete").exists());
+    fs::remove_file(installation.path().join("keys/wrapping.key")).unwrap();
+    let stderr = installation.run_err(&["backup", &installation.path_to("c")], &[PASSPHRASE_ENV]);
+    assert!(stderr.contains("wrapping.key: is missing"), "{stderr}");
+    assert!(stderr.contains("stored credentials open only with wrapping.key"), "{stderr}");
+    assert!(!installation.path().join("c").exists() && !installation.path().join("c.incomplete").exists());
 }
 
 #[test]
-fn a_full_disk_leaves_no_backup() {
-    let place = Place::installed();
+fn backup_on_full_disk_leaves_no_files() {
+    let installation = TestInstallation::initialised();
     let mut shell = Command::new("bash");
     shell.args(["-c", r#"ulimit -f 64; trap '' XFSZ; exec "$0" backup "$1""#]);
-    shell.args([env!("CARGO_BIN_EXE_hyperverge-control-plane"), &place.at("b")]);
-    shell.env_clear().env(PASSPHRASE.0, PASSPHRASE.1);
-    let output = shell.env("HYPERVERGE_DATABASE__URL", place.url()).output().unwrap();
-    let said = String::from_utf8(output.stderr).unwrap();
-    assert_eq!(output.status.code(), Some(1), "{said}");
-    assert!(said.contains("writing ") && said.contains("b.incomplete"), "{said}");
-    assert!(!place.path().join("b").exists() && !place.path().join("b.incomplete").exists());
+    shell.args([env!("CARGO_BIN_EXE_hyperverge-control-plane"), &installation.path_to("b")]);
+    shell.env_clear().env(PASSPHRASE_ENV.0, PASSPHRASE_ENV.1);
+    let output = shell.env("HYPERVERGE_DATABASE__URL", installation.database_url()).output().unwrap();
+    let message = String::from_utf8(output.stderr).unwrap();
+    assert_eq!(output.status.code(), Some(1), "{message}");
+    assert!(message.contains("writing ") && message.contains("b.incomplete"), "{message}");
+    assert!(!installation.path().join("b").exists() && !installation.path().join("b.incomplete").exists());
 }
 
 #[test]
-fn a_restore_checks_everything_before_it_touches_anything() {
-    let place = Place::installed();
-    let file = place.at("b");
-    place.succeeds(&["backup", &file]);
-    let elsewhere = Place::new();
-    let wrong = [("HYPERVERGE_BACKUP_PASSPHRASE", "correct horse batterz")];
-    let said = elsewhere.refuses(&["restore", &file], &wrong);
-    assert!(said.contains("b: the passphrase is wrong"), "{said}");
-    let said = elsewhere.refuses(&["restore", &place.at("cp.db")], &[PASSPHRASE]);
-    assert!(said.contains("cp.db: is not a HyperVerge backup"), "{said}");
+fn restore_validates_backup_before_writing() {
+    let installation = TestInstallation::initialised();
+    let file = installation.path_to("b");
+    installation.run_ok(&["backup", &file]);
+    let destination = TestInstallation::new();
+    let wrong_passphrase = [("HYPERVERGE_BACKUP_PASSPHRASE", "correct horse batterz")];
+    let output = destination.run_err(&["restore", &file], &wrong_passphrase);
+    assert!(output.contains("b: the passphrase is wrong"), "{output}");
+    let output = destination.run_err(&["restore", &installation.path_to("cp.db")], &[PASSPHRASE_ENV]);
+    assert!(output.contains("cp.db: is not a HyperVerge backup"), "{output}");
 
-    let whole = fs::read(&file).unwrap();
-    let mut damaged = whole.clone();
+    let original = fs::read(&file).unwrap();
+    let mut damaged = original.clone();
     // Corrupt the middle of the file, where the table and index pages are.
-    damaged[whole.len() / 2..][..4_096].fill(0x5a);
-    fs::write(place.path().join("damaged"), damaged).unwrap();
-    let said = elsewhere.refuses(&["restore", &place.at("damaged")], &[PASSPHRASE]);
-    assert!(said.contains("damaged"), "{said}");
-    fs::write(place.path().join("cut"), &whole[..whole.len() / 2]).unwrap();
-    let said = elsewhere.refuses(&["restore", &place.at("cut")], &[PASSPHRASE]);
-    assert!(said.contains("cut"), "{said}");
-    assert_eq!(fs::read_dir(elsewhere.path()).unwrap().count(), 0, "nothing was touched");
+    damaged[original.len() / 2..][..4_096].fill(0x5a);
+    fs::write(installation.path().join("damaged"), damaged).unwrap();
+    let output = destination.run_err(&["restore", &installation.path_to("damaged")], &[PASSPHRASE_ENV]);
+    assert!(output.contains("damaged"), "{output}");
+    fs::write(installation.path().join("cut"), &original[..original.len() / 2]).unwrap();
+    let output = destination.run_err(&["restore", &installation.path_to("cut")], &[PASSPHRASE_ENV]);
+    assert!(output.contains("cut"), "{output}");
+    assert_eq!(fs::read_dir(destination.path()).unwrap().count(), 0, "nothing was touched");
 }
 
 #[tokio::test]
-async fn a_backup_of_a_newer_program_is_refused() {
-    let place = Place::installed();
-    let store = Store::open(&place.url()).await.unwrap();
+async fn restore_rejects_backup_from_newer_version() {
+    let installation = TestInstallation::initialised();
+    let store = Store::open(&installation.database_url()).await.unwrap();
     let mut tx = store.begin().await.unwrap();
-    let newer =
+    let future_migration =
         "INSERT INTO _sqlx_migrations (version, description, success, checksum, execution_time)
         VALUES (9000, 'later', TRUE, X'00', 1)";
-    tx.execute(newer, params![]).await.unwrap();
+    tx.execute(future_migration, params![]).await.unwrap();
     tx.commit().await.unwrap();
     store.close().await;
-    place.succeeds(&["backup", &place.at("b")]);
-    let said = Place::new().refuses(&["restore", &place.at("b")], &[PASSPHRASE]);
-    assert!(said.contains("which is newer than this program"), "{said}");
+    installation.run_ok(&["backup", &installation.path_to("b")]);
+    let output = TestInstallation::new().run_err(&["restore", &installation.path_to("b")], &[PASSPHRASE_ENV]);
+    assert!(output.contains("which is newer than this program"), "{output}");
 }
 
 #[test]
-fn a_restore_spares_what_runs_and_keeps_what_was_there() {
-    let place = Place::installed();
-    let file = place.at("b");
-    place.succeeds(&["backup", &file]);
-    let other = Place::new();
-    let running = other.serve(&[]);
-    let said = other.refuses(&["restore", "--replace", &file], &[PASSPHRASE]);
-    assert!(said.contains("process ") && said.contains("stop the control plane first"), "{said}");
-    drop(running);
+fn restore_requires_exclusive_access_and_preserves_old_files() {
+    let installation = TestInstallation::initialised();
+    let file = installation.path_to("b");
+    installation.run_ok(&["backup", &file]);
+    let destination = TestInstallation::new();
+    let server = destination.serve(&[]);
+    let output = destination.run_err(&["restore", "--replace", &file], &[PASSPHRASE_ENV]);
+    assert!(output.contains("process ") && output.contains("stop the control plane first"), "{output}");
+    drop(server);
 
-    let restoring = fs::File::open(other.path()).unwrap();
-    restoring.try_lock().unwrap();
-    let said = other.refuses(&["restore", "--replace", &file], &[PASSPHRASE]);
-    assert!(said.contains("another restore is running in "), "{said}");
-    drop(restoring);
+    let restore_lock = fs::File::open(destination.path()).unwrap();
+    restore_lock.try_lock().unwrap();
+    let output = destination.run_err(&["restore", "--replace", &file], &[PASSPHRASE_ENV]);
+    assert!(output.contains("another restore is running in "), "{output}");
+    drop(restore_lock);
 
-    let said = other.refuses(&["restore", &file], &[PASSPHRASE]);
-    assert!(said.contains("cp.db exists; add --replace to keep it aside"), "{said}");
+    let output = destination.run_err(&["restore", &file], &[PASSPHRASE_ENV]);
+    assert!(output.contains("cp.db exists; add --replace to keep it aside"), "{output}");
 
-    let before = other.key("wrapping.key");
-    let said = other.succeeds(&["restore", "--replace", &file]).stdout;
-    assert_eq!(other.key("wrapping.key"), place.key("wrapping.key"));
-    let kept: Vec<&str> =
-        said.lines().filter_map(|line| line.strip_prefix("Kept what was there before: ")).collect();
-    let [keys, database] = kept[..] else { panic!("{said}") };
-    assert_eq!(fs::read_to_string(Path::new(keys).join("wrapping.key")).unwrap(), before);
-    assert!(database.contains("cp.db.before-restore-") && Path::new(database).exists(), "{said}");
-    assert_eq!(other.serve(&[]).get("/ready").0, 200);
+    let old_key = destination.read_key("wrapping.key");
+    let output = destination.run_ok(&["restore", "--replace", &file]).stdout;
+    assert_eq!(destination.read_key("wrapping.key"), installation.read_key("wrapping.key"));
+    let archived_paths: Vec<&str> =
+        output.lines().filter_map(|line| line.strip_prefix("Kept what was there before: ")).collect();
+    let [keys, database] = archived_paths[..] else { panic!("{output}") };
+    assert_eq!(fs::read_to_string(Path::new(keys).join("wrapping.key")).unwrap(), old_key);
+    assert!(database.contains("cp.db.before-restore-") && Path::new(database).exists(), "{output}");
+    assert_eq!(destination.serve(&[]).get("/ready").0, 200);
 }

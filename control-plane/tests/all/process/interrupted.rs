@@ -1,15 +1,15 @@
 //! Tests that kill `backup` and `restore` with SIGKILL at specific stages, detected from the files
 //! they create.
 
-use crate::support::installed::{PASSPHRASE, count};
-use crate::support::program::Place;
+use crate::support::installed::{PASSPHRASE_ENV, query_count};
+use crate::support::program::TestInstallation;
 use std::fs;
 use std::path::Path;
 use std::process::Child;
 
 /// Kills `child` as soon as `condition` is true. Returns `false` if the process exited first.
-fn kill_when(mut child: Child, there: impl Fn() -> bool) -> bool {
-    while !there() {
+fn kill_when(mut child: Child, condition: impl Fn() -> bool) -> bool {
+    while !condition() {
         if child.try_wait().unwrap().is_some() {
             return false;
         }
@@ -21,57 +21,57 @@ fn kill_when(mut child: Child, there: impl Fn() -> bool) -> bool {
 }
 
 /// Returns `true` if `dir` has an entry whose name starts with `prefix`.
-fn has(dir: &Path, name: &str) -> bool {
+fn has_entry(dir: &Path, prefix: &str) -> bool {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-    entries.into_iter().any(|entry| entry.file_name().to_string_lossy().starts_with(name))
+    entries.into_iter().any(|entry| entry.file_name().to_string_lossy().starts_with(prefix))
 }
 
 #[test]
-fn a_killed_backup_is_no_backup_and_the_next_one_works() {
-    let place = Place::installed();
-    let file = place.at("b");
+fn killed_backup_stays_incomplete_and_retry_succeeds() {
+    let installation = TestInstallation::initialised();
+    let file = installation.path_to("b");
     // Retry, because on a busy machine the backup may finish before it is killed.
     loop {
-        let child = place.start(&["backup", "--overwrite", &file], &[PASSPHRASE]);
-        assert!(kill_when(child, || has(place.path(), "b.incomplete")));
-        if has(place.path(), "b.incomplete") {
+        let child = installation.spawn(&["backup", "--overwrite", &file], &[PASSPHRASE_ENV]);
+        assert!(kill_when(child, || has_entry(installation.path(), "b.incomplete")));
+        if has_entry(installation.path(), "b.incomplete") {
             break;
         }
         fs::remove_file(&file).unwrap();
     }
 
     assert!(!Path::new(&file).exists());
-    place.succeeds(&["backup", &file]);
-    assert!(!has(place.path(), "b.incomplete"));
-    Place::new().succeeds(&["restore", &file]);
+    installation.run_ok(&["backup", &file]);
+    assert!(!has_entry(installation.path(), "b.incomplete"));
+    TestInstallation::new().run_ok(&["restore", &file]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_killed_restore_leaves_one_installation_or_the_other_and_can_be_run_again() {
-    let place = Place::installed();
-    let file = place.at("b");
+async fn killed_restore_keeps_valid_database_and_retry_succeeds() {
+    let installation = TestInstallation::initialised();
+    let file = installation.path_to("b");
     let create = ["organisation", "create", "--name", "acme", "--owner-email", "a@example.com"];
-    assert_eq!(place.run(&create, &[], "a good long password\n").code, Some(0));
-    place.succeeds(&["backup", &file]);
+    assert_eq!(installation.run(&create, &[], "a good long password\n").code, Some(0));
+    installation.run_ok(&["backup", &file]);
 
-    let moments: [(&str, &str); 4] = [
+    let kill_points: [(&str, &str); 4] = [
         ("", "cp.db.restoring"),
         ("keys", "before-restore-"),
         ("keys", "link.pem.draft"),
         ("", "cp.db.before-restore-"),
     ];
-    for (folder, name) in moments {
-        let other = Place::installed();
-        let folder = other.path().join(folder);
+    for (subdir, name) in kill_points {
+        let destination = TestInstallation::initialised();
+        let dir = destination.path().join(subdir);
         let restore = ["restore", "--replace", &file];
-        kill_when(other.start(&restore, &[PASSPHRASE]), || has(&folder, name));
-        assert!(other.path().join("cp.db").exists(), "{name}: there is always a database");
-        let organisations = count(&other.url(), "SELECT COUNT(*) AS n FROM organisations").await;
+        kill_when(destination.spawn(&restore, &[PASSPHRASE_ENV]), || has_entry(&dir, name));
+        assert!(destination.path().join("cp.db").exists(), "{name}: there is always a database");
+        let organisations = query_count(&destination.database_url(), "SELECT COUNT(*) AS n FROM organisations").await;
         assert!(organisations <= 1, "{name}");
 
-        other.succeeds(&restore);
-        assert_eq!(count(&other.url(), "SELECT COUNT(*) AS n FROM organisations").await, 1);
-        assert_eq!(other.key("wrapping.key").trim(), place.key("wrapping.key").trim(), "{name}");
-        assert_eq!(other.serve(&[]).get("/ready").0, 200, "{name}");
+        destination.run_ok(&restore);
+        assert_eq!(query_count(&destination.database_url(), "SELECT COUNT(*) AS n FROM organisations").await, 1);
+        assert_eq!(destination.read_key("wrapping.key").trim(), installation.read_key("wrapping.key").trim(), "{name}");
+        assert_eq!(destination.serve(&[]).get("/ready").0, 200, "{name}");
     }
 }

@@ -1,7 +1,7 @@
 //! Tests of the binary's CLI, startup, signal handling and exit codes.
 //!
 //! Each test starts and stops real processes in its own directory. To add a scenario, create a
-//! module here that uses [`crate::support::program::Program`].
+//! module here that uses [`crate::support::program::ServerProcess`].
 
 mod backup;
 mod commands;

@@ -4,7 +4,7 @@
 //! `make test` kills the notifier a few times. `make campaign NAME=notifications` kills it
 //! `HYPERVERGE_TEST_KILLS` times.
 
-use crate::support::program::{Place, Program};
+use crate::support::program::{TestInstallation, ServerProcess};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, OrganisationId};
 use hyperverge_control_core::notification::{
@@ -15,7 +15,7 @@ use hyperverge_control_services::notify::SigningSecret;
 use hyperverge_control_store::channels::{self, Channel};
 use hyperverge_control_store::deliveries::{self, NewDelivery};
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_servers::receiver::Receiver;
+use hyperverge_test_servers::receiver::MockReceiver;
 use rand::RngExt;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -55,8 +55,8 @@ fn notice(number: usize) -> Notice {
     }
 }
 
-async fn insert_channel(store: &Store, place: &Place, url: String) -> (OrganisationId, ChannelId) {
-    let (_, keys) = place.make_keys(&place.url()).await;
+async fn insert_channel(store: &Store, installation: &TestInstallation, url: String) -> (OrganisationId, ChannelId) {
+    let (_, keys) = installation.generate_keys(&installation.database_url()).await;
     let (organisation, id) = (clock::new_id(), clock::new_id());
     let secret = SigningSecret::generate(&mut clock::rng());
     let channel = Channel {
@@ -84,84 +84,84 @@ async fn insert_channel(store: &Store, place: &Place, url: String) -> (Organisat
 }
 
 /// Enqueues new notifications, and expires the leases held by killed processes.
-async fn put(
+async fn enqueue(
     store: &Store,
     (organisation_id, channel_id): (OrganisationId, ChannelId),
     numbers: std::ops::Range<usize>,
 ) {
-    const ENDED: &str = "UPDATE deliveries SET lease_until = 0 WHERE lease_until IS NOT NULL";
+    const EXPIRE_LEASES_SQL: &str = "UPDATE deliveries SET lease_until = 0 WHERE lease_until IS NOT NULL";
     let mut tx = store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
-    tx.execute(ENDED, params![]).await.unwrap();
+    tx.execute(EXPIRE_LEASES_SQL, params![]).await.unwrap();
     for number in numbers {
         let (notice, id) = (notice(number), clock::new_id());
-        let new =
+        let delivery =
             NewDelivery { organisation_id, id, channel_id, recipient: "", notice: &notice, now };
-        assert!(deliveries::insert(&mut tx, &new).await.unwrap());
+        assert!(deliveries::insert(&mut tx, &delivery).await.unwrap());
     }
     tx.commit().await.unwrap();
 }
 
-fn start(place: &Place) -> Program {
-    place.serve(&["--roles", "notifier", "--set=egress.allow=127.0.0.0/8", "--set=log.level=info"])
+fn start_notifier(installation: &TestInstallation) -> ServerProcess {
+    installation.serve(&["--roles", "notifier", "--set=egress.allow=127.0.0.0/8", "--set=log.level=info"])
 }
 
 /// Counts how often each notification ID was received, skipping the first `offset` requests.
-fn arrived(receiver: &Receiver, from: usize) -> BTreeMap<String, usize> {
-    let mut arrived = BTreeMap::new();
-    for request in receiver.received().iter().skip(from) {
-        *arrived.entry(request.header("webhook-id").to_owned()).or_default() += 1;
+fn delivery_counts(receiver: &MockReceiver, offset: usize) -> BTreeMap<String, usize> {
+    let mut counts = BTreeMap::new();
+    for request in receiver.received().iter().skip(offset) {
+        *counts.entry(request.header("webhook-id").to_owned()).or_default() += 1;
     }
-    arrived
+    counts
 }
 
 /// Kills the notifier `kills` times, each with `queue_len` notifications pending, and returns the
 /// number of duplicate deliveries.
 #[expect(clippy::print_stdout, reason = "the campaign's result")]
-async fn repeated_after(kills: usize, waiting: usize) -> usize {
-    let (place, receiver) = (Place::new(), Receiver::start([]).await);
-    drop(place.serve(&[]));
-    let store = Store::open(&place.url()).await.unwrap();
-    let channel = insert_channel(&store, &place, receiver.url()).await;
+async fn count_duplicates_after_kills(kills: usize, queue_len: usize) -> usize {
+    let (installation, receiver) = (TestInstallation::new(), MockReceiver::start([]).await);
+    drop(installation.serve(&[]));
+    let store = Store::open(&installation.database_url()).await.unwrap();
+    let channel = insert_channel(&store, &installation, receiver.url()).await;
 
-    let (mut rng, mut made) = (StdRng::seed_from_u64(1), 0);
+    let (mut rng, mut enqueued) = (StdRng::seed_from_u64(1), 0);
     for _ in 0..kills {
         let mut tx = store.read().await.unwrap();
         let pending = usize::try_from(deliveries::count_pending_and_dead(&mut tx).await.unwrap().0).unwrap();
         drop(tx);
-        let more = waiting.saturating_sub(pending);
-        put(&store, channel, made..made + more).await;
-        made += more;
+        let shortfall = queue_len.saturating_sub(pending);
+        enqueue(&store, channel, enqueued..enqueued + shortfall).await;
+        enqueued += shortfall;
 
-        let before = receiver.count(|_| true);
-        let program = start(&place);
+        let received_before = receiver.count(|_| true);
+        let server = start_notifier(&installation);
         // Wait for a random number of deliveries and then a random delay, so that the kill can hit
         // any stage of sending or recording a notification.
-        let some = before + rng.random_range(0..=waiting);
-        while receiver.count(|_| true) < some {
+        let target_count = received_before + rng.random_range(0..=queue_len);
+        while receiver.count(|_| true) < target_count {
             tokio::task::yield_now().await;
         }
         for _ in 0..1 << rng.random_range(0..20) {
             std::hint::spin_loop();
         }
-        drop(program);
-        let of_this_one = arrived(&receiver, before);
-        assert!(of_this_one.values().all(|times| *times == 1), "{of_this_one:?}");
+        drop(server);
+        let run_counts = delivery_counts(&receiver, received_before);
+        assert!(run_counts.values().all(|times| *times == 1), "{run_counts:?}");
     }
 
-    put(&store, channel, 0..0).await;
-    let _program = start(&place);
-    while arrived(&receiver, 0).len() < made {
+    enqueue(&store, channel, 0..0).await;
+    let _notifier = start_notifier(&installation);
+    while delivery_counts(&receiver, 0).len() < enqueued {
         tokio::task::yield_now().await;
     }
-    let repeated = receiver.count(|_| true) - made;
-    println!("{kills} kills, {waiting} waiting at each: {made} arrived, {repeated} of them again");
-    repeated
+    let duplicates = receiver.count(|_| true) - enqueued;
+    println!("{kills} kills, {queue_len} waiting at each: {enqueued} arrived, {duplicates} of them again");
+    duplicates
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn killed_at_any_moment_it_loses_nothing_and_repeats_only_what_was_under_way() {
+async fn killed_notifier_delivers_all_with_bounded_duplicates() {
     let kills = std::env::var("HYPERVERGE_TEST_KILLS").map_or(5, |text| text.parse().unwrap());
-    assert!(repeated_after(kills, 1).await <= kills);
-    assert!(repeated_after(kills, 10).await <= kills * 10);
+    assert!(count_duplicates_after_kills(kills, 1).await <= kills);
+    assert!(count_duplicates_after_kills(kills, 10).await <= kills * 10);
 }

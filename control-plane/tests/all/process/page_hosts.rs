@@ -1,41 +1,41 @@
 //! Tests that a status page's custom domain can't interfere with other organisations.
 
-use crate::support::client::{Client, Site};
-use crate::support::program::Program;
+use crate::support::client::{Client, TestSite};
+use crate::support::program::ServerProcess;
 use serde_json::{Value, json};
 
 const HOST: &str = "hyperverge.internal.example.com";
-const PAGES: &str = "/api/v1/status-pages";
+const PAGES_PATH: &str = "/api/v1/status-pages";
 
-fn page(name: &str, host: &str) -> Value {
+fn page_json(name: &str, host: &str) -> Value {
     json!({ "name": name, "title": name, "host": host, "published": true })
 }
 
 /// Waits until a status page is served at `host`, and returns a client for that host. The process
 /// loads custom domains at startup.
-fn visitor(program: &Program, host: &str) -> Client {
-    let visitor = program.client().with("host", host);
+fn wait_for_page(server: &ServerProcess, host: &str) -> Client {
+    let visitor = server.client().with_header("host", host);
     assert!((0..100_000).any(|_| visitor.get("/").status == 200), "no page at {host}");
     visitor
 }
 
 #[test]
-fn page_of_another_organisation_takes_no_path_of_the_control_plane() {
-    let site = Site::new();
-    let program = site.serve(&[]);
+fn custom_domain_cannot_shadow_control_plane_routes() {
+    let site = TestSite::new();
+    let server = site.serve(&[]);
     let (first, other) =
-        (site.organisation(&program, "first"), site.organisation(&program, "other"));
-    let job = first.new_job();
-    first.post(PAGES, &page("shop", "")).json();
-    other.post(PAGES, &page("monitors", HOST)).json();
-    drop(program);
+        (site.create_organisation(&server, "first"), site.create_organisation(&server, "other"));
+    let ping_path = first.create_heartbeat_monitor();
+    first.post(PAGES_PATH, &page_json("shop", "")).json();
+    other.post(PAGES_PATH, &page_json("monitors", HOST)).json();
+    drop(server);
 
-    let program = site.serve(&[]);
-    let visitor = visitor(&program, &format!("{}.:4000", HOST.to_uppercase()));
-    for path in [&job, "/ready", "/live", "/metrics", "/ui/", "/status/shop", "/monitors.json"] {
+    let server = site.serve(&[]);
+    let visitor = wait_for_page(&server, &format!("{}.:4000", HOST.to_uppercase()));
+    for path in [&ping_path, "/ready", "/live", "/metrics", "/ui/", "/status/shop", "/monitors.json"] {
         assert_eq!(visitor.get(path).status, 200, "{path}");
     }
-    assert_eq!(visitor.get("/acknowledge/old").status, program.get("/acknowledge/old").0);
+    assert_eq!(visitor.get("/acknowledge/old").status, server.get("/acknowledge/old").0);
     let owner = visitor.sign_in("owner@first.example");
     for path in ["/api/v1/monitors", "/monitors"] {
         assert_eq!(owner.get(path).json()["items"][0]["name"], "backup");
@@ -43,33 +43,33 @@ fn page_of_another_organisation_takes_no_path_of_the_control_plane() {
 }
 
 #[test]
-fn listed_hosts_serve_only_their_page_and_others_serve_none() {
-    let site = Site::new();
-    let program = site.serve(&[]);
+fn page_hosts_allowlist_restricts_custom_domains() {
+    let site = TestSite::new();
+    let server = site.serve(&[]);
     let (first, other) =
-        (site.organisation(&program, "first"), site.organisation(&program, "other"));
-    let job = first.new_job();
-    first.post(PAGES, &page("shop", "status.example.com")).json();
-    other.post(PAGES, &page("taken", HOST)).json();
-    drop(program);
+        (site.create_organisation(&server, "first"), site.create_organisation(&server, "other"));
+    let ping_path = first.create_heartbeat_monitor();
+    first.post(PAGES_PATH, &page_json("shop", "status.example.com")).json();
+    other.post(PAGES_PATH, &page_json("taken", HOST)).json();
+    drop(server);
 
-    let program = site.serve(&["server.page_hosts=Status.Example.com."]);
-    let visitor = visitor(&program, "status.example.com");
-    for (path, status) in [(&*job, 200), ("/ready", 200), ("/metrics", 404), ("/ui/", 404)] {
+    let server = site.serve(&["server.page_hosts=Status.Example.com."]);
+    let visitor = wait_for_page(&server, "status.example.com");
+    for (path, status) in [(&*ping_path, 200), ("/ready", 200), ("/metrics", 404), ("/ui/", 404)] {
         assert_eq!(visitor.get(path).status, status, "{path}");
     }
-    let owner = first.at(program.address).with("host", "status.example.com");
+    let owner = first.with_address(server.address).with_header("host", "status.example.com");
     assert_eq!(owner.get("/api/v1/monitors").status, 404);
-    assert!(visitor.with("host", HOST).get("/").head.contains("location: /ui/"));
-    let (_, html) = program.get("/status/taken");
+    assert!(visitor.with_header("host", HOST).get("/").head.contains("location: /ui/"));
+    let (_, html) = server.get("/status/taken");
     assert!(html.contains("/status/taken/subscribe") && !html.contains(HOST), "{html}");
 
-    let (other, mut unlisted) = (other.at(program.address), page("new", "new.example.com"));
-    let created = other.post(PAGES, &unlisted);
+    let (other, mut unlisted) = (other.with_address(server.address), page_json("new", "new.example.com"));
+    let created = other.post(PAGES_PATH, &unlisted);
     unlisted["kind"] = json!("StatusPage");
     unlisted["name"] = json!("taken");
     let applied = other.post("/api/v1/apply", &json!({ "source": "a", "resources": [unlisted] }));
-    for answer in [created, applied] {
-        assert!(answer.body.contains("must be in `[server] page_hosts`"), "{answer:?}");
+    for response in [created, applied] {
+        assert!(response.body.contains("must be in `[server] page_hosts`"), "{response:?}");
     }
 }

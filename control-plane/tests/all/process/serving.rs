@@ -1,32 +1,32 @@
 //! Tests for the startup and shutdown of `serve`.
 
-use crate::support::program::Place;
+use crate::support::program::TestInstallation;
 use rustix::process::Signal;
 use std::time::{Duration, Instant};
 
 #[test]
-fn it_answers_probes_and_stops_cleanly_on_either_signal() {
+fn serves_probes_and_exits_cleanly_on_signal() {
     for signal in [Signal::TERM, Signal::INT] {
-        let place = Place::new();
-        let program = place.serve(&[]);
+        let installation = TestInstallation::new();
+        let server = installation.serve(&[]);
         for path in ["/health", "/live", "/ready"] {
-            assert_eq!(program.get(path).0, 200, "{path}");
+            assert_eq!(server.get(path).0, 200, "{path}");
         }
-        let (status, body) = program.get("/metrics");
+        let (status, body) = server.get("/metrics");
         assert_eq!(status, 200);
         assert!(body.contains("hyperverge_build_info{"), "{body}");
         assert!(body.contains("http_requests_total{status=\"200\"} 3"), "{body}");
-        let listen = format!("server.listen={}", program.address);
-        let probe = place.run(&["healthcheck", "--set", &listen], &[], "");
+        let listen = format!("server.listen={}", server.address);
+        let probe = installation.run(&["healthcheck", "--set", &listen], &[], "");
         assert_eq!(probe.code, Some(0), "{probe:?}");
 
-        let began = monotonic();
-        program.signal(signal);
-        let (code, log) = program.end();
+        let start = monotonic();
+        server.signal(signal);
+        let (code, log) = server.wait_for_exit();
         assert_eq!(code, Some(0), "{log}");
         assert!(log.contains("\"message\":\"stopped\""), "{log}");
         assert!(!log.contains("\"level\":\"ERROR\""), "{log}");
-        assert!(began.elapsed() < Duration::from_secs(10));
+        assert!(start.elapsed() < Duration::from_secs(10));
     }
 }
 
@@ -36,45 +36,45 @@ fn monotonic() -> Instant {
 }
 
 #[test]
-fn a_replica_with_other_keys_does_not_start() {
-    let place = Place::new();
-    let first = place.serve(&[]);
-    let other = place.path().join("others").display().to_string();
-    let refused = place.run(&["serve", "--set", &format!("keys.dir={other}")], &[], "");
-    assert_eq!(refused.code, Some(1), "{refused:?}");
-    assert!(refused.stderr.contains("link.pem: is missing"), "{refused:?}");
+fn replica_with_different_keys_fails_to_start() {
+    let installation = TestInstallation::new();
+    let first = installation.serve(&[]);
+    let other_keys_dir = installation.path().join("others").display().to_string();
+    let rejected = installation.run(&["serve", "--set", &format!("keys.dir={other_keys_dir}")], &[], "");
+    assert_eq!(rejected.code, Some(1), "{rejected:?}");
+    assert!(rejected.stderr.contains("link.pem: is missing"), "{rejected:?}");
 
     let seed = [("HYPERVERGE_KEYS__LINK", "07".repeat(32))];
     let environment = seed.each_ref().map(|(name, text)| (*name, text.as_str()));
-    let refused = place.run(&["serve"], &environment, "");
-    assert_eq!(refused.code, Some(1), "{refused:?}");
-    assert!(refused.stderr.contains("the link key is not this installation's"), "{refused:?}");
-    assert!(refused.stderr.contains("[keys] dir"), "{refused:?}");
+    let rejected = installation.run(&["serve"], &environment, "");
+    assert_eq!(rejected.code, Some(1), "{rejected:?}");
+    assert!(rejected.stderr.contains("the link key is not this installation's"), "{rejected:?}");
+    assert!(rejected.stderr.contains("[keys] dir"), "{rejected:?}");
 
-    let second = place.serve(&["--roles", "scheduler,notifier"]);
+    let second = installation.serve(&["--roles", "scheduler,notifier"]);
     assert_eq!(second.get("/ready").0, 200);
     assert_eq!(second.get("/api/v1/openapi.json").0, 404, "only the role api has an API");
     assert_eq!(first.get("/api/v1/openapi.json").0, 200);
 }
 
 #[test]
-fn the_api_alone_works_without_the_assignment_key() {
-    let place = Place::new();
-    drop(place.serve(&[]));
-    std::fs::remove_file(place.path().join("keys/assignment.pem")).unwrap();
-    let api = place.serve(&["--roles", "api"]);
+fn api_role_starts_without_assignment_key() {
+    let installation = TestInstallation::new();
+    drop(installation.serve(&[]));
+    std::fs::remove_file(installation.path().join("keys/assignment.pem")).unwrap();
+    let api = installation.serve(&["--roles", "api"]);
     assert_eq!(api.get("/ready").0, 200);
-    let scheduler = place.run(&["serve", "--roles", "scheduler"], &[], "");
+    let scheduler = installation.run(&["serve", "--roles", "scheduler"], &[], "");
     assert_eq!(scheduler.code, Some(1), "{scheduler:?}");
     assert!(scheduler.stderr.contains("assignment.pem: is missing"), "{scheduler:?}");
 }
 
 #[test]
-fn a_place_that_is_taken_is_named() {
-    let place = Place::new();
-    let first = place.serve(&[]);
+fn address_in_use_error_includes_address() {
+    let installation = TestInstallation::new();
+    let first = installation.serve(&[]);
     let listen = format!("server.listen={}", first.address);
-    let second = place.run(&["serve", "--set", &listen], &[], "");
+    let second = installation.run(&["serve", "--set", &listen], &[], "");
     assert_eq!(second.code, Some(1));
     assert!(second.stderr.contains(&format!("server.listen: {}", first.address)), "{second:?}");
 }

@@ -4,14 +4,14 @@ use crate::support::people::sign_in;
 use crate::support::provider::{SsoFixture, OWNER_EMAIL};
 use hyperverge_control_store::audit::{self, Author};
 use hyperverge_control_store::limits::MAX_AUDITED_REJECTIONS_PER_HOUR;
-use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::app::TestApp;
 use serde_json::Value;
 use std::net::IpAddr;
 
 #[tokio::test]
 async fn audit_log_records_sign_ins_and_caps_failures() {
-    let fixture = SsoFixture::new(App::new().await).await;
-    sign_in(&fixture.app, OWNER_EMAIL, "not the password", "").await.expect(401);
+    let fixture = SsoFixture::new(TestApp::new().await).await;
+    sign_in(&fixture.app, OWNER_EMAIL, "not the password", "").await.assert_status(401);
     let expected = [format!("{OWNER_EMAIL} signed in {OWNER_EMAIL}"), format!("{OWNER_EMAIL} was refused {OWNER_EMAIL}")];
     assert_eq!(fixture.audit_log().await, expected);
     for _ in 0..=MAX_AUDITED_REJECTIONS_PER_HOUR {
@@ -23,8 +23,8 @@ async fn audit_log_records_sign_ins_and_caps_failures() {
 
 #[tokio::test]
 async fn multi_batch_export_includes_each_entry_once() {
-    let app = App::new().await;
-    let (organisation, owner) = app.organisation().await;
+    let app = TestApp::new().await;
+    let (organisation, owner) = app.create_organisation().await;
     let mut tx = app.shared.store.begin().await.unwrap();
     for number in 0..450 {
         let author =
@@ -33,7 +33,7 @@ async fn multi_batch_export_includes_each_entry_once() {
     }
     tx.commit().await.unwrap();
 
-    let text = app.get("/api/v1/audit-log/export", &owner).await.expect(200).text;
+    let text = app.get("/api/v1/audit-log/export", &owner).await.assert_status(200).text;
     let parse_actor = |line: &str| {
         serde_json::from_str::<Value>(line).unwrap()["actor"].as_str()?.parse::<u32>().ok()
     };

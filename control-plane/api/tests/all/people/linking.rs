@@ -4,31 +4,31 @@ use crate::support::people::sign_in;
 use crate::support::provider::{SsoFixture, OWNER_EMAIL, user_claims};
 use http::Method;
 use hyperverge_control_core::people::Role;
-use hyperverge_test_fixtures::app::{App, PASSWORD};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 
 #[tokio::test]
 async fn user_or_admin_can_link_sso_identity() {
-    on_both(async |store| {
-        let fixture = SsoFixture::new(App::over(store)).await;
+    on_both_databases(async |store| {
+        let fixture = SsoFixture::new(TestApp::with_store(store)).await;
         let (app, owner) = (&fixture.app, &fixture.owner_token);
         let link_response = app
             .post("/api/v1/me/provider", owner, json!({ "password": PASSWORD }))
             .await
-            .expect(200);
+            .assert_status(200);
         fixture.set_claims(json!({ "sub": "boss", "groups": [] }));
         fixture.complete_sign_in(link_response.json()["url"].as_str().unwrap(), &link_response.headers).await.unwrap();
         let session = fixture.sign_in(json!({ "sub": "boss" })).await.unwrap();
         assert_eq!(fixture.role(&session).await, "owner");
 
-        let (_, email) = app.person(fixture.organisation, Role::Viewer).await;
+        let (_, email) = app.create_user(fixture.organisation, Role::Viewer).await;
         let path = format!("{}/provider", fixture.user_path(&email).await);
-        app.call(Method::PUT, &path, owner, json!({ "subject": "boss" }))
+        app.request(Method::PUT, &path, owner, json!({ "subject": "boss" }))
             .await
-            .expect(422)
-            .names("subject");
-        app.call(Method::PUT, &path, owner, json!({ "subject": " 17 " })).await.expect(204);
+            .assert_status(422)
+            .assert_field_error("subject");
+        app.request(Method::PUT, &path, owner, json!({ "subject": " 17 " })).await.assert_status(204);
         let session = fixture.sign_in(json!({ "sub": "17", "groups": ["dev"] })).await.unwrap();
         let me = app.get("/api/v1/me", &session).await.json();
         assert_eq!(
@@ -38,14 +38,14 @@ async fn user_or_admin_can_link_sso_identity() {
 
         let owner_path = format!("{}/provider", fixture.user_path(OWNER_EMAIL).await);
         let token = fixture.create_api_token(owner, "owner").await;
-        app.call(Method::PUT, &owner_path, &token, json!({ "subject": "thief" })).await.expect(403);
+        app.request(Method::PUT, &owner_path, &token, json!({ "subject": "thief" })).await.assert_status(403);
     })
     .await;
 }
 
 #[tokio::test]
 async fn email_change_at_provider_keeps_same_account() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     fixture.sign_in(user_claims("ann", &["dev"])).await.unwrap();
     let before = fixture.get_user("ann@example.com").await;
     let mut new_claims = user_claims("ann.new", &["dev"]);
@@ -56,10 +56,10 @@ async fn email_change_at_provider_keeps_same_account() {
 
 #[tokio::test]
 async fn sso_applies_only_to_configured_organisation() {
-    on_both(async |store| {
-        let fixture = SsoFixture::new(App::over(store)).await;
+    on_both_databases(async |store| {
+        let fixture = SsoFixture::new(TestApp::with_store(store)).await;
         fixture.sign_in(user_claims("ann", &["dev"])).await.unwrap();
-        let (other_organisation, _) = fixture.app.organisation().await;
+        let (other_organisation, _) = fixture.app.create_organisation().await;
         for name_or_id in ["Test".to_owned(), other_organisation.to_string()] {
             fixture.configure(|oidc| oidc.organisation = name_or_id);
             let session = fixture.sign_in(user_claims("ben", &["dev"])).await.unwrap();
@@ -70,26 +70,26 @@ async fn sso_applies_only_to_configured_organisation() {
         }
         fixture.sign_in(user_claims("ann", &["dev"])).await.unwrap_err();
         fixture.configure(|oidc| oidc.passwords = false);
-        sign_in(&fixture.app, OWNER_EMAIL, PASSWORD, "").await.expect(200);
+        sign_in(&fixture.app, OWNER_EMAIL, PASSWORD, "").await.assert_status(200);
     })
     .await;
 }
 
 #[tokio::test]
 async fn disabling_passwords_allows_only_sso_sign_in() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     let app = &fixture.app;
     let session = app.login(OWNER_EMAIL).await;
     let body = json!({ "email": "guest@example.com", "role": "viewer" });
-    let invited = app.post("/api/v1/people", &fixture.owner_token, body).await.expect(201).json();
+    let invited = app.post("/api/v1/people", &fixture.owner_token, body).await.assert_status(201).json();
 
     fixture.configure(|oidc| oidc.passwords = false);
-    sign_in(app, OWNER_EMAIL, PASSWORD, "").await.expect(403);
+    sign_in(app, OWNER_EMAIL, PASSWORD, "").await.assert_status(403);
     app.post("/auth/refresh", "", json!({ "refresh_token": session["refresh_token"] }))
         .await
-        .expect(401);
+        .assert_status(401);
     let join_request = json!({ "token": super::token_from_link(&invited["invitation"]), "password": PASSWORD });
-    app.post("/api/v1/auth/join", "", join_request).await.expect(403);
+    app.post("/api/v1/auth/join", "", join_request).await.assert_status(403);
     let guest = fixture.sign_in(user_claims("guest", &[])).await.unwrap();
     assert_eq!(fixture.role(&guest).await, "viewer");
 }

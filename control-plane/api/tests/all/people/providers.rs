@@ -7,12 +7,12 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::Method;
 use hyperverge_control_base::clock;
-use hyperverge_test_fixtures::app::App;
+use hyperverge_test_fixtures::app::TestApp;
 use serde_json::{Value, json};
 
 #[tokio::test]
 async fn provider_claims_map_to_role_or_clear_error() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     let claims_with = |name: &str, overrides: Value| {
         let mut claims = user_claims(name, &["dev"]);
         let fields = claims.as_object_mut().unwrap();
@@ -68,7 +68,7 @@ async fn provider_claims_map_to_role_or_clear_error() {
 
 #[tokio::test]
 async fn manually_assigned_role_is_kept_without_group_mapping() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     fixture.configure(|oidc| {
         (oidc.groups, oidc.default_role) = (Vec::new(), "viewer".into());
         oidc.allowed_domains = vec![" @Example.com".into()];
@@ -81,9 +81,9 @@ async fn manually_assigned_role_is_kept_without_group_mapping() {
     let path = fixture.user_path(USER_EMAIL).await;
     fixture
         .app
-        .call(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "admin" }))
+        .request(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "admin" }))
         .await
-        .expect(204);
+        .assert_status(204);
     let session = fixture.sign_in(google_claims("example.com")).await.unwrap();
     assert_eq!(fixture.role(&session).await, "admin");
 }
@@ -126,7 +126,7 @@ async fn losing_group_revokes_api_tokens_permanently() {
 
 #[tokio::test]
 async fn owner_keeps_access_when_provider_rejects_refresh() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     fixture.provider().refresh_token = Some("first".into());
     fixture.sign_in(user_claims("owner", &["sales"])).await.unwrap();
     fixture.provider().refresh_token = None;
@@ -141,7 +141,7 @@ async fn owner_keeps_access_when_provider_rejects_refresh() {
 
 #[tokio::test]
 async fn short_lived_refresh_token_is_not_used() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     let claims = json!({ "exp": clock::wall().as_secs() + 1_800 }).to_string();
     fixture.provider().refresh_token = Some(format!("e30.{}.c2ln", URL_SAFE_NO_PAD.encode(claims)));
     fixture.sign_in(user_claims("ann", &["ops"])).await.unwrap();

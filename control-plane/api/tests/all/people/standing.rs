@@ -10,8 +10,8 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_services::auth::opaque;
 use hyperverge_control_store::links::{self, Link, PASSWORD_RESET};
 use hyperverge_control_store::tokens;
-use hyperverge_test_fixtures::app::{App, PASSWORD};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::{TestApp, PASSWORD};
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -66,10 +66,10 @@ async fn issue_credentials(fixture: &SsoFixture, id: UserId, email: &str) -> Cre
     for bearer in [access_token, &derived_token] {
         let body = json!({ "email": format!("{}@example.com", clock::new_id::<Uuid>()), "role": "viewer" });
         invitations.push(token_from_link(
-            &app.post("/api/v1/people", bearer, body).await.expect(201).json()["invitation"],
+            &app.post("/api/v1/people", bearer, body).await.assert_status(201).json()["invitation"],
         ));
         let response = app.post("/api/v1/enrollment-tokens", bearer, json!({ "region": "eu" })).await;
-        enrollment_tokens.push(response.expect(201).json()["id"].as_str().unwrap().parse().unwrap());
+        enrollment_tokens.push(response.assert_status(201).json()["id"].as_str().unwrap().parse().unwrap());
     }
 
     let (reset_token, hash) = opaque::LINK.generate(&mut clock::rng());
@@ -94,20 +94,20 @@ async fn apply_change(fixture: &SsoFixture, change: AccountChange, email: &str) 
     match change {
         AccountChange::None => return,
         AccountChange::Demoted => {
-            app.call(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "viewer" }))
+            app.request(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "viewer" }))
                 .await
-                .expect(204);
+                .assert_status(204);
             return;
         }
         AccountChange::Removed => {
-            app.call(Method::DELETE, &path, &fixture.owner_token, Value::Null).await.expect(204);
+            app.request(Method::DELETE, &path, &fixture.owner_token, Value::Null).await.assert_status(204);
             return;
         }
         AccountChange::PasswordChanged => {
             let other_session = app.login(email).await["access_token"].as_str().unwrap().to_owned();
             app.post("/api/v1/me/password", &other_session, json!({ "old": PASSWORD, "new": NEW_PASSWORD }))
                 .await
-                .expect(204);
+                .assert_status(204);
             return;
         }
         _ => fixture.provider().refresh_token = Some(name.to_owned()),
@@ -161,10 +161,10 @@ async fn credential_states(fixture: &SsoFixture, credentials: &Credentials) -> V
 
 #[tokio::test]
 async fn account_changes_revoke_or_downgrade_credentials() {
-    on_both(async |store| {
-        let fixture = SsoFixture::new(App::over(store)).await;
+    on_both_databases(async |store| {
+        let fixture = SsoFixture::new(TestApp::with_store(store)).await;
         for (change, expected) in EXPECTED_STATES {
-            let (id, email) = fixture.app.person(fixture.organisation, Role::Admin).await;
+            let (id, email) = fixture.app.create_user(fixture.organisation, Role::Admin).await;
             let credentials = issue_credentials(&fixture, id, &email).await;
             apply_change(&fixture, change, &email).await;
             assert_eq!(credential_states(&fixture, &credentials).await, expected, "{change:?}");
@@ -175,12 +175,12 @@ async fn account_changes_revoke_or_downgrade_credentials() {
 
 #[tokio::test]
 async fn transferred_token_survives_removal_of_creator() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     let (app, owner) = (&fixture.app, &fixture.owner_token);
-    let (id, email) = app.person(fixture.organisation, Role::Admin).await;
+    let (id, email) = app.create_user(fixture.organisation, Role::Admin).await;
     let credentials = issue_credentials(&fixture, id, &email).await;
     let path = fixture.user_path(&email).await;
-    let access = app.get(&format!("{path}/access"), owner).await.expect(200).json();
+    let access = app.get(&format!("{path}/access"), owner).await.assert_status(200).json();
     let counts = ["api_tokens", "invitations", "enrollment_tokens"]
         .map(|list| access[list].as_array().unwrap().len());
     assert_eq!((counts, &access["sessions"]), ([2, 2, 2], &json!(1)));
@@ -189,12 +189,12 @@ async fn transferred_token_survives_removal_of_creator() {
         let id = access["api_tokens"][index]["id"].as_str().unwrap();
         app.post(&format!("/api/v1/api-tokens/{id}/take-over"), owner, Value::Null)
             .await
-            .expect(204);
+            .assert_status(204);
     };
     take_over(0).await;
-    app.call(Method::PATCH, &path, owner, json!({ "role": "editor" })).await.expect(204);
+    app.request(Method::PATCH, &path, owner, json!({ "role": "editor" })).await.assert_status(204);
     take_over(1).await;
-    app.call(Method::DELETE, &path, owner, Value::Null).await.expect(204);
+    app.request(Method::DELETE, &path, owner, Value::Null).await.assert_status(204);
 
     // The token transferred after the demotion keeps its reduced role. Invitations and enrolment
     // tokens are revoked, whether the user or a token issued them.
@@ -204,17 +204,17 @@ async fn transferred_token_survives_removal_of_creator() {
 
 #[tokio::test]
 async fn demoting_inviter_revokes_owner_invitation() {
-    let fixture = SsoFixture::new(App::new().await).await;
+    let fixture = SsoFixture::new(TestApp::new().await).await;
     let app = &fixture.app;
-    let (_, email) = app.person(fixture.organisation, Role::Owner).await;
+    let (_, email) = app.create_user(fixture.organisation, Role::Owner).await;
     let inviter_token = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
     for role in ["owner", "admin"] {
         let body = json!({ "email": format!("new-{role}@example.com"), "role": role });
-        app.post("/api/v1/people", &inviter_token, body).await.expect(201);
+        app.post("/api/v1/people", &inviter_token, body).await.assert_status(201);
     }
 
     let path = fixture.user_path(&email).await;
-    app.call(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "admin" })).await.expect(204);
+    app.request(Method::PATCH, &path, &fixture.owner_token, json!({ "role": "admin" })).await.assert_status(204);
     let invited = &app.get("/api/v1/people", &fixture.owner_token).await.json()["invited"];
     assert_eq!((invited.as_array().unwrap().len(), &invited[0]["role"]), (1, &json!("admin")));
 }

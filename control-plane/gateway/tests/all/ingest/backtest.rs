@@ -8,7 +8,7 @@ use hyperverge_control_services::backtest::backtest;
 use hyperverge_control_store::incidents::Incident;
 use hyperverge_control_store::monitors;
 use hyperverge_protocol::wire::Outcome;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 /// Number of batches in a random scenario.
 const SCENARIO_BATCHES: u64 = 90;
@@ -82,7 +82,7 @@ async fn run_backtest(fleet: &Fleet, monitor: MonitorId, request: BacktestParams
 
 #[tokio::test]
 async fn current_policy_reproduces_stored_incidents() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let mut monitors = Vec::new();
         for seed in 0..2 {
@@ -131,7 +131,7 @@ async fn current_policy_reproduces_stored_incidents() {
 
 #[tokio::test]
 async fn proposed_policy_is_replayed_against_stored_results() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         let first_slot = fleet.slot;

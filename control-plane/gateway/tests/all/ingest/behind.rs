@@ -8,12 +8,12 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator::pause;
 use hyperverge_control_store::{Dialect, leases, params, record, states};
 use hyperverge_protocol::wire::{Lane, Outcome, ResultBatch};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use std::time::Duration;
 
 #[tokio::test]
 async fn unknown_monitor_becomes_up_once_backlog_drains_or_stalls() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let (stalled, drained) = (fleet.add_monitor("stalled").await, fleet.add_monitor("ended").await);
         let verdict_after = async |fleet: &mut Fleet, lane: Lane, number, monitor, slot| {
@@ -37,7 +37,7 @@ async fn unknown_monitor_becomes_up_once_backlog_drains_or_stalls() {
 
 #[tokio::test]
 async fn healthy_monitor_is_reevaluated_when_agent_lags_two_intervals() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Ok)]).await;
@@ -61,7 +61,7 @@ async fn healthy_monitor_is_reevaluated_when_agent_lags_two_intervals() {
 
 #[tokio::test]
 async fn correlator_keeps_lease_while_paused() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = Fleet::new(store, 1).await;
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let (organisation, holder) = (fleet.organisation, clock::new_id());
@@ -87,7 +87,7 @@ async fn correlator_keeps_lease_while_paused() {
 
 #[tokio::test]
 async fn history_task_skips_monitor_being_invalidated_again() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store.clone(), 1).await;
         let monitor = fleet.add_monitor("shop").await;
         fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Ok)]).await;

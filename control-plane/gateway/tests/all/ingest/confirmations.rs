@@ -14,7 +14,7 @@ use hyperverge_control_services::evaluation;
 use hyperverge_control_store::confirmations::{self, ConfirmationRound};
 use hyperverge_control_store::monitors;
 use hyperverge_protocol::wire::{Outcome, ResultRow};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use tokio_util::sync::CancellationToken;
 
 const COUNT_ROUNDS: &str = "SELECT COUNT(*) AS n FROM bursts";
@@ -68,7 +68,7 @@ async fn trigger_confirmation(fleet: &mut Fleet, monitor: MonitorId) -> Confirma
 
 #[tokio::test]
 async fn first_failure_requests_one_round_from_all_regions() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         let confirmation = trigger_confirmation(&mut fleet, monitor).await;
@@ -93,7 +93,7 @@ async fn first_failure_requests_one_round_from_all_regions() {
 
 #[tokio::test]
 async fn skipped_confirmation_is_requested_on_next_failure() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         trigger_confirmation(&mut fleet, monitor).await;
@@ -112,7 +112,7 @@ async fn skipped_confirmation_is_requested_on_next_failure() {
 
 #[tokio::test]
 async fn confirmation_results_change_verdict_before_next_slot() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         let confirmation = trigger_confirmation(&mut fleet, monitor).await;
@@ -150,7 +150,7 @@ async fn confirmation_results_change_verdict_before_next_slot() {
 
 #[tokio::test]
 async fn transient_failure_stores_state_only_for_failing_region() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         let confirmation = trigger_confirmation(&mut fleet, monitor).await;
@@ -180,7 +180,7 @@ async fn transient_failure_stores_state_only_for_failing_region() {
 
 #[tokio::test]
 async fn unrequested_confirmations_are_rejected_and_duplicates_count_once() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let (monitor, other) = (fleet.add_monitor("shop").await, fleet.add_monitor("other").await);
         let mut confirmation = trigger_confirmation(&mut fleet, monitor).await;
@@ -215,7 +215,7 @@ async fn unrequested_confirmations_are_rejected_and_duplicates_count_once() {
 
 #[tokio::test]
 async fn confirmations_are_capped_per_agent_and_target_host() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 2).await;
         let mut monitors = Vec::new();
         for index in 0..120 {
@@ -253,7 +253,7 @@ async fn confirmations_are_capped_per_agent_and_target_host() {
 
 #[tokio::test]
 async fn confirmation_skips_ineligible_agents_and_inconclusive_results() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
         fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Fail)]).await;
@@ -278,7 +278,7 @@ async fn confirmation_skips_ineligible_agents_and_inconclusive_results() {
 
 #[tokio::test]
 async fn confirmation_ends_on_expiry_or_monitor_disable() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 2).await;
         let (shop, other) = (fleet.add_monitor("shop").await, fleet.add_monitor("other").await);
         trigger_confirmation(&mut fleet, shop).await;
@@ -310,7 +310,7 @@ async fn confirmation_ends_on_expiry_or_monitor_disable() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_results_complete_confirmation_round() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
         let stop = CancellationToken::new();
         for round in 0..6 {
@@ -347,7 +347,7 @@ async fn concurrent_results_complete_confirmation_round() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_replicas_share_confirmation_caps() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 4).await;
         let stop = CancellationToken::new();
         for round in 0..5 {

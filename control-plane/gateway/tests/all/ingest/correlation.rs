@@ -11,7 +11,7 @@ use hyperverge_control_services::evaluation;
 use hyperverge_control_store::assignments::{self, StoredSet};
 use hyperverge_control_store::intents;
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, Outcome, ResultBatch};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use tokio_util::sync::CancellationToken;
 
 const COUNT_REGION_STATES: &str = "SELECT COUNT(*) AS n FROM region_states";
@@ -29,7 +29,7 @@ async fn report_from_all(fleet: &mut Fleet, monitor: MonitorId, outcomes: &[Outc
 
 #[tokio::test]
 async fn steady_success_stores_no_region_state() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
@@ -46,7 +46,7 @@ async fn steady_success_stores_no_region_state() {
 
 #[tokio::test]
 async fn local_incident_escalates_notifies_once_and_resolves() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, &[Outcome::Ok; 2]).await;
@@ -98,7 +98,7 @@ async fn local_incident_escalates_notifies_once_and_resolves() {
 
 #[tokio::test]
 async fn incident_metric_counts_each_scope_once() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, &[Outcome::Ok; 2]).await;
@@ -127,7 +127,7 @@ async fn incident_metric_counts_each_scope_once() {
 
 #[tokio::test]
 async fn out_of_order_and_duplicate_results_leave_state_unchanged() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let first_slot = fleet.slot;
@@ -148,7 +148,7 @@ async fn out_of_order_and_duplicate_results_leave_state_unchanged() {
 
 #[tokio::test]
 async fn policy_denials_and_missed_slots_are_not_target_failures() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, &[Outcome::Ok, Outcome::Policy, Outcome::Policy]).await;
@@ -179,7 +179,7 @@ async fn policy_denials_and_missed_slots_are_not_target_failures() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_replicas_open_one_incident_per_monitor() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let mut monitors = Vec::new();
         for name in ["a", "b", "c", "d"] {
@@ -222,7 +222,7 @@ async fn concurrent_replicas_open_one_incident_per_monitor() {
 
 #[tokio::test]
 async fn watermark_from_outdated_set_does_not_imply_success() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let agent_id = fleet.agents[0].source.agent_id.clone();

@@ -12,19 +12,19 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::history::{self, LoadOptions};
 use hyperverge_control_store::{incidents, params};
 use hyperverge_protocol::wire::Outcome;
-use hyperverge_test_fixtures::app::App;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::app::TestApp;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::Value;
 
 /// Returns an API backed by the fleet's database, and a viewer's token.
-async fn app_with_viewer(fleet: &Fleet) -> (App, String) {
-    let app = App::over(fleet.shared.store.clone());
-    let token = app.member(fleet.organisation, Role::Viewer).await;
+async fn app_with_viewer(fleet: &Fleet) -> (TestApp, String) {
+    let app = TestApp::with_store(fleet.shared.store.clone());
+    let token = app.create_member_token(fleet.organisation, Role::Viewer).await;
     (app, token)
 }
 
-async fn get_json(app: &App, token: &str, path: &str) -> Value {
-    app.get(&format!("/api/v1/{path}"), token).await.expect(200).json()
+async fn get_json(app: &TestApp, token: &str, path: &str) -> Value {
+    app.get(&format!("/api/v1/{path}"), token).await.assert_status(200).json()
 }
 
 /// Reports `outcome` for the next `slots` slots from each agent in turn.
@@ -40,7 +40,7 @@ async fn report_from_all(fleet: &mut Fleet, monitor: MonitorId, slots: i64, outc
 
 #[tokio::test]
 async fn incident_explanation_lists_reproducible_decisions() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, 3, Outcome::Ok).await;
@@ -82,7 +82,7 @@ async fn incident_explanation_lists_reproducible_decisions() {
 
 #[tokio::test]
 async fn monitor_explanation_uses_stored_or_rebuilt_decision() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, 3, Outcome::Ok).await;
@@ -122,8 +122,8 @@ async fn monitor_explanation_uses_stored_or_rebuilt_decision() {
         assert_eq!(before["vote"], healthy["vote"]);
         app.get(&format!("/api/v1/{path}?at=2099-01-01T00:00:00Z"), &token)
             .await
-            .expect(422)
-            .names("at");
+            .assert_status(422)
+            .assert_field_error("at");
     })
     .await;
 }
@@ -131,7 +131,7 @@ async fn monitor_explanation_uses_stored_or_rebuilt_decision() {
 /// Rebuilding the state at the time of any stored decision must produce the same vote.
 #[tokio::test]
 async fn rebuilt_evaluation_matches_stored_decision() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let mut compared = 0;
         for seed in 10..12 {
@@ -165,7 +165,7 @@ async fn rebuilt_evaluation_matches_stored_decision() {
 
 #[tokio::test]
 async fn explanations_include_confirmation_rounds() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = confirmations::fleet_with_confirmations(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, 2, Outcome::Ok).await;
@@ -213,7 +213,7 @@ async fn explanations_include_confirmation_rounds() {
 
 #[tokio::test]
 async fn explanation_is_not_rebuilt_after_results_expire() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, 3, Outcome::Ok).await;
@@ -235,7 +235,7 @@ async fn explanation_is_not_rebuilt_after_results_expire() {
 
 #[tokio::test]
 async fn long_timeline_omits_middle_decisions() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, 2, Outcome::Ok).await;

@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::charts;
 use hyperverge_protocol::wire::Outcome;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use std::ops::Range;
 
 /// Reports one check per region for each second in the range.
@@ -28,7 +28,7 @@ async fn report(
 
 #[tokio::test]
 async fn intermittent_failures_open_one_warning_until_recovery() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         report(&mut fleet, monitor, 0..10, |_| false).await;
@@ -56,7 +56,7 @@ async fn intermittent_failures_open_one_warning_until_recovery() {
 
 #[tokio::test]
 async fn full_outage_during_intermittent_failures_opens_separate_incident() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.add_monitor("shop").await;
         report(&mut fleet, monitor, 35..75, |index| index % 3 == 0).await;

@@ -9,7 +9,7 @@ use hyperverge_control_services::evaluation::evaluate_and_recheck;
 use hyperverge_control_store::states::{self, EvaluationHints};
 use hyperverge_control_store::{Dialect, monitors};
 use hyperverge_protocol::wire::Outcome;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 const HOUR: TimeDelta = TimeDelta::from_hours(1);
 
@@ -41,7 +41,7 @@ async fn sweep(fleet: &Fleet, lag: TimeDelta) -> Vec<MonitorId> {
 
 #[tokio::test]
 async fn ongoing_outage_is_evaluated_only_when_change_is_possible() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (mut fleet, mut monitor_ids) = (Fleet::new(store, 1).await, Vec::new());
         for number in 0..60 {
             monitor_ids.push(fleet.add_monitor(&format!("shop-{number}")).await);
@@ -84,7 +84,7 @@ async fn warning_and_history_wait_only_for_failing_regions() {
         "SELECT COUNT(*) AS n FROM page_intents WHERE due_at >= created_at + 60000";
     const COUNT_DELAYED_RECALCULATIONS: &str =
         "SELECT COUNT(*) AS n FROM outdated_records WHERE due_at >= marked_at + 60000";
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let (mut fleet, mut monitor_ids) = (Fleet::new(store, 3).await, Vec::new());
         for number in 0..60 {
             monitor_ids.push(fleet.add_monitor(&format!("shop-{number}")).await);
@@ -116,7 +116,7 @@ async fn warning_and_history_wait_only_for_failing_regions() {
 #[tokio::test]
 async fn fast_path_matches_full_evaluation() {
     use Outcome::{Degraded, Fail, Ok, Policy};
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor_ids = vec![fleet.add_monitor("marked").await, fleet.add_monitor("evaluated").await];
         let (regional, global) = ([Fail, Fail, Ok], [Fail; 3]);
@@ -163,7 +163,7 @@ async fn fast_path_matches_full_evaluation() {
 
 #[tokio::test]
 async fn repeated_failure_does_not_load_monitor() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let shop = [fleet.add_monitor("shop").await];
         for _ in 0..5 {
@@ -186,7 +186,7 @@ async fn repeated_failure_does_not_load_monitor() {
 
 #[tokio::test]
 async fn sweep_skips_monitors_locked_by_ingest() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fleet = Fleet::new(store, 1).await;
         let monitor_ids = vec![fleet.add_monitor("locked").await, fleet.add_monitor("free").await];
         let store = &fleet.shared.store;

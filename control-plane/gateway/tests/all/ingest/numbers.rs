@@ -5,13 +5,13 @@ use hyperverge_control_core::ids::{AgentSessionId, MonitorId};
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_protocol::limits::MAX_BATCH_ROWS;
 use hyperverge_protocol::wire::{Lane, Outcome, RefusalCode, ResultBatch};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 const COUNT_CHECKS: &str = "SELECT COUNT(*) AS n FROM checks";
 
 #[tokio::test]
 async fn resent_batch_is_acknowledged_but_not_stored() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;
@@ -37,7 +37,7 @@ async fn resent_batch_is_acknowledged_but_not_stored() {
 
 #[tokio::test]
 async fn reused_number_with_different_content_quarantines_agent() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;
@@ -64,7 +64,7 @@ async fn reused_number_with_different_content_quarantines_agent() {
 
 #[tokio::test]
 async fn skipped_number_is_rejected_with_expected_number() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;
@@ -86,7 +86,7 @@ async fn skipped_number_is_rejected_with_expected_number() {
 
 #[tokio::test]
 async fn forged_or_malformed_batch_stores_nothing() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;
@@ -119,7 +119,7 @@ async fn forged_or_malformed_batch_stores_nothing() {
 
 #[tokio::test]
 async fn unassigned_rows_are_rejected_individually() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;
@@ -138,7 +138,7 @@ async fn unassigned_rows_are_rejected_individually() {
 
 #[tokio::test]
 async fn superseded_session_does_not_consume_batch_number() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let (monitor, slot) = (fleet.add_monitor("shop").await, fleet.slot);
         let old_batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);

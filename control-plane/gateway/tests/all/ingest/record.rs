@@ -14,7 +14,7 @@ use hyperverge_control_services::evaluation;
 use hyperverge_control_store::{compaction, intents, monitors, record, uptime};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, Outcome};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
@@ -72,7 +72,7 @@ async fn pending_notifications(fleet: &Fleet) -> Vec<(NoticeKind, bool)> {
 
 #[tokio::test]
 async fn backlogged_outage_adds_downtime_and_one_incident() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let (monitor, outage) = (fleet.add_monitor("shop").await, 20..50);
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
@@ -107,7 +107,7 @@ async fn backlogged_outage_adds_downtime_and_one_incident() {
 
 #[tokio::test]
 async fn resolution_waits_for_backlog_and_uses_actual_time() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let (monitor, outage) = (fleet.add_monitor("shop").await, 5..40);
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
@@ -129,7 +129,7 @@ async fn resolution_waits_for_backlog_and_uses_actual_time() {
 
 #[tokio::test]
 async fn resolution_is_suppressed_until_history_covers_recovery() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let (monitor, outage) = (fleet.add_monitor("shop").await, 5..85);
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
@@ -152,7 +152,7 @@ async fn resolution_is_suppressed_until_history_covers_recovery() {
 
 #[tokio::test]
 async fn disabled_monitor_resolution_waits_for_late_results() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, 0..10, &(5..40)).await;
@@ -174,7 +174,7 @@ async fn disabled_monitor_resolution_waits_for_late_results() {
 
 #[tokio::test]
 async fn late_results_correct_incident_of_deleted_monitor() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let (monitor, outage) = (fleet.add_monitor("shop").await, 5..40);
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
@@ -199,7 +199,7 @@ async fn late_results_correct_incident_of_deleted_monitor() {
 
 #[tokio::test]
 async fn backlogged_recovery_splits_open_incident() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let (monitor, first, second) = (fleet.add_monitor("shop").await, 5..40, 70..200);
         report_from_all(&mut fleet, monitor, 0..10, &first).await;
@@ -225,7 +225,7 @@ async fn backlogged_recovery_splits_open_incident() {
 
 #[tokio::test]
 async fn waiting_for_backlog_preserves_group_wait() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let (monitor, outage) = (fleet.add_monitor("shop").await, 5..40);
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
@@ -242,7 +242,7 @@ async fn waiting_for_backlog_preserves_group_wait() {
 
 #[tokio::test]
 async fn regions_catching_up_sequentially_do_not_flap() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let (monitor, outage) = (fleet.add_monitor("shop").await, 20..50);
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
@@ -267,7 +267,7 @@ async fn regions_catching_up_sequentially_do_not_flap() {
 
 #[tokio::test]
 async fn backlog_corrects_recovery_time_of_regional_failure() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let (monitor, failure) = (fleet.add_monitor("shop").await, 15..55);
         for agent in 1..3 {
@@ -289,7 +289,7 @@ async fn backlog_corrects_recovery_time_of_regional_failure() {
 
 #[tokio::test]
 async fn new_failures_do_not_wait_for_backlog() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let rows = (97..99).map(|second| row(monitor, fleet.slot + second, Outcome::Fail));
@@ -303,7 +303,7 @@ async fn new_failures_do_not_wait_for_backlog() {
 
 #[tokio::test]
 async fn successes_dropped_from_full_spool_count_as_uptime() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         report_from_all(&mut fleet, monitor, 0..20, &(10..20)).await;
@@ -327,7 +327,7 @@ async fn successes_dropped_from_full_spool_count_as_uptime() {
 
 #[tokio::test]
 async fn upgrade_corrects_history_without_notifying() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let (monitor, outage) = (fleet.add_monitor("shop").await, 20..50);
         for seconds in [0..10, 90..99, 10..90] {
@@ -362,7 +362,7 @@ async fn compact_checks(fleet: &Fleet) {
 
 #[tokio::test]
 async fn history_is_independent_of_arrival_order_and_compaction() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         for seed in 0..4 {
             // Clear earlier invalidations, because a recalculation round is time-limited and may
@@ -408,7 +408,7 @@ async fn history_is_independent_of_arrival_order_and_compaction() {
 
 #[tokio::test]
 async fn next_session_timestamps_outage_recorded_after_reboot() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let (monitor, outage) = (fleet.add_monitor("shop").await, 20..50);
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;

@@ -2,13 +2,13 @@
 
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_protocol::wire::{Outcome, ResultRow};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
 async fn truncated_value_is_stored_only_from_redacting_agents() {
     const COUNT_CHECKS_WITH_VALUE: &str = "SELECT COUNT(*) AS n FROM checks WHERE message LIKE '%7f3a%'";
     const COUNT_STATES_WITH_VALUE: &str = "SELECT COUNT(*) AS n FROM region_states WHERE message LIKE '%7f3a%'";
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let (monitor, slot) = (fleet.add_monitor("shop").await, fleet.slot);
         let message = "step 2, out: `a == b` is false: a is \"7f3a9c1e\u{2026}\"";
@@ -26,7 +26,7 @@ async fn truncated_value_is_stored_only_from_redacting_agents() {
 
 #[tokio::test]
 async fn target_cookies_and_tokens_are_redacted() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let (monitor, slot) = (fleet.add_monitor("shop").await, fleet.slot);
         let message = r#"`a` is false: response.headers["set-cookie"] is "sid=7f3a; Path=/""#;

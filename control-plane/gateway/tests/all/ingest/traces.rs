@@ -6,7 +6,7 @@ use hyperverge_control_core::trace::NetworkPath;
 use hyperverge_control_scheduler::traces::{LastExamined, run_once};
 use hyperverge_control_store::traces;
 use hyperverge_protocol::wire::{Outcome, ResultRow};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 const COUNT_TRACES: &str = "SELECT COUNT(*) AS n FROM traces";
 const COUNT_INCIDENT_LINKS: &str = "SELECT COUNT(*) AS n FROM incident_traces";
@@ -14,7 +14,7 @@ const COUNT_COMPLETED: &str = "SELECT COUNT(*) AS n FROM traces WHERE answer IS 
 
 #[tokio::test]
 async fn traces_are_shared_per_address_and_skip_old_agents() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         fleet.execute("UPDATE agents SET last_heartbeat_at = 1").await;
         let upgrade = r#"UPDATE agents SET capabilities = '["trace:1"]'

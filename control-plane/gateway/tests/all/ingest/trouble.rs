@@ -3,11 +3,11 @@
 use crate::ingest::fleet::{Fleet, rejection_code, row};
 use hyperverge_control_store::params;
 use hyperverge_protocol::wire::{Outcome, RefusalCode};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
 async fn database_error_rejects_batch_as_busy_and_retry_succeeds() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;
@@ -38,7 +38,7 @@ async fn rename_table(fleet: &Fleet, sql: &'static str) {
 
 #[tokio::test]
 async fn closed_database_rejects_batch_as_busy() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
         let monitor = fleet.add_monitor("shop").await;
         let slot = fleet.slot;

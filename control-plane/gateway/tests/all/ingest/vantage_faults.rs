@@ -15,7 +15,7 @@ use hyperverge_control_store::history::{self, LoadOptions};
 use hyperverge_control_store::{monitors, params, states};
 use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use hyperverge_protocol::wire::Outcome;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 /// Number of monitors per agent in the faulty region. An agent regains trust even if one monitor in
 /// four is still failing.
@@ -133,7 +133,7 @@ impl FaultyRegionFixture {
 
 #[tokio::test]
 async fn replay_accounts_for_distrusted_agents() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fixture = FaultyRegionFixture::new(Fleet::new(store, 3).await).await;
         fixture.report(3, &[]).await;
         let all_monitors = fixture.monitors.clone();

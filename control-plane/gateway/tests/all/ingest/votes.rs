@@ -8,7 +8,7 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::states;
 use hyperverge_protocol::wire::Outcome;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 async fn no_vote_reasons(fleet: &Fleet, monitor: MonitorId) -> Vec<Option<VoteExclusion>> {
     let mut tx = fleet.shared.store.read().await.unwrap();
@@ -24,7 +24,7 @@ async fn report_policy_denials(fleet: &mut Fleet, monitor: MonitorId, seconds: s
 
 #[tokio::test]
 async fn region_that_never_ran_check_has_no_vote() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
         report(&mut fleet, (0, monitor), 0..30, &(20..65)).await;
@@ -46,7 +46,7 @@ async fn region_that_never_ran_check_has_no_vote() {
 
 #[tokio::test]
 async fn previously_capable_region_keeps_vote_until_revoked() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
         let monitor = fleet.add_monitor("shop").await;
         report(&mut fleet, (1, monitor), 0..5, &(0..0)).await;

@@ -14,7 +14,7 @@ use hyperverge_control_store::{Store, assignments};
 use hyperverge_protocol::wire::{
     Hello, Lane, LaneState, RefusalCode, Welcome, agent_frame, control_frame::Body,
 };
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
@@ -55,7 +55,7 @@ fn next_numbers(welcome: &Welcome) -> [u64; 2] {
 /// empty batches, and give up on larger gaps.
 #[tokio::test]
 async fn lane_resumes_at_agent_position_for_any_gap() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let gateway = start_with_ingest(&store).await;
         for (region, live, backlog) in [("near", 4, 9_990), ("far", 10_002, 90_000)] {
             let agent = gateway.enrolled_agent(region).await;
@@ -79,7 +79,7 @@ async fn lane_resumes_at_agent_position_for_any_gap() {
 
 #[tokio::test]
 async fn hello_never_rewinds_lane() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let gateway = start_with_ingest(&store).await;
         let agent = gateway.enrolled_agent("eu-west").await;
         let (_link, welcome) = connect_with_lanes(&agent, &[lane_state(Lane::Live, 30)]).await;
@@ -109,7 +109,7 @@ async fn implausibly_high_batch_number_is_rejected() {
 /// database.
 #[tokio::test]
 async fn unknown_set_version_triggers_new_set() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let gateway = start_with_ingest(&store).await;
         let agent = gateway.enrolled_agent("eu-west").await;
         let mut tx = store.begin().await.unwrap();

@@ -6,7 +6,7 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
 use hyperverge_protocol::identity;
 use hyperverge_protocol::wire::{RefusalCode, agent_frame, control_frame::Body};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 async fn try_enroll(agent: &FakeAgent, secret: Vec<u8>) -> Body {
     let mut link = agent.connect().await;
@@ -74,7 +74,7 @@ async fn token_guessing_is_rate_limited() {
 
 #[tokio::test]
 async fn concurrent_enrolments_with_one_token_have_one_winner() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let gateway = TestGateway::with_store(store, acknowledge_all()).await;
         let secret = gateway.create_token("eu-west", TimeDelta::from_hours(1)).await;
         let agents: Vec<_> = (0..8).map(|_| FakeAgent::new(gateway.address, gateway.public_key())).collect();
@@ -101,7 +101,7 @@ async fn concurrent_enrolments_with_one_token_have_one_winner() {
 
 #[tokio::test]
 async fn concurrent_enrolments_with_one_key_create_one_agent() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let gateway = TestGateway::with_store(store, acknowledge_all()).await;
         let agent = FakeAgent::new(gateway.address, gateway.public_key());
         let tokens = [

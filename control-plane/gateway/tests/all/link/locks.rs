@@ -6,11 +6,11 @@ use hyperverge_control_gateway::limits::{DATABASE_UNREACHABLE_TIMEOUT, GATEWAY_P
 use hyperverge_control_store::Dialect;
 use hyperverge_control_store::agents::lock_lanes;
 use hyperverge_protocol::wire::{Heartbeat, agent_frame, control_frame::Body};
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 
 #[tokio::test]
 async fn session_survives_long_lock_on_agent_row() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let gateway = TestGateway::with_store(store.clone(), acknowledge_all()).await;
         let agent = gateway.enrolled_agent("eu-west").await;
         let (mut link, _) = agent.start_session().await;

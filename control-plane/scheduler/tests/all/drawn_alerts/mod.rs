@@ -6,7 +6,7 @@
 mod receiver;
 mod world;
 
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use world::World;
@@ -21,7 +21,7 @@ async fn receivers_converge_on_desired_alerts_without_redundant_messages() {
     let case_count = std::env::var("PROPTEST_CASES")
         .map_or(DEFAULT_CASES, |cases| cases.parse::<u64>().unwrap().min(200));
     for seed in 0..case_count {
-        on_both(async |store| {
+        on_both_databases(async |store| {
             let (mut world, mut rng) =
                 (World::new(store, seed).await, StdRng::seed_from_u64(seed));
             for _ in 0..CHECKPOINTS {

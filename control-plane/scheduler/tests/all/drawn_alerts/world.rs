@@ -50,7 +50,7 @@ impl World {
     pub(super) async fn new(store: Store, seed: u64) -> Self {
         let (api, mut monitors) = (ApiFixture::new(store, 2).await, Vec::new());
         for name in ["red", "blue"] {
-            api.env.channel(name, false).await;
+            api.env.create_channel(name, false).await;
         }
         let config = json!({ "url": "https://alerts.example.com" });
         api.post("channels", json!({ "name": "manager", "kind": "alertmanager", "config": config, "default": false })).await;
@@ -58,7 +58,7 @@ impl World {
         for (index, host) in HOSTS.iter().enumerate() {
             let (name, policy) =
                 (format!("m{index}"), json!({ "policy": { "flap": { "changes": 0 } } }));
-            let id = api.env.monitor(&name, &format!("{host}.example"), policy).await;
+            let id = api.env.create_monitor(&name, &format!("{host}.example"), policy).await;
             monitors.push(Monitor { id, name, ..Monitor::default() });
         }
 
@@ -98,7 +98,7 @@ impl World {
         match action {
             "down" => {
                 monitor.is_down = !monitor.is_down;
-                api.env.see(&[monitor.id], if monitor.is_down { &[0, 1] } else { &[] }).await;
+                api.env.set_failing_regions(&[monitor.id], if monitor.is_down { &[0, 1] } else { &[] }).await;
             }
             "notify" => monitor.notify = Some(channel),
             "severity" => monitor.is_warning = !monitor.is_warning,
@@ -167,17 +167,17 @@ impl World {
         }
 
         for wait in [TimeDelta::ZERO, ms] {
-            self.api.env.move_back(wait).await;
+            self.api.env.advance_time(wait).await;
             let down: Vec<MonitorId> =
                 self.monitors.iter().filter(|monitor| monitor.is_down).map(|monitor| monitor.id).collect();
-            self.api.env.see(&down, &[0, 1]).await;
+            self.api.env.set_failing_regions(&down, &[0, 1]).await;
             hyperverge_control_scheduler::channels::run_once(
-                &self.api.env.fixture.shared,
+                &self.api.env.base.shared,
                 ProcessId::nil(),
             )
             .await
             .unwrap();
-            self.api.env.round().await;
+            self.api.env.run_correlator().await;
             self.deliver().await;
         }
     }
@@ -279,7 +279,7 @@ impl World {
 
     pub(super) async fn recover_and_verify(&mut self) {
         self.monitors.iter_mut().for_each(|monitor| monitor.is_down = false);
-        self.api.env.see(&Vec::from_iter(self.monitors.iter().map(|monitor| monitor.id)), &[]).await;
+        self.api.env.set_failing_regions(&Vec::from_iter(self.monitors.iter().map(|monitor| monitor.id)), &[]).await;
         self.settle_and_verify().await;
         assert!(
             self.delivered.0.is_empty() && self.enqueued.0.is_empty(),

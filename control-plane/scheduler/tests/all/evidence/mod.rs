@@ -5,9 +5,9 @@ mod places;
 mod subjects;
 mod ways;
 
-use hyperverge_test_fixtures::checked::Checked;
-use hyperverge_test_fixtures::editor::HOUR_MS;
-use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_fixtures::checked::LatencyFixture;
+use hyperverge_test_fixtures::editor::HOUR;
+use hyperverge_test_servers::back_ends::on_both_databases;
 use subjects::Subject;
 use ways::DataLoss;
 
@@ -15,10 +15,10 @@ const NO_VIEWS: [String; 0] = [];
 
 async fn assert_never_shown_healthy(subject: Subject) {
     for loss in DataLoss::ALL {
-        on_both(async |store| {
-            let mut env = Checked::new(store).await;
+        on_both_databases(async |store| {
+            let mut env = LatencyFixture::new(store).await;
             let monitor = subject.trigger_failure(&mut env).await;
-            let incident = env.scene.incidents().await.pop().expect("an incident");
+            let incident = env.regions.incidents().await.pop().expect("an incident");
             assert!(incident.paged || incident.stays_warning, "{subject:?}: {incident:?}");
 
             places::publish(&env, subject.monitor_name()).await;
@@ -67,11 +67,11 @@ async fn certificate_warning_does_not_recover_without_data() {
 #[tokio::test]
 async fn monitor_is_shown_healthy_only_while_results_arrive() {
     for (has_downtime, expected_count) in [(false, 5), (true, 0)] {
-        on_both(async |store| {
-            let mut env = Checked::new(store).await;
+        on_both_databases(async |store| {
+            let mut env = LatencyFixture::new(store).await;
             let (monitor, loss) = (env.monitors[0], DataLoss::ControlPlaneDowntime);
             for index in 0..2 {
-                env.record(index, &[(env.now().await - 8 * HOUR_MS, "up")]).await;
+                env.set_verdicts(index, &[(env.now().await - 8 * HOUR, "up")]).await;
             }
             places::publish(&env, "cart").await;
             if has_downtime {

@@ -4,29 +4,29 @@ use super::subjects::Subject;
 use super::ways::DataLoss;
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_test_fixtures::checked::Checked;
-use hyperverge_test_fixtures::editor::time;
+use hyperverge_test_fixtures::checked::LatencyFixture;
+use hyperverge_test_fixtures::editor::timestamp_json;
 use serde_json::{Value, json};
 
 /// Publishes a status page that shows the monitor both alone and combined with the healthy `login`
 /// monitor, and creates an SLO for it.
-pub(super) async fn publish(env: &Checked, monitor: &str) {
+pub(super) async fn publish(env: &LatencyFixture, monitor: &str) {
     let parts = json!([{ "name": "Alone", "monitors": [monitor] }, { "name": "Shared", "monitors": [monitor, "login"] }]);
     let page = json!({ "name": "store", "title": "Store", "published": true, "groups": [{ "name": "All", "parts": parts }] });
-    env.call("POST status-pages", page, 201).await;
+    env.request("POST status-pages", page, 201).await;
     let objective = json!({ "name": "alone", "monitors": [monitor], "target": 2, "alerts": false });
-    env.call("POST objectives", objective, 201).await;
+    env.request("POST objectives", objective, 201).await;
 }
 
 /// Returns the views that show the subject as healthy from the current time onwards.
 pub(super) async fn showing_healthy(
-    env: &mut Checked,
+    env: &mut LatencyFixture,
     subject: Subject,
     loss: DataLoss,
     monitor: MonitorId,
 ) -> Vec<String> {
-    let from = time(env.now().await);
-    env.judge().await;
+    let from = timestamp_json(env.now().await);
+    env.evaluate_objectives().await;
 
     let mut healthy = Vec::new();
     let incidents = env.get("incidents").await["items"].take();
@@ -35,7 +35,7 @@ pub(super) async fn showing_healthy(
     healthy.extend(recovered.map(|incident| format!("incident: {}", incident["summary"])));
 
     let resolutions =
-        env.scene.outbox().await.into_iter().filter(|(_, notice)| notice.kind == NoticeKind::Resolved);
+        env.regions.outbox().await.into_iter().filter(|(_, notice)| notice.kind == NoticeKind::Resolved);
     let recoveries = resolutions.filter(|(_, notice)| notice.ending().is_none_or(|end| end.is_recovery()));
     healthy.extend(recoveries.map(|(_, notice)| format!("notification: {}", notice.summary)));
 
@@ -49,12 +49,12 @@ pub(super) async fn showing_healthy(
 }
 
 async fn uptime_views(
-    env: &Checked,
+    env: &LatencyFixture,
     (subject, loss): (Subject, DataLoss),
     monitor: MonitorId,
     from: &str,
 ) -> [(&'static str, bool); 5] {
-    let page = env.app.get("/status/store.json", "").await.expect(200).json();
+    let page = env.app.get("/status/store.json", "").await.assert_status(200).json();
     let is_up = |part: usize| page["groups"][0]["parts"][part]["state"] == "up";
     if loss == DataLoss::Pause {
         assert_ne!(page["headline"], "Everything is up", "its own part has no data");

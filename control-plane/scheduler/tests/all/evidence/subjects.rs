@@ -9,8 +9,8 @@ use hyperverge_control_services::evaluation::evaluate_jobs;
 use hyperverge_control_store::results::NewResult;
 use hyperverge_control_store::{params, states};
 use hyperverge_protocol::outcome::Outcome;
-use hyperverge_test_fixtures::checked::{Checked, STEP_MS};
-use hyperverge_test_fixtures::editor::HOUR_MS;
+use hyperverge_test_fixtures::checked::{LatencyFixture, CHECK_INTERVAL};
+use hyperverge_test_fixtures::editor::HOUR;
 use serde_json::{Value, json};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,41 +31,41 @@ impl Subject {
 
     /// Triggers the failure and its notification, leaving `login` healthy. Returns the failing
     /// monitor's ID.
-    pub(super) async fn trigger_failure(self, env: &mut Checked) -> MonitorId {
+    pub(super) async fn trigger_failure(self, env: &mut LatencyFixture) -> MonitorId {
         let (now, mut monitor) = (env.now().await, env.monitors[0]);
         for index in 0..2 {
-            env.record(index, &[(now - 8 * HOUR_MS, "up")]).await;
+            env.set_verdicts(index, &[(now - 8 * HOUR, "up")]).await;
         }
 
         match self {
-            Self::Outage => env.scene.see(&[monitor], &[0, 1, 2]).await,
+            Self::Outage => env.regions.set_failing_regions(&[monitor], &[0, 1, 2]).await,
             Self::FailureRate => fail_every_third_check(env, now).await,
             Self::Job => monitor = miss_heartbeat(env).await,
             Self::Objective => burn_error_budget(env, now).await,
             Self::Slowdown => {
                 let matches = serde_json::from_value(json!({ "subject": ["latency"] })).unwrap();
-                env.scene.route("latency", matches).await;
-                env.slow(6, &[0], &[0]).await;
+                env.regions.create_route("latency", matches).await;
+                env.run_slow_checks(6, &[0], &[0]).await;
             }
             Self::Certificate => serve_expiring_certificate(env, now).await,
         }
 
-        env.scene.began_earlier().await;
-        env.judge().await;
+        env.regions.backdate_unnotified_incidents().await;
+        env.evaluate_objectives().await;
         if matches!(self, Self::Outage | Self::FailureRate) {
             let verdict = if self == Self::Outage { "down" } else { "degraded" };
-            env.record(0, &[(now - 8 * HOUR_MS, "up"), (now - HOUR_MS, verdict)]).await;
-            env.scene.time_passes(HOUR_MS).await;
+            env.set_verdicts(0, &[(now - 8 * HOUR, "up"), (now - HOUR, verdict)]).await;
+            env.regions.deliver_and_advance(HOUR).await;
         }
         monitor
     }
 }
 
-async fn fail_every_third_check(env: &Checked, now: Timestamp) {
-    let (monitor, organisation) = (env.monitors[0], env.scene.organisation());
-    let mut tx = env.scene.begin().await;
+async fn fail_every_third_check(env: &LatencyFixture, now: Timestamp) {
+    let (monitor, organisation) = (env.monitors[0], env.regions.organisation());
+    let mut tx = env.regions.begin().await;
     let (.., spec) = states::load_specs(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
-    let regions = [0, 1, 2].map(|index| env.scene.seat(index).0);
+    let regions = [0, 1, 2].map(|index| env.regions.region_agent(index).0);
     let (rule, mut recent) =
         (FailureRateRule::new(&spec, &regions.map(Some)).unwrap(), RecentChecks::default());
 
@@ -89,20 +89,20 @@ async fn fail_every_third_check(env: &Checked, now: Timestamp) {
     states::save_evaluation_hints(&mut tx, organisation, &[states::EvaluationHints::with_recent(monitor, recent)])
         .await
         .unwrap();
-    env.scene.saw(&mut tx, &[monitor], &[]).await;
+    env.regions.set_failing_regions_in_tx(&mut tx, &[monitor], &[]).await;
     tx.commit().await.unwrap();
 }
 
-async fn miss_heartbeat(env: &Checked) -> MonitorId {
+async fn miss_heartbeat(env: &LatencyFixture) -> MonitorId {
     let job =
         json!({ "name": "backup", "kind": "heartbeat", "target": "a backup", "interval": "10m" });
-    let created: Value = serde_json::from_str(&env.call("POST monitors", job, 201).await).unwrap();
+    let created: Value = serde_json::from_str(&env.request("POST monitors", job, 201).await).unwrap();
     let (id, organisation) =
-        (created["id"].as_str().unwrap().parse().unwrap(), env.scene.organisation());
+        (created["id"].as_str().unwrap().parse().unwrap(), env.regions.organisation());
 
-    let mut tx = env.scene.begin().await;
+    let mut tx = env.regions.begin().await;
     let now = tx.now().await.unwrap();
-    tx.execute("UPDATE heartbeats SET ended_at = $1", params![now - HOUR_MS / 2]).await.unwrap();
+    tx.execute("UPDATE heartbeats SET ended_at = $1", params![now - HOUR / 2]).await.unwrap();
     let locked = states::lock(&mut tx, organisation, vec![id]).await.unwrap();
     evaluate_jobs(&mut tx, organisation, locked, TimeDelta::ZERO, now).await.unwrap();
     tx.commit().await.unwrap();
@@ -110,28 +110,28 @@ async fn miss_heartbeat(env: &Checked) -> MonitorId {
 }
 
 /// Burns a latency SLO's error budget by making `cart` slow both seven hours ago and now.
-async fn burn_error_budget(env: &mut Checked, now: Timestamp) {
+async fn burn_error_budget(env: &mut LatencyFixture, now: Timestamp) {
     let objective =
         json!({ "name": "fast", "monitors": ["cart", "login"], "target": 99.9, "latency": "1s" });
-    env.call("POST objectives", objective, 201).await;
-    for end in [now - 7 * HOUR_MS, now] {
-        env.next_at = end - 20 * STEP_MS;
-        env.slow(20, &[0], &[0, 1, 2]).await;
+    env.request("POST objectives", objective, 201).await;
+    for end in [now - 7 * HOUR, now] {
+        env.next_check_at = end - 20 * CHECK_INTERVAL;
+        env.run_slow_checks(20, &[0], &[0, 1, 2]).await;
     }
 }
 
-async fn serve_expiring_certificate(env: &mut Checked, now: Timestamp) {
+async fn serve_expiring_certificate(env: &mut LatencyFixture, now: Timestamp) {
     let expire_soon = |monitor, _, row: &mut NewResult| {
         row.certificate_expires_s =
             row.certificate_expires_s.filter(|_| monitor != 0).or(Some(now.as_secs() + 86_400));
     };
-    env.check(3, expire_soon).await;
+    env.run_checks(3, expire_soon).await;
 
     let sql = "INSERT INTO expiring_certificates (organisation_id, monitor_id) VALUES ($1, $2)";
     env
-        .scene
-        .fixture
-        .run(sql, params![env.scene.organisation(), env.monitors[0]])
+        .regions
+        .base
+        .execute_sql(sql, params![env.regions.organisation(), env.monitors[0]])
         .await;
-    certificates::run_once(&env.scene.fixture.shared, &mut Default::default()).await.unwrap();
+    certificates::run_once(&env.regions.base.shared, &mut Default::default()).await.unwrap();
 }

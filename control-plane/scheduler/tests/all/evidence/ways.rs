@@ -7,8 +7,8 @@ use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_scheduler::{certificates, latency};
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::{params, regions};
-use hyperverge_test_fixtures::checked::Checked;
-use hyperverge_test_fixtures::editor::{HOUR_MS, time};
+use hyperverge_test_fixtures::checked::LatencyFixture;
+use hyperverge_test_fixtures::editor::{HOUR, timestamp_json};
 use serde_json::json;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,15 +44,15 @@ impl DataLoss {
 
     pub(super) async fn apply(
         self,
-        env: &mut Checked,
+        env: &mut LatencyFixture,
         subject: Subject,
         monitor: MonitorId,
     ) {
         let (patch, now) = (format!("PATCH monitors/{monitor}"), env.now().await);
-        let edit = async |change| drop(env.call(&patch, change, 200).await);
-        let (fixture, harness) = (&env.scene.fixture, &env.scene);
+        let edit = async |change| drop(env.request(&patch, change, 200).await);
+        let (fixture, harness) = (&env.regions.base, &env.regions);
         let (matchers, ends_at) =
-            (json!({ "monitors": [subject.monitor_name()] }), time(now + 24 * HOUR_MS));
+            (json!({ "monitors": [subject.monitor_name()] }), timestamp_json(now + 24 * HOUR));
 
         match self {
             Self::Edit => edit(json!({ "interval": "1h" })).await,
@@ -67,18 +67,18 @@ impl DataLoss {
                     _ => ("POST maintenance-windows", "name"),
                 };
                 env
-                    .call(
+                    .request(
                         request,
                         json!({ field: "work", "matchers": matchers, "ends_at": ends_at }),
                         201,
                     )
                     .await;
                 // Advance past the short window of every burn rate rule.
-                harness.time_passes(13 * HOUR_MS / 2).await;
+                harness.deliver_and_advance(13 * HOUR / 2).await;
             }
             Self::AgentOffline => {
                 let sql = "UPDATE assignments SET ended_at = $2, last_slot = first_slot WHERE monitor_id = $1";
-                fixture.run(sql, params![monitor, now]).await;
+                fixture.execute_sql(sql, params![monitor, now]).await;
             }
             Self::RemovedRegions | Self::NewRegion => {
                 let mut tx = harness.begin().await;
@@ -94,10 +94,10 @@ impl DataLoss {
             }
             Self::ControlPlaneDowntime => {
                 fixture
-                    .run("UPDATE agents SET complete_through = $1", params![now - HOUR_MS])
+                    .execute_sql("UPDATE agents SET complete_through = $1", params![now - HOUR])
                     .await;
                 // Skip evaluation, because nothing runs while the control plane is down.
-                return fixture.run("UPDATE assignments SET assigned_at = 1", params![]).await;
+                return fixture.execute_sql("UPDATE assignments SET assigned_at = 1", params![]).await;
             }
         }
 

@@ -10,8 +10,8 @@ use hyperverge_control_core::notification::DeliveryState;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::DeliveryTimings;
 use hyperverge_control_store::{deliveries, params};
-use hyperverge_test_servers::back_ends::on_both;
-use hyperverge_test_servers::receiver::{Answer, Receiver, silent_peer};
+use hyperverge_test_servers::back_ends::on_both_databases;
+use hyperverge_test_servers::receiver::{MockResponse, MockReceiver, spawn_silent_server};
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -24,8 +24,8 @@ const MAX_CONCURRENT_ATTEMPTS: usize = 16;
 #[tokio::test]
 async fn hung_channel_does_not_delay_other_channels() {
     let fixture = Fixture::new().await;
-    let hung = Receiver::start(vec![Answer::Hang; 100]).await;
-    let healthy = Receiver::start([]).await;
+    let hung = MockReceiver::start(vec![MockResponse::Hang; 100]).await;
+    let healthy = MockReceiver::start([]).await;
     let (hung_channel, _) = fixture.add_webhook(&hung.url()).await;
     let (healthy_channel, _) = fixture.add_webhook(&healthy.url()).await;
     let mut stuck = Vec::new();
@@ -49,7 +49,7 @@ async fn hung_channel_does_not_delay_other_channels() {
 #[tokio::test]
 async fn delivery_is_resent_with_same_id_after_crash() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([Answer::Hang]).await;
+    let receiver = MockReceiver::start([MockResponse::Hang]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let first_notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
@@ -72,9 +72,9 @@ async fn delivery_is_resent_with_same_id_after_crash() {
 
 #[tokio::test]
 async fn extend_leases_only_affects_leases_expiring_during_pause() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::with_store(store, "smtp://127.0.0.1:9");
-        let receiver = Receiver::start([Answer::Hang]).await;
+        let receiver = MockReceiver::start([MockResponse::Hang]).await;
         let (channel, _) = fixture.add_webhook(&receiver.url()).await;
         let notifier = fixture.spawn_notifier(TEST_TIMINGS);
         let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
@@ -99,9 +99,9 @@ async fn extend_leases_only_affects_leases_expiring_during_pause() {
 
 #[tokio::test]
 async fn concurrent_notifiers_deliver_once_and_in_order() {
-    on_both(async |store| {
+    on_both_databases(async |store| {
         let fixture = Fixture::with_store(store, "smtp://127.0.0.1:9");
-        let receiver = Receiver::start([]).await;
+        let receiver = MockReceiver::start([]).await;
         let (channel, _) = fixture.add_webhook(&receiver.url()).await;
         let _first_notifier = fixture.spawn_notifier(TEST_TIMINGS);
         let _second_notifier = fixture.spawn_notifier(TEST_TIMINGS);
@@ -134,8 +134,8 @@ async fn concurrent_notifiers_deliver_once_and_in_order() {
 #[tokio::test]
 async fn shutdown_marks_sent_deliveries_unknown_and_releases_unsent() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([Answer::Hang]).await;
-    let (silent_port, peer) = silent_peer().await;
+    let receiver = MockReceiver::start([MockResponse::Hang]).await;
+    let (silent_port, peer) = spawn_silent_server().await;
     let (sending_channel, _) = fixture.add_webhook(&receiver.url()).await;
     let (connecting_channel, _) = fixture.add_webhook(&format!("https://127.0.0.1:{silent_port}/")).await;
     let notifier = fixture.spawn_notifier(TEST_TIMINGS);
@@ -162,7 +162,7 @@ async fn shutdown_marks_sent_deliveries_unknown_and_releases_unsent() {
 #[tokio::test]
 async fn shutdown_records_response_within_grace_period() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([]).await;
+    let receiver = MockReceiver::start([]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let notifier = fixture.spawn_notifier(DeliveryTimings { shutdown_grace: Duration::from_secs(20), ..TEST_TIMINGS });
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
@@ -174,7 +174,7 @@ async fn shutdown_records_response_within_grace_period() {
 #[tokio::test]
 async fn resolution_supersedes_undelivered_opening() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([Answer::status(503)]).await;
+    let receiver = MockReceiver::start([MockResponse::status(503)]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
@@ -184,14 +184,14 @@ async fn resolution_supersedes_undelivered_opening() {
     let resolution = fixture.enqueue_one(channel, &resolved_notice(incident)).await;
     fixture.wait_until(resolution, |delivery| delivery.state == DeliveryState::Delivered).await;
     assert_eq!(fixture.delivery(opening).await.state, DeliveryState::Superseded);
-    assert_eq!(receiver.types(), ["incident.opened", "incident.resolved"]);
+    assert_eq!(receiver.event_types(), ["incident.opened", "incident.resolved"]);
     assert_eq!(receiver.received()[1].json()["data"]["opening_included"], true);
 }
 
 #[tokio::test]
 async fn resolution_waits_for_opening_with_unknown_outcome() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([Answer::HangUp]).await;
+    let receiver = MockReceiver::start([MockResponse::Disconnect]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let incident = clock::new_id();
@@ -205,14 +205,14 @@ async fn resolution_waits_for_opening_with_unknown_outcome() {
 
     fixture.skip_retry_delays().await;
     fixture.wait_until(resolution, |delivery| delivery.state == DeliveryState::Delivered).await;
-    let types = receiver.types();
+    let types = receiver.event_types();
     assert_eq!(types[types.len() - 2..], ["incident.opened", "incident.resolved"]);
 }
 
 #[tokio::test]
 async fn replayed_dead_letter_includes_delay_and_current_state() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([Answer::status(410)]).await;
+    let receiver = MockReceiver::start([MockResponse::status(410)]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let incident = clock::new_id();
     const INSERT_INCIDENT: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
@@ -248,7 +248,7 @@ async fn replayed_dead_letter_includes_delay_and_current_state() {
 #[tokio::test]
 async fn corrupt_delivery_does_not_block_other_channels() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([]).await;
+    let receiver = MockReceiver::start([]).await;
     let (broken, _) = fixture.add_webhook(&receiver.url()).await;
     let (healthy, _) = fixture.add_webhook(&receiver.url()).await;
     let corrupt_delivery = fixture.enqueue_one(broken, &opened_notice(clock::new_id())).await;

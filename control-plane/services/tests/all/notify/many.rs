@@ -10,7 +10,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{ChannelId, IncidentId};
 use hyperverge_control_core::notification::{ChannelKind, Notice, NoticeKind};
 use hyperverge_control_store::deliveries::{self, NewDelivery};
-use hyperverge_test_servers::receiver::{Answer, Received, Receiver};
+use hyperverge_test_servers::receiver::{MockResponse, ReceivedRequest, MockReceiver};
 use std::collections::BTreeMap;
 
 const KINDS: [NoticeKind; 3] = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
@@ -32,7 +32,7 @@ fn marked_notice(incident: IncidentId, number: usize, event: usize) -> Notice {
 }
 
 /// Extracts the incident number and event index from a request.
-fn parse_marker(request: &Received, incidents: &BTreeMap<String, usize>) -> (usize, usize) {
+fn parse_marker(request: &ReceivedRequest, incidents: &BTreeMap<String, usize>) -> (usize, usize) {
     if let Some((_, rest)) = request.body.split_once(MARKER) {
         let end = rest.find(|c: char| !c.is_ascii_alphanumeric()).unwrap();
         let (number, event) = rest[..end].split_once('e').unwrap();
@@ -40,15 +40,15 @@ fn parse_marker(request: &Received, incidents: &BTreeMap<String, usize>) -> (usi
     }
 
     // Paging providers resolve an alert by key alone, so look for the incident ID instead.
-    let text = format!("{} {}", request.line, request.body);
+    let text = format!("{} {}", request.request_line, request.body);
     let mut words = text.split(|c: char| !c.is_ascii_hexdigit() && c != '-');
     let number = words.find_map(|word| incidents.get(word)).copied();
     (number.unwrap_or_else(|| panic!("no number in {text}")), 2)
 }
 
 /// Returns `true` if the request posts a new message rather than editing an earlier one.
-fn is_new_message(request: &Received) -> bool {
-    !request.line.starts_with("PATCH") && !request.line.contains("update")
+fn is_new_message(request: &ReceivedRequest) -> bool {
+    !request.request_line.starts_with("PATCH") && !request.request_line.contains("update")
 }
 
 async fn enqueue_all(fixture: &Fixture, channels: &[ChannelId], notices: &[Notice]) {
@@ -80,7 +80,7 @@ async fn all_channels_receive_events_once_and_in_order() {
     for provider in providers() {
         let Provider { response: (status, body), kind, .. } = provider;
         // Allow two requests per event, because a provider may also edit the original message.
-        let receiver = Receiver::start(vec![Answer::Text(status, body); incident_count * 6]).await;
+        let receiver = MockReceiver::start(vec![MockResponse::Text(status, body); incident_count * 6]).await;
         channels.push(fixture.add_channel(provider.channel_config(receiver.port)).await);
         receivers.push((kind, receiver));
     }

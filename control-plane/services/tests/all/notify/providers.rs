@@ -9,7 +9,7 @@ use hyperverge_control_core::notification::{
 use hyperverge_control_core::recovery::{ResolutionOutcome, StoredResolution, ClosureReason};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::send_test;
-use hyperverge_test_servers::receiver::{Answer, Received, Receiver};
+use hyperverge_test_servers::receiver::{MockResponse, ReceivedRequest, MockReceiver};
 use serde_json::{Value, json};
 
 const HEADLINE: &str = "[DOWN] checkout-api: connection refused, 3 of 3 regions";
@@ -157,7 +157,7 @@ fn string_at<'a>(message: &'a Value, pointer: &str) -> &'a str {
     message.pointer(pointer).and_then(Value::as_str).unwrap_or_else(|| panic!("{pointer}: {message}"))
 }
 
-fn assert_links_and_credentials(provider: &Provider, request: &Received) {
+fn assert_links_and_credentials(provider: &Provider, request: &ReceivedRequest) {
     let message = request.json();
     // Messages include login-free acknowledge links, unless the provider has its own
     // acknowledgement feature.
@@ -180,8 +180,8 @@ fn assert_links_and_credentials(provider: &Provider, request: &Received) {
 fn assert_follow_up_messages(
     provider: &Provider,
     incident: IncidentId,
-    received: &[Received],
-    edits: &[Received],
+    received: &[ReceivedRequest],
+    edits: &[ReceivedRequest],
 ) {
     let (message, last) = (received[0].json(), received[2].json());
     match provider.kind {
@@ -192,7 +192,7 @@ fn assert_follow_up_messages(
         }
         ChannelKind::Discord => {
             assert_eq!(
-                edits[1].line,
+                edits[1].request_line,
                 "PATCH /api/webhooks/123/abc/messages/1?thread_id=7 HTTP/1.1"
             );
             assert_eq!(edits[1].json(), last);
@@ -218,7 +218,7 @@ async fn each_provider_receives_its_own_payload_format() {
     let fixture = Fixture::new().await;
     for provider in providers() {
         let (status, body) = provider.response;
-        let receiver = Receiver::start(vec![Answer::Text(status, body); 9]).await;
+        let receiver = MockReceiver::start(vec![MockResponse::Text(status, body); 9]).await;
         let channel = fixture.add_channel(provider.channel_config(receiver.port)).await;
         let incident = clock::new_id();
         let kinds = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
@@ -237,11 +237,11 @@ async fn each_provider_receives_its_own_payload_format() {
         }
 
         let is_edit =
-            |request: &Received| request.line.starts_with("PATCH") || request.line.contains("update");
+            |request: &ReceivedRequest| request.request_line.starts_with("PATCH") || request.request_line.contains("update");
         let (edits, received): (Vec<_>, Vec<_>) =
             receiver.received().into_iter().partition(is_edit);
         assert_eq!(received.len(), 3, "{}", provider.kind);
-        assert_eq!(received[0].line, provider.request_line);
+        assert_eq!(received[0].request_line, provider.request_line);
         let message = received[0].json();
         // Strip backslash escapes, which Discord doesn't display.
         let headline = string_at(&message, provider.headline_pointer).replace('\\', "");
@@ -260,7 +260,7 @@ async fn each_provider_receives_its_own_payload_format() {
             ChannelKind::Opsgenie => {
                 let path =
                     format!("/v2/alerts/{incident}-{channel}/close?identifierType=alias HTTP/1.1");
-                assert!(received[2].line.ends_with(&path), "{}", received[2].line);
+                assert!(received[2].request_line.ends_with(&path), "{}", received[2].request_line);
                 assert_eq!(message["alias"], format!("{incident}-{channel}"));
             }
             _ => assert!(string_at(&last, provider.headline_pointer).contains("RESOLVED"), "{last}"),
@@ -286,7 +286,7 @@ async fn untrusted_text_cannot_inject_mentions_or_markup() {
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let hostile = "@everyone <@1> **a** [b](https://example.org) `c`";
     for provider in providers() {
-        let receiver = Receiver::start([]).await;
+        let receiver = MockReceiver::start([]).await;
         let channel = fixture.add_channel(provider.channel_config(receiver.port)).await;
         let mut notice = opened_notice(clock::new_id());
         notice.summary = hostile.into();
@@ -359,7 +359,7 @@ async fn provider_errors_are_described_and_permanent_errors_disable_channel() {
         (ChannelKind::Teams, 410, "", "answered 410", true),
         (ChannelKind::Opsgenie, 403, "{}", "does not exist or is switched off", true),
     ] {
-        let receiver = Receiver::start([Answer::Text(status, body)]).await;
+        let receiver = MockReceiver::start([MockResponse::Text(status, body)]).await;
         let provider = providers().into_iter().find(|provider| provider.kind == kind).unwrap();
         let channel = fixture.add_channel(provider.channel_config(receiver.port)).await;
         let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;

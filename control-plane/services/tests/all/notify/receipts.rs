@@ -6,14 +6,14 @@ use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, DeliveryState, Notice};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{params, pulse};
-use hyperverge_test_servers::receiver::{Answer, Receiver};
+use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
 use serde_json::{Value, json};
 
 async fn create_channel(
     fixture: &Fixture,
     kind: ChannelKind,
     mut config: Value,
-    receiver: &Receiver,
+    receiver: &MockReceiver,
 ) -> ChannelId {
     config["url"] = json!(format!("http://127.0.0.1:{}", receiver.port));
     fixture.add_channel(ChannelConfig::parse(kind, config).unwrap()).await
@@ -46,7 +46,7 @@ async fn undeliverable_message_is_dead_lettered_immediately() {
         (&twilio, &[queued, (200, r#"{"status":"delivered","error_code":null}"#)], None),
     ] {
         let receiver =
-            Receiver::start(responses.iter().map(|(status, body)| Answer::Text(*status, body))).await;
+            MockReceiver::start(responses.iter().map(|(status, body)| MockResponse::Text(*status, body))).await;
         let channel = create_channel(&fixture, *kind, config.clone(), &receiver).await;
         let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
 
@@ -67,7 +67,7 @@ async fn undeliverable_message_is_dead_lettered_immediately() {
 #[tokio::test]
 async fn legacy_opsgenie_alert_keeps_its_alias() {
     let (fixture, receiver, incident) =
-        (Fixture::new().await, Receiver::start([]).await, clock::new_id());
+        (Fixture::new().await, MockReceiver::start([]).await, clock::new_id());
     let channel =
         create_channel(&fixture, ChannelKind::Opsgenie, json!({ "api_key": "k" }), &receiver).await;
     fixture.enqueue_one(channel, &opened_notice(incident)).await;
@@ -86,9 +86,9 @@ async fn legacy_opsgenie_alert_keeps_its_alias() {
     assert_eq!(received[0].json()["alias"], incident.to_string());
     for (request, action) in received[1..].iter().zip(["notes", "priority", "close"]) {
         assert!(
-            request.line.contains(&format!("/alerts/{incident}/{action}?")),
+            request.request_line.contains(&format!("/alerts/{incident}/{action}?")),
             "{}",
-            request.line
+            request.request_line
         );
     }
     assert_eq!(received.len(), 4);
@@ -104,7 +104,7 @@ async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
         pulse::load(&mut tx, now + offset).await.unwrap().all_deliveries_failing
     };
     let (broken, working) =
-        (Receiver::start(vec![Answer::status(500); 99]).await, Receiver::start([]).await);
+        (MockReceiver::start(vec![MockResponse::status(500); 99]).await, MockReceiver::start([]).await);
 
     let id = fixture.enqueue_one(fixture.add_webhook(&broken.url()).await.0, &opened_notice(clock::new_id())).await;
     fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
@@ -133,7 +133,7 @@ async fn late_opening_does_not_reopen_resolved_alert() {
         (ChannelKind::Opsgenie, json!({ "api_key": "k" }), "/close?"),
         (ChannelKind::Alertmanager, json!({}), r#""endsAt":"2026-01-02T03:16:10"#),
     ] {
-        let receiver = Receiver::start([]).await;
+        let receiver = MockReceiver::start([]).await;
         let channel = create_channel(&fixture, kind, config, &receiver).await;
         sent.push((fixture.enqueue_one(channel, &opened_notice(incident)).await, receiver, resolve_marker));
     }
@@ -147,6 +147,6 @@ async fn late_opening_does_not_reopen_resolved_alert() {
     for (id, receiver, resolve_marker) in sent {
         fixture.wait_until(id, |delivery| delivery.state == DeliveryState::Delivered).await;
         let request = &receiver.received()[0];
-        assert!(request.line.contains(resolve_marker) || request.body.contains(resolve_marker), "{}", request.body);
+        assert!(request.request_line.contains(resolve_marker) || request.body.contains(resolve_marker), "{}", request.body);
     }
 }

@@ -5,14 +5,14 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::notify::send_test;
-use hyperverge_test_servers::receiver::{Answer, Receiver};
+use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
 use serde_json::{Value, json};
 
 const PATH: &str = "/services/T0123/B0456/abcdEFGH0123ijkl";
 
-async fn mock_slack(responses: &[(u16, &'static str)]) -> (Receiver, String) {
-    let responses = responses.iter().map(|(status, body)| Answer::Text(*status, body));
-    let receiver = Receiver::start(responses).await;
+async fn mock_slack(responses: &[(u16, &'static str)]) -> (MockReceiver, String) {
+    let responses = responses.iter().map(|(status, body)| MockResponse::Text(*status, body));
+    let receiver = MockReceiver::start(responses).await;
     let url = format!("http://127.0.0.1:{}{PATH}", receiver.port);
     (receiver, url)
 }
@@ -41,7 +41,7 @@ async fn each_notice_sends_self_contained_message() {
 
     let received = receiver.received();
     assert_eq!(received.len(), 3);
-    assert_eq!(received[0].line, format!("POST {PATH} HTTP/1.1"));
+    assert_eq!(received[0].request_line, format!("POST {PATH} HTTP/1.1"));
     assert_eq!(received[0].header("content-type"), "application/json");
     assert_eq!(received[0].header("webhook-signature"), "", "Slack knows no signature");
 
@@ -138,9 +138,9 @@ async fn slack_errors_are_described_and_permanent_errors_disable_channel() {
 #[tokio::test]
 async fn rate_limited_message_honours_retry_after() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([
-        Answer::Status(429, "retry-after: 30\r\n".into()),
-        Answer::Text(200, "ok"),
+    let receiver = MockReceiver::start([
+        MockResponse::Status(429, "retry-after: 30\r\n".into()),
+        MockResponse::Text(200, "ok"),
     ])
     .await;
     let url = format!("http://127.0.0.1:{}{PATH}", receiver.port);

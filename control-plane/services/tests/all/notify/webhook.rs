@@ -5,14 +5,14 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind, NoticeRegion};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_services::notify::DeliveryTimings;
-use hyperverge_test_servers::receiver::{Answer, Receiver};
+use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
 use std::time::Duration;
 
 #[tokio::test]
 async fn failed_delivery_retries_with_same_id_until_accepted() {
     let fixture = Fixture::new().await;
     let receiver =
-        Receiver::start([Answer::status(500), Answer::HangUp, Answer::status(404)]).await;
+        MockReceiver::start([MockResponse::status(500), MockResponse::Disconnect, MockResponse::status(404)]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
@@ -42,9 +42,9 @@ async fn failed_delivery_retries_with_same_id_until_accepted() {
 #[tokio::test]
 async fn retry_after_pauses_all_deliveries_to_channel() {
     let fixture = Fixture::new().await;
-    let busy = Answer::Status(429, "retry-after: 300\r\n".into());
-    let receiver = Receiver::start([busy]).await;
-    let other = Receiver::start([]).await;
+    let busy = MockResponse::Status(429, "retry-after: 300\r\n".into());
+    let receiver = MockReceiver::start([busy]).await;
+    let other = MockReceiver::start([]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let (other_channel, _) = fixture.add_webhook(&other.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
@@ -62,7 +62,7 @@ async fn retry_after_pauses_all_deliveries_to_channel() {
 #[tokio::test]
 async fn http_410_disables_channel_and_dead_letters_later_notices() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([Answer::status(410)]).await;
+    let receiver = MockReceiver::start([MockResponse::status(410)]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
@@ -80,9 +80,9 @@ async fn http_410_disables_channel_and_dead_letters_later_notices() {
 #[tokio::test]
 async fn redirect_fails_and_is_not_followed() {
     let fixture = Fixture::new().await;
-    let redirect_target = Receiver::start([]).await;
+    let redirect_target = MockReceiver::start([]).await;
     let location_header = format!("location: {}\r\n", redirect_target.url());
-    let receiver = Receiver::start([Answer::Status(307, location_header)]).await;
+    let receiver = MockReceiver::start([MockResponse::Status(307, location_header)]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
@@ -94,7 +94,7 @@ async fn redirect_fails_and_is_not_followed() {
 #[tokio::test]
 async fn endless_body_from_private_address_is_cut_off_and_not_quoted() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([Answer::Endless(500), Answer::Endless(200)]).await;
+    let receiver = MockReceiver::start([MockResponse::InfiniteBody(500), MockResponse::InfiniteBody(200)]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
@@ -130,7 +130,7 @@ async fn egress_rules_block_forbidden_destinations() {
 #[tokio::test]
 async fn oversized_body_is_truncated_below_20_kb() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([]).await;
+    let receiver = MockReceiver::start([]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let mut large_notice = notice(clock::new_id(), 1, NoticeKind::Opened);
@@ -155,7 +155,7 @@ async fn oversized_body_is_truncated_below_20_kb() {
 #[tokio::test]
 async fn hung_receiver_times_out_with_unknown_outcome() {
     let fixture = Fixture::new().await;
-    let receiver = Receiver::start([Answer::Hang]).await;
+    let receiver = MockReceiver::start([MockResponse::Hang]).await;
     let (channel, _) = fixture.add_webhook(&receiver.url()).await;
     let _notifier = fixture.spawn_notifier(DeliveryTimings { http_timeout: Duration::from_millis(200), ..TEST_TIMINGS });
     let id = fixture.enqueue_one(channel, &opened_notice(clock::new_id())).await;
