@@ -2,7 +2,7 @@
 //! policy.
 
 use crate::print::{self, row};
-use crate::session::{Output, client, optional_argument};
+use crate::session::{Output, client, parse_optional_argument};
 use anyhow::{Result, bail};
 use hyperverge_api_types::{Backtest, BacktestDifference, NewBacktest};
 use serde_json::{Map, Value, json};
@@ -55,11 +55,11 @@ pub struct Options {
 
 /// Runs the backtest and prints the result.
 pub async fn run(options: Options) -> Result<()> {
-    let request = question(&options)?;
-    options.output.print(&client()?.post("backtests", &request).await?, show)
+    let request = build_request(&options)?;
+    options.output.print(&client()?.post("backtests", &request).await?, print_backtest)
 }
 
-fn question(options: &Options) -> Result<NewBacktest> {
+fn build_request(options: &Options) -> Result<NewBacktest> {
     let mut policy = Map::new();
     let mut flap = Map::new();
     let numbers = [("fail_after", options.fail_after), ("recover_after", options.recover_after)];
@@ -88,50 +88,50 @@ fn question(options: &Options) -> Result<NewBacktest> {
     }
 
     if let Some(quorum) = &options.quorum {
-        policy.insert("quorum".to_owned(), read_quorum(quorum)?);
+        policy.insert("quorum".to_owned(), parse_quorum(quorum)?);
     }
 
     Ok(NewBacktest {
         monitor: options.monitor.clone(),
-        from: optional_argument("from", options.from.as_deref())?,
-        to: optional_argument("to", options.to.as_deref())?,
+        from: parse_optional_argument("from", options.from.as_deref())?,
+        to: parse_optional_argument("to", options.to.as_deref())?,
         policy,
         regions: options.regions.clone(),
     })
 }
 
-fn read_quorum(word: &str) -> Result<Value> {
-    match (word, word.parse::<u32>()) {
-        ("any" | "majority" | "all", _) => Ok(json!(word)),
+fn parse_quorum(text: &str) -> Result<Value> {
+    match (text, text.parse::<u32>()) {
+        ("any" | "majority" | "all", _) => Ok(json!(text)),
         (_, Ok(count)) => Ok(json!({ "count": count })),
         _ => bail!("--quorum must be any, majority, all or a number"),
     }
 }
 
-fn show(answer: &Backtest) {
-    print::line(&answer.summary);
+fn print_backtest(backtest: &Backtest) {
+    print::line(&backtest.summary);
     print::line("");
 
-    let delay = |ms: Option<i64>| match ms {
+    let format_delay = |ms: Option<i64>| match ms {
         Some(ms) => format!("{:.1}s", ms as f64 / 1_000.0),
         None => "-".to_owned(),
     };
-    let cells = |item: &BacktestDifference| {
-        let (sent, proposed) = (delay(item.other_delay_ms), delay(item.proposed_delay_ms));
+    let to_row = |item: &BacktestDifference| {
+        let (sent, proposed) = (format_delay(item.other_delay_ms), format_delay(item.proposed_delay_ms));
         row![item.difference, item.first_failed_at, sent, proposed, item.why]
     };
-    let rows: Vec<_> = answer.against_sent.items.iter().map(cells).collect();
-    let head = ["NOTIFICATION", "FIRST FAILED CHECK", "SENT AFTER", "PROPOSED AFTER", "WHY"];
-    print::table(&head, &rows);
+    let rows: Vec<_> = backtest.against_sent.items.iter().map(to_row).collect();
+    let header = ["NOTIFICATION", "FIRST FAILED CHECK", "SENT AFTER", "PROPOSED AFTER", "WHY"];
+    print::table(&header, &rows);
 
     print::line("");
-    let outages = if answer.present.paged == 1 { "outage" } else { "outages" };
+    let outages = if backtest.present.paged == 1 { "outage" } else { "outages" };
     print::line(&format!(
         "The present policy would notify people of {} {outages} in the same {} results.",
-        answer.present.paged, answer.read.results
+        backtest.present.paged, backtest.read.results
     ));
-    for sentence in &answer.unknown {
-        print::line(&format!("Not known: {sentence}"));
+    for caveat in &backtest.unknown {
+        print::line(&format!("Not known: {caveat}"));
     }
 }
 
@@ -141,25 +141,25 @@ mod tests {
     use clap::Parser;
 
     #[derive(Parser)]
-    struct Typed {
+    struct TestCli {
         #[command(flatten)]
         options: Options,
     }
 
-    fn asked(words: &[&str]) -> Result<Value> {
-        let typed = [&["backtest", "shop"], words].concat();
-        Ok(json!(question(&Typed::try_parse_from(typed)?.options)?))
+    fn request_for(flags: &[&str]) -> Result<Value> {
+        let args = [&["backtest", "shop"], flags].concat();
+        Ok(json!(build_request(&TestCli::try_parse_from(args)?.options)?))
     }
 
     #[test]
-    fn only_what_is_named_is_proposed() {
-        assert_eq!(asked(&[]).expect("asked"), json!({ "monitor": "shop", "policy": {} }));
-        let words =
+    fn request_contains_only_specified_options() {
+        assert_eq!(request_for(&[]).expect("asked"), json!({ "monitor": "shop", "policy": {} }));
+        let flags =
             ["--fail-after", "3", "--quorum", "2", "--flap-within", "1h", "--regions", "a,b"];
         let policy =
             json!({ "fail_after": 3, "quorum": { "count": 2 }, "flap": { "within": "1h" } });
         let body = json!({ "monitor": "shop", "policy": policy, "regions": ["a", "b"] });
-        assert_eq!(asked(&words).expect("asked"), body);
-        assert!(asked(&["--quorum", "most"]).is_err());
+        assert_eq!(request_for(&flags).expect("asked"), body);
+        assert!(request_for(&["--quorum", "most"]).is_err());
     }
 }

@@ -1,7 +1,7 @@
 //! The `hyperverge check` command, which checks a target once from every region.
 
-use crate::client::{Client, Patience};
-use crate::session::{Output, client, typed};
+use crate::client::{Client, RetryPolicy};
+use crate::session::{Output, client, decode_response};
 use crate::{fields, print};
 use anyhow::Result;
 use hyperverge_api_types::{Check, CheckResult, MissingRegion, Phases, Preview};
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 /// Exit code if the target is not up.
-const NOT_UP: u8 = 8;
+const EXIT_NOT_UP: u8 = 8;
 
 /// Arguments for `hyperverge check`.
 #[derive(Debug, clap::Args)]
@@ -45,46 +45,46 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
         body["regions"] = json!(options.from);
     }
     let path = if options.preview { "checks?preview=true" } else { "checks" };
-    send(&client()?, path, &fields::set(body, &options.set)?, options.output).await
+    request_and_print(&client()?, path, &fields::apply_assignments(body, &options.set)?, options.output).await
 }
 
 /// Requests a check, and prints each region's result as it arrives.
-pub(crate) async fn send(
+pub(crate) async fn request_and_print(
     client: &Client,
     path: &str,
     body: &Value,
     output: Output,
 ) -> Result<ExitCode> {
-    let mut lines = Lines::default();
-    let answer = client
-        .post_lines(path, body, Patience::USUAL, |so_far| {
+    let mut printer = ResultPrinter::default();
+    let response = client
+        .post_streaming(path, body, RetryPolicy::DEFAULT, |partial| {
             // Ignore parse errors here. The final line is parsed again below, where errors are
             // reported.
             if output.is_table()
-                && let Ok(so_far) = typed(so_far)
+                && let Ok(partial) = decode_response(partial)
             {
-                lines.add(&so_far);
+                printer.print_new_results(&partial);
             }
         })
         .await?;
-    output.print(&answer, |check| lines.end(check))?;
-    Ok(exit_code(typed::<Check>(&answer)?.verdict.is(Verdict::Up)))
+    output.print(&response, |check| printer.print_summary(check))?;
+    Ok(exit_code(decode_response::<Check>(&response)?.verdict.is(Verdict::Up)))
 }
 
 /// Returns the exit code for a command that checks targets or notification receivers.
 pub(crate) fn exit_code(is_up: bool) -> ExitCode {
-    if is_up { ExitCode::SUCCESS } else { ExitCode::from(NOT_UP) }
+    if is_up { ExitCode::SUCCESS } else { ExitCode::from(EXIT_NOT_UP) }
 }
 
 /// Formats the reason that a region has no result.
-pub(crate) fn not_checked(MissingRegion { region, why }: &MissingRegion) -> String {
+pub(crate) fn describe_missing_region(MissingRegion { region, why }: &MissingRegion) -> String {
     format!("{region}: not checked, because {why}")
 }
 
 /// Prints a table row for each region as soon as its result arrives.
 #[derive(Default)]
-struct Lines {
-    regions: BTreeSet<String>,
+struct ResultPrinter {
+    printed_regions: BTreeSet<String>,
 }
 
 /// Column headings and widths. The last column isn't padded.
@@ -99,64 +99,64 @@ const COLUMNS: [(&str, usize); 8] = [
     ("WHY", 0),
 ];
 
-impl Lines {
+impl ResultPrinter {
     /// Prints the results in `check` that haven't been printed yet.
-    fn add(&mut self, answer: &Check) {
-        let items = &answer.items;
-        if self.regions.is_empty() && !items.is_empty() {
-            write(&COLUMNS.map(|(name, _)| name.to_owned()));
+    fn print_new_results(&mut self, check: &Check) {
+        let items = &check.items;
+        if self.printed_regions.is_empty() && !items.is_empty() {
+            print_row(&COLUMNS.map(|(name, _)| name.to_owned()));
         }
         for item in items {
-            if self.regions.insert(item.region.clone()) {
-                write(&row(item));
+            if self.printed_regions.insert(item.region.clone()) {
+                print_row(&format_row(item));
             }
         }
     }
 
-    fn end(&self, answer: &Check) {
-        for missing in &answer.missing {
-            print::line(&not_checked(missing));
+    fn print_summary(&self, check: &Check) {
+        for missing in &check.missing {
+            print::line(&describe_missing_region(missing));
         }
-        answer.preview.iter().for_each(show);
-        print::line(&format!("Verdict: {}", answer.verdict));
+        check.preview.iter().for_each(print_preview);
+        print::line(&format!("Verdict: {}", check.verdict));
     }
 }
 
-fn show(preview: &Preview) {
-    for answer in &preview.answers {
-        let step = answer.step.as_ref().map(|step| format!(" to {step}")).unwrap_or_default();
+fn print_preview(preview: &Preview) {
+    for response in &preview.answers {
+        let step = response.step.as_ref().map(|step| format!(" to {step}")).unwrap_or_default();
         print::line("");
-        print::line(&format!("Answer{step} in {}: {}", preview.region, answer.status));
-        for header in &answer.headers {
+        print::line(&format!("Answer{step} in {}: {}", preview.region, response.status));
+        for header in &response.headers {
             print::line(&format!("{}: {}", header.name, header.value));
         }
         print::line("");
         let withheld = "Only admins see the body, because the check uses a stored secret.";
-        answer.body.as_deref().unwrap_or(withheld).lines().for_each(print::line);
-        if answer.truncated {
+        response.body.as_deref().unwrap_or(withheld).lines().for_each(print::line);
+        if response.truncated {
             print::line("The body is longer.");
         }
     }
     print::line("");
 }
 
-fn write(cells: &[String; 8]) {
+fn print_row(cells: &[String; 8]) {
     let padded = cells.iter().zip(COLUMNS).map(|(cell, (_, width))| format!("{cell:width$}"));
     print::line(padded.collect::<Vec<_>>().join("  ").trim_end());
 }
 
 /// Returns a check's message, followed by its trace if the check failed.
-pub(crate) fn message(item: &CheckResult) -> String {
+pub(crate) fn format_message(item: &CheckResult) -> String {
     let trace = item.trace_of_failure().map(|trace| format!("; trace: {trace}"));
-    print::optional(&item.message) + &trace.unwrap_or_default()
+    print::display_or_empty(&item.message) + &trace.unwrap_or_default()
 }
 
-fn row(item: &CheckResult) -> [String; 8] {
-    let answer = item.status.map_or_else(|| item.outcome.to_string(), |status| status.to_string());
+fn format_row(item: &CheckResult) -> [String; 8] {
+    let outcome = item.status.map_or_else(|| item.outcome.to_string(), |status| status.to_string());
     let Phases { resolve, connect, tls, processing, transfer } = item.phases;
     let [resolve, connect, tls, processing, transfer] =
         [resolve, connect, tls, processing, transfer]
             .map(|phase| phase.map_or(String::new(), |ms| format!("{ms:.1} ms")));
-    let why = message(item);
-    [item.region.clone(), answer, resolve, connect, tls, processing, transfer, why]
+    let details = format_message(item);
+    [item.region.clone(), outcome, resolve, connect, tls, processing, transfer, details]
 }

@@ -8,7 +8,7 @@ use rand::rngs::ThreadRng;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Length of a generated password.
-const PASSWORD_CHARS: usize = 20;
+const PASSWORD_LEN: usize = 20;
 
 /// Returns the current system time.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
@@ -24,6 +24,6 @@ pub(crate) fn rng() -> ThreadRng {
 }
 
 /// Generates a random alphanumeric password.
-pub fn password() -> String {
-    rng().sample_iter(Alphanumeric).take(PASSWORD_CHARS).map(char::from).collect()
+pub fn generate_password() -> String {
+    rng().sample_iter(Alphanumeric).take(PASSWORD_LEN).map(char::from).collect()
 }

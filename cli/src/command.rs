@@ -112,7 +112,7 @@ enum Command {
     Secrets(SecretsCommand),
     /// Suppress notifications for a known problem.
     #[command(subcommand)]
-    Silences(SuppressionsCommand<commands::Once>),
+    Silences(SuppressionsCommand<commands::NoRepeatOptions>),
     /// Suppress notifications during scheduled maintenance.
     #[command(subcommand)]
     Maintenance(SuppressionsCommand<commands::RepeatOptions>),
@@ -148,9 +148,9 @@ impl Arguments {
     /// Runs the selected subcommand and returns its exit code.
     pub fn run(self) -> LocalBoxFuture<'static, anyhow::Result<ExitCode>> {
         Box::pin(async move {
-            let named = std::env::var_os("HYPERVERGE_CA_FILE").filter(|name| !name.is_empty());
-            if let Some(file) = self.ca_file.or_else(|| named.map(PathBuf::from)) {
-                client::trust(&file)?;
+            let env_ca_file = std::env::var_os("HYPERVERGE_CA_FILE").filter(|name| !name.is_empty());
+            if let Some(file) = self.ca_file.or_else(|| env_ca_file.map(PathBuf::from)) {
+                client::trust_ca_file(&file)?;
             }
 
             match self.command {
@@ -182,8 +182,8 @@ impl Arguments {
                 Command::Channels(command) => return command.run().await,
                 Command::Routes(command) => command.run().await,
                 Command::Secrets(command) => command.run().await,
-                Command::Silences(command) => commands::silences(command).await,
-                Command::Maintenance(command) => commands::maintenance(command).await,
+                Command::Silences(command) => commands::run_silences(command).await,
+                Command::Maintenance(command) => commands::run_maintenance(command).await,
                 Command::Deliveries(command) => command.run().await,
                 Command::DeadLetters(command) => command.run().await,
                 Command::StatusPages(command) => command.run().await,
@@ -211,12 +211,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_arguments_are_consistent() {
+    fn clap_definition_is_valid() {
         Arguments::command().debug_assert();
     }
 
     #[test]
-    fn auto_is_another_word_for_script() {
+    fn demo_auto_flag_is_alias_for_script() {
         assert!(Arguments::try_parse_from(["hyperverge", "demo", "--auto"]).is_ok());
         assert!(Arguments::try_parse_from(["hyperverge", "demo", "--script", "--keep"]).is_ok());
         assert!(Arguments::try_parse_from(["hyperverge", "demo", "--faster"]).is_err());

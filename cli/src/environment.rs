@@ -15,12 +15,12 @@ impl Environment {
     pub(crate) fn read() -> Self {
         let variable = |name| std::env::var_os(name).unwrap_or_default();
         let (url, token) = (variable("HYPERVERGE_URL"), variable("HYPERVERGE_TOKEN"));
-        Self::of(&url.to_string_lossy(), &token.to_string_lossy())
+        Self::new(&url.to_string_lossy(), &token.to_string_lossy())
     }
 
-    fn of(url: &str, token: &str) -> Self {
-        let set = |text: &str| Some(text.trim().to_owned()).filter(|text| !text.is_empty());
-        Self { url: set(url), token: set(token) }
+    fn new(url: &str, token: &str) -> Self {
+        let non_empty = |text: &str| Some(text.trim().to_owned()).filter(|text| !text.is_empty());
+        Self { url: non_empty(url), token: non_empty(token) }
     }
 
     /// Returns a client that uses `HYPERVERGE_TOKEN`, or `None` if it is unset.
@@ -31,7 +31,7 @@ impl Environment {
             token.chars().all(|c| c.is_ascii_graphic()),
             "HYPERVERGE_TOKEN must be one token, without spaces, further lines or special characters"
         );
-        Ok(Some(Client::with_token(&base_url("HYPERVERGE_URL", url)?, token.clone())?))
+        Ok(Some(Client::with_token(&parse_base_url("HYPERVERGE_URL", url)?, token.clone())?))
     }
 
     /// Returns a client for the stored session.
@@ -39,11 +39,11 @@ impl Environment {
     /// Fails if `HYPERVERGE_URL` is set without a token and points to a different control plane, so
     /// that a command meant for staging can't reach production.
     pub(crate) fn session_client(&self, file: TokenFile) -> Result<Client> {
-        let client = Client::signed_in(file)?;
+        let client = Client::from_token_file(file)?;
         if let (Some(url), None) = (&self.url, &self.token) {
-            let (wanted, signed_in) = (base_url("HYPERVERGE_URL", url)?, client.base().to_owned());
-            if Url::parse(&wanted) != Url::parse(&signed_in) {
-                return Err(ClientError::OtherControlPlane { wanted, signed_in }.into());
+            let (requested, signed_in) = (parse_base_url("HYPERVERGE_URL", url)?, client.base_url().to_owned());
+            if Url::parse(&requested) != Url::parse(&signed_in) {
+                return Err(ClientError::ControlPlaneMismatch { wanted: requested, signed_in }.into());
             }
         }
         Ok(client)
@@ -52,7 +52,7 @@ impl Environment {
 
 /// Validates and normalises a control plane URL. `origin` is the option or variable to mention in
 /// errors.
-pub(crate) fn base_url(origin: &str, text: &str) -> Result<String> {
+pub(crate) fn parse_base_url(origin: &str, text: &str) -> Result<String> {
     let text = text.trim().trim_end_matches('/');
     let is_http = Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https"));
     ensure!(is_http, "{origin} must be a URL that begins with http:// or https://");
@@ -65,27 +65,27 @@ mod tests {
     use crate::client::Tokens;
 
     #[test]
-    fn url_without_token_allows_only_its_own_session() {
+    fn url_without_token_must_match_stored_session() {
         rustls::crypto::ring::default_provider().install_default().ok();
-        let folder = tempfile::tempdir().unwrap();
-        let file = TokenFile::at(folder.path().join("session.json"));
+        let dir = tempfile::tempdir().unwrap();
+        let file = TokenFile::new(dir.path().join("session.json"));
         let [email, access_token, refresh_token] = ["a", "b", "c"].map(str::to_owned);
         let url = "http://production.example".to_owned();
         file.save(&Tokens { url, email, access_token, refresh_token }).unwrap();
 
-        let works = |url| Environment::of(url, "\n").session_client(file.clone()).is_ok();
-        for same in ["", "http://production.example/\n", "HTTP://Production.example:80"] {
-            assert!(works(same), "{same}");
+        let is_accepted = |url| Environment::new(url, "\n").session_client(file.clone()).is_ok();
+        for equivalent_url in ["", "http://production.example/\n", "HTTP://Production.example:80"] {
+            assert!(is_accepted(equivalent_url), "{equivalent_url}");
         }
-        for other in ["http://staging.example", "http://production.example/staging", "staging"] {
-            assert!(!works(other), "{other}");
+        for different_url in ["http://staging.example", "http://production.example/staging", "staging"] {
+            assert!(!is_accepted(different_url), "{different_url}");
         }
     }
 
     #[test]
-    fn token_loses_its_line_end_and_must_be_one_word() {
-        assert_eq!(Environment::of("", " hv_1\r\n").token.unwrap(), "hv_1");
-        let error = Environment::of("http://a.example", "hv_1\nhv_2").token_client().unwrap_err();
+    fn token_is_trimmed_and_rejects_inner_whitespace() {
+        assert_eq!(Environment::new("", " hv_1\r\n").token.unwrap(), "hv_1");
+        let error = Environment::new("http://a.example", "hv_1\nhv_2").token_client().unwrap_err();
         assert!(error.to_string().starts_with("HYPERVERGE_TOKEN must be one token"));
     }
 }

@@ -1,29 +1,29 @@
 //! Output shared by `incidents explain` and `monitors explain`.
 
-use crate::print::{self, optional, row};
+use crate::print::{self, display_or_empty, row};
 use hyperverge_api_types::{
     ConfirmationRound, ExplainedCheck, ExplainedDelivery, ExplainedGroup, GroupMember,
     PlannedNotification, RegionConfirmation, SkippedConfirmation, Vote, VoteCount,
 };
 
 /// Prints the state of each region.
-pub(crate) fn vote(count: &VoteCount, indent: &str) {
+pub(crate) fn print_votes(count: &VoteCount, indent: &str) {
     for Vote { region, state, why, .. } in &count.votes {
         print::line(&format!("{indent}{region}: {state}, {why}"));
     }
 }
 
 /// Prints the confirmation rounds, and the reasons for any that were skipped.
-pub(crate) fn confirmation(rounds: &[ConfirmationRound], skipped: &[SkippedConfirmation]) {
+pub(crate) fn print_confirmations(rounds: &[ConfirmationRound], skipped: &[SkippedConfirmation]) {
     for ConfirmationRound { asked_at, region, is_recheck, orders, .. } in rounds {
-        let why = match is_recheck {
+        let reason = match is_recheck {
             true => "to see whether it still fails".to_owned(),
             false => format!("after a failure in {region}"),
         };
         print::line("");
-        print::line(&format!("Confirmation checks at {asked_at} {why}"));
-        for order in orders {
-            print::line(&format!("  {}: {}", order.region, answered(order)));
+        print::line(&format!("Confirmation checks at {asked_at} {reason}"));
+        for confirmation in orders {
+            print::line(&format!("  {}: {}", confirmation.region, describe_confirmation(confirmation)));
         }
     }
 
@@ -36,8 +36,8 @@ pub(crate) fn confirmation(rounds: &[ConfirmationRound], skipped: &[SkippedConfi
 }
 
 /// Describes the result of one region's confirmation checks.
-fn answered(order: &RegionConfirmation) -> String {
-    let seen = match (order.successes, order.failures) {
+fn describe_confirmation(confirmation: &RegionConfirmation) -> String {
+    let result = match (confirmation.successes, confirmation.failures) {
         (0, 0) => "no answer".to_owned(),
         (0, 1) => "1 failure".to_owned(),
         (0, failures) => format!("{failures} failures"),
@@ -46,98 +46,98 @@ fn answered(order: &RegionConfirmation) -> String {
         (_, failures) => format!("{failures} failures, then a success"),
     };
 
-    match (order.sent_at, order.answered_at) {
+    match (confirmation.sent_at, confirmation.answered_at) {
         (None, None) => "the request did not reach it".to_owned(),
-        (_, None) => format!("{seen}, and some checks are missing"),
-        (_, Some(at)) => format!("{seen}, at {at}"),
+        (_, None) => format!("{result}, and some checks are missing"),
+        (_, Some(time)) => format!("{result}, at {time}"),
     }
 }
 
 /// Prints the checks that the explanation is based on.
-pub(crate) fn checks(checks: &[ExplainedCheck]) {
+pub(crate) fn print_checks(checks: &[ExplainedCheck]) {
     if checks.is_empty() {
         return;
     }
     print::line("");
-    let cells = |check: &ExplainedCheck| {
+    let to_row = |check: &ExplainedCheck| {
         let index = check.burst_index;
         let note = (index > 0).then(|| format!("confirmation {index}"));
         row![
             check.started_at,
             check.region,
             check.outcome,
-            optional(&check.reason),
-            optional(&note)
+            display_or_empty(&check.reason),
+            display_or_empty(&note)
         ]
     };
-    let rows: Vec<_> = checks.iter().map(cells).collect();
+    let rows: Vec<_> = checks.iter().map(to_row).collect();
     print::table(&["CHECK", "REGION", "OUTCOME", "REASON", ""], &rows);
 }
 
 /// Prints the incident's group, with its cause and members.
-pub(crate) fn group(group: Option<&ExplainedGroup>) {
+pub(crate) fn print_group(group: Option<&ExplainedGroup>) {
     let Some(group) = group else { return };
     print::line("");
     print::line(&format!("Group: {}", group.summary));
     print::line(&format!("  cause         {} {}", group.cause.kind, group.cause.value));
     print::line(&format!("  notified with {}, incident {}", group.lead.name, group.lead.id));
     print::line(&format!("  this one      {}", group.told));
-    let end = group.resolved_at.map_or("not resolved".to_owned(), |at| format!("resolved at {at}"));
-    let (all, open, opened_at) = (group.member_count, group.unresolved_count, group.opened_at);
+    let resolution = group.resolved_at.map_or("not resolved".to_owned(), |time| format!("resolved at {time}"));
+    let (total, unresolved, opened_at) = (group.member_count, group.unresolved_count, group.opened_at);
     print::line(&format!(
-        "  members       {all}, {open} of them still failing; opened at {opened_at}, {end}"
+        "  members       {total}, {unresolved} of them still failing; opened at {opened_at}, {resolution}"
     ));
 
-    let cells = |one: &GroupMember| {
-        let name = format!("  {}", one.subject.name);
-        row![name, one.verdict, one.scope, one.state, one.started_at, one.id]
+    let to_row = |member: &GroupMember| {
+        let name = format!("  {}", member.subject.name);
+        row![name, member.verdict, member.scope, member.state, member.started_at, member.id]
     };
-    let rows: Vec<_> = group.members.iter().map(cells).collect();
+    let rows: Vec<_> = group.members.iter().map(to_row).collect();
     print::table(&["  MEMBER", "VERDICT", "SCOPE", "STATE", "BEGAN", "INCIDENT"], &rows);
 
-    let more = u64::from(all).saturating_sub(rows.len() as u64);
-    if more > 0 {
-        print::line(&format!("  and {more} more: hyperverge incidents list --group {}", group.id));
+    let omitted = u64::from(total).saturating_sub(rows.len() as u64);
+    if omitted > 0 {
+        print::line(&format!("  and {omitted} more: hyperverge incidents list --group {}", group.id));
     }
 }
 
 /// Prints the planned notifications and their deliveries.
-pub(crate) fn notices(
+pub(crate) fn print_notifications(
     planned: &[PlannedNotification],
     deliveries: &[ExplainedDelivery],
     group: Option<&ExplainedGroup>,
 ) {
-    for one in planned {
-        let outcome = match (&one.outcome, &one.held) {
+    for notification in planned {
+        let outcome = match (&notification.outcome, &notification.held) {
             (None, None) => "waiting".to_owned(),
-            (None, Some(held)) => format!("waiting: {held}"),
+            (None, Some(suppression)) => format!("waiting: {suppression}"),
             (Some(outcome), _) => outcome.clone(),
         };
-        let notice = if one.quiet { "Low-priority notification" } else { "Notification" };
-        let (happened, due) = (happened(&one.kind), one.due_at);
-        print::line(&format!("{notice} that it {happened}, due at {due}: {outcome}"));
+        let label = if notification.quiet { "Low-priority notification" } else { "Notification" };
+        let (verb, due) = (event_verb(&notification.kind), notification.due_at);
+        print::line(&format!("{label} that it {verb}, due at {due}: {outcome}"));
     }
-    for one in deliveries {
-        print::line(&delivery(one, group));
+    for entry in deliveries {
+        print::line(&format_delivery(entry, group));
     }
 }
 
-fn delivery(one: &ExplainedDelivery, group: Option<&ExplainedGroup>) -> String {
-    let channel = one.channel.as_deref().unwrap_or("a deleted channel");
-    let to = if one.recipient.is_empty() { String::new() } else { format!(" {}", one.recipient) };
+fn format_delivery(delivery: &ExplainedDelivery, group: Option<&ExplainedGroup>) -> String {
+    let channel = delivery.channel.as_deref().unwrap_or("a deleted channel");
+    let recipient = if delivery.recipient.is_empty() { String::new() } else { format!(" {}", delivery.recipient) };
     let lead = group.map_or("a group", |group| &group.lead.name);
-    let through = optional(&one.through.map(|_| format!(" (through {lead})")));
-    let attempts = match one.attempts {
+    let via_group = display_or_empty(&delivery.through.map(|_| format!(" (through {lead})")));
+    let attempts = match delivery.attempts {
         1 => "1 attempt".to_owned(),
         count => format!("{count} attempts"),
     };
-    let error = optional(&one.last_error.as_ref().map(|error| format!(" ({error})")));
-    let (happened, state) = (happened(&one.kind), &one.state);
-    format!("  {channel}{to}, that it {happened}{through}: {state} after {attempts}{error}")
+    let error = display_or_empty(&delivery.last_error.as_ref().map(|error| format!(" ({error})")));
+    let (verb, state) = (event_verb(&delivery.kind), &delivery.state);
+    format!("  {channel}{recipient}, that it {verb}{via_group}: {state} after {attempts}{error}")
 }
 
 /// Returns the verb for a notification kind, to complete the phrase "Notification that it …".
-fn happened(kind: &str) -> &str {
+fn event_verb(kind: &str) -> &str {
     match kind {
         "opened" => "began",
         "resolved" => "ended",
@@ -148,19 +148,19 @@ fn happened(kind: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::session::typed;
+    use crate::session::decode_response;
     use serde_json::json;
 
     #[test]
-    fn delivery_names_deleted_channel_and_former_group() {
+    fn delivery_with_deleted_channel_and_group_uses_fallbacks() {
         let id = "0198c0de-0000-7000-8000-000000000001";
-        let answer = json!({
+        let response = json!({
             "id": id, "through": id, "event": 1, "kind": "opened", "quiet": false,
             "channel_id": id, "channel": null, "recipient": "", "state": "delivered",
             "attempts": 1, "may_have_arrived": false, "created_at": "2026-01-31T12:00:00.000Z",
         });
         assert_eq!(
-            delivery(&typed(&answer).unwrap(), None),
+            format_delivery(&decode_response(&response).unwrap(), None),
             "  a deleted channel, that it began (through a group): delivered after 1 attempt"
         );
     }

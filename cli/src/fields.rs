@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 /// Fields whose values are always strings, even if they look like a number, a list or a comment. An
 /// entry ending in a dot matches all nested fields.
-const TEXTS: &[&str] = &[
+const STRING_FIELDS: &[&str] = &[
     "name",
     "title",
     "target",
@@ -58,48 +58,48 @@ const TEXTS: &[&str] = &[
 ];
 /// Fields that are lists of strings, so that items such as the phone number `+4930123` or the
 /// region `no` aren't coerced.
-const TEXT_LISTS: &[&str] =
+const STRING_LIST_FIELDS: &[&str] =
     &["regions", "notify", "depends_on", "http.auth.oauth2.scopes", "config.to"];
 /// Maps with user-defined keys, which may themselves contain dots.
-const MAPS: &[&str] = &["labels", "measure", "headers", "metadata"];
+const MAP_FIELDS: &[&str] = &["labels", "measure", "headers", "metadata"];
 
 /// Merges each `a.b=value` assignment into `body` as `{"a": {"b": value}}`.
-pub(crate) fn set(mut body: Value, pairs: &[String]) -> Result<Value> {
+pub(crate) fn apply_assignments(mut body: Value, pairs: &[String]) -> Result<Value> {
     for pair in pairs {
         let (field, text) =
             pair.split_once('=').with_context(|| format!("--set {pair}: write FIELD=VALUE"))?;
         let field = field.trim();
-        let mut place = &mut body;
-        for name in names(field) {
-            if !place.is_object() {
-                *place = json!({});
+        let mut node = &mut body;
+        for name in split_path(field) {
+            if !node.is_object() {
+                *node = json!({});
             }
-            place = &mut place[name];
+            node = &mut node[name];
         }
-        *place = value(field, text);
+        *node = parse_value(field, text);
     }
     Ok(body)
 }
 
-fn names(field: &str) -> Vec<&str> {
-    let before_key = field.split('.').position(|name| MAPS.contains(&name));
-    field.splitn(before_key.map_or(usize::MAX, |at| at + 2), '.').collect()
+fn split_path(field: &str) -> Vec<&str> {
+    let map_index = field.split('.').position(|name| MAP_FIELDS.contains(&name));
+    field.splitn(map_index.map_or(usize::MAX, |index| index + 2), '.').collect()
 }
 
-fn value(field: &str, text: &str) -> Value {
+fn parse_value(field: &str, text: &str) -> Value {
     let trimmed = text.trim();
     if matches!(trimmed, "" | "null" | "~") {
         return Value::Null;
     }
-    if let Some(inner) = unquoted(trimmed) {
+    if let Some(inner) = unquote(trimmed) {
         return json!(inner);
     }
 
-    if TEXT_LISTS.contains(&field) {
+    if STRING_LIST_FIELDS.contains(&field) {
         return serde_saphyr::from_str::<Vec<String>>(text).map_or(json!(text), Value::from);
     }
-    let covers = |entry: &&str| *entry == field || entry.ends_with('.') && field.starts_with(entry);
-    if TEXTS.iter().any(covers) || trimmed.starts_with("{{") {
+    let matches_field = |entry: &&str| *entry == field || entry.ends_with('.') && field.starts_with(entry);
+    if STRING_FIELDS.iter().any(matches_field) || trimmed.starts_with("{{") {
         return json!(text);
     }
 
@@ -113,7 +113,7 @@ fn value(field: &str, text: &str) -> Value {
 }
 
 /// Removes the quotes from `text`, or returns `None` unless the entire value is quoted.
-fn unquoted(text: &str) -> Option<String> {
+fn unquote(text: &str) -> Option<String> {
     match text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')) {
         Some(inner) if !inner.replace("''", "").contains('\'') => Some(inner.replace("''", "'")),
         _ => serde_json::from_str(text).ok(),
@@ -125,16 +125,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fields_are_set_where_their_names_say() {
+    fn dotted_paths_set_nested_fields() {
         let pairs = ["interval=30s", "policy.fail_after=3", "labels.k8s.io/app=a=b", "runbook="];
         let expected = json!({ "name": "shop", "interval": "30s", "policy": { "fail_after": 3 },
             "labels": { "k8s.io/app": "a=b" }, "runbook": null });
-        assert_eq!(set(json!({ "name": "shop" }), &pairs.map(str::to_owned)).unwrap(), expected);
-        assert!(set(json!({}), &["interval".to_owned()]).is_err());
+        assert_eq!(apply_assignments(json!({ "name": "shop" }), &pairs.map(str::to_owned)).unwrap(), expected);
+        assert!(apply_assignments(json!({}), &["interval".to_owned()]).is_err());
     }
 
     #[test]
-    fn text_stays_as_typed() {
+    fn string_fields_are_preserved_verbatim() {
         let texts = [
             "Order #1",
             "#1",
@@ -156,16 +156,16 @@ mod tests {
         ];
         for field in ["name", "expect.body", "login.password", "labels.tier", "config.chat_id"] {
             for text in texts {
-                assert_eq!(value(field, text), text, "{field}");
+                assert_eq!(parse_value(field, text), text, "{field}");
             }
         }
         for text in ["Order #1", "1 #2", "{{secret.db}}"] {
-            assert_eq!(value("field_of_newer_version", text), text);
+            assert_eq!(parse_value("field_of_newer_version", text), text);
         }
     }
 
     #[test]
-    fn other_values_keep_their_types() {
+    fn other_fields_parse_to_typed_values() {
         for (field, text, expected) in [
             ("policy.quorum", "2", json!(2)),
             ("enabled", "no", json!(false)),
@@ -179,7 +179,7 @@ mod tests {
             ("login.password", r#""null""#, json!("null")),
             ("login.password", "'it''s'", json!("it's")),
         ] {
-            assert_eq!(value(field, text), expected, "{field}={text}");
+            assert_eq!(parse_value(field, text), expected, "{field}={text}");
         }
     }
 }

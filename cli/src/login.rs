@@ -1,7 +1,7 @@
 //! The `hyperverge login`, `logout` and `whoami` commands.
 
 use crate::client::{Client, ClientError, Login, TokenFile};
-use crate::environment::{Environment, base_url};
+use crate::environment::{Environment, parse_base_url};
 use crate::print;
 use crate::session::{Output, client};
 use anyhow::{Context, Result, bail};
@@ -27,15 +27,15 @@ pub struct Options {
 
 /// Signs in and saves the session.
 pub async fn run(options: Options) -> Result<()> {
-    let url = base_url("--url", &options.url)?;
-    let password = password(options.password_file)?;
+    let url = parse_base_url("--url", &options.url)?;
+    let password = read_password(options.password_file)?;
     let mut login = Login { email: options.email, password, code: None };
-    let file = TokenFile::of_user().context("finding the folder for the tokens")?;
+    let file = TokenFile::for_current_user().context("finding the folder for the tokens")?;
     let client = Client::new(&url, login.clone())?;
 
     match client.sign_in(&login, &file).await {
-        Err(error) if wants_code(&error) && std::io::stdin().is_terminal() => {
-            login.code = Some(ask("Code of your authenticator: ")?);
+        Err(error) if requires_two_factor_code(&error) && std::io::stdin().is_terminal() => {
+            login.code = Some(prompt_hidden("Code of your authenticator: ")?);
             client.sign_in(&login, &file).await?;
         }
         other => other?,
@@ -49,13 +49,13 @@ pub async fn run(options: Options) -> Result<()> {
     Ok(())
 }
 
-fn wants_code(error: &ClientError) -> bool {
-    matches!(error, ClientError::Problem { errors, .. } if errors.iter().any(|one| one.field == "code"))
+fn requires_two_factor_code(error: &ClientError) -> bool {
+    matches!(error, ClientError::Problem { errors, .. } if errors.iter().any(|problem| problem.field == "code"))
 }
 
 /// Signs out and deletes the stored tokens.
 pub(crate) async fn logout() -> Result<()> {
-    let file = TokenFile::of_user().context("finding the tokens")?;
+    let file = TokenFile::for_current_user().context("finding the tokens")?;
     if file.load()?.is_none() {
         print::line("You were not signed in.");
         return Ok(());
@@ -63,10 +63,10 @@ pub(crate) async fn logout() -> Result<()> {
 
     let client = Environment::read().session_client(file.clone())?;
     // Delete the tokens even if the session has already ended.
-    let ended = client.post::<Value>("auth/logout", &json!({})).await;
+    let result = client.post::<Value>("auth/logout", &json!({})).await;
     std::fs::remove_file(file.path()).context("deleting the tokens")?;
     print::line("Signed out.");
-    match ended {
+    match result {
         Err(error @ ClientError::Unreachable { .. }) => Err(error.into()),
         _ => Ok(()),
     }
@@ -83,7 +83,7 @@ pub(crate) async fn whoami(output: Output) -> Result<()> {
     })
 }
 
-fn password(file: Option<PathBuf>) -> Result<String> {
+fn read_password(file: Option<PathBuf>) -> Result<String> {
     if let Some(path) = file {
         let text = std::fs::read_to_string(&path)
             .with_context(|| format!("reading {}", path.display()))?;
@@ -95,25 +95,25 @@ fn password(file: Option<PathBuf>) -> Result<String> {
     if !std::io::stdin().is_terminal() {
         bail!("without a terminal, use --password-file or HYPERVERGE_PASSWORD for the password");
     }
-    ask("Password: ")
+    prompt_hidden("Password: ")
 }
 
 /// Prompts for a line of input on the terminal, with echo disabled.
-pub(crate) fn ask(question: &str) -> Result<String> {
+pub(crate) fn prompt_hidden(prompt: &str) -> Result<String> {
     let mut out = std::io::stderr();
-    write!(out, "{question}").ok();
+    write!(out, "{prompt}").ok();
     out.flush().ok();
 
     let stdin = std::io::stdin();
-    let shown = tcgetattr(&stdin).context("asking at the terminal")?;
-    let mut hidden = shown.clone();
-    hidden.local_modes.remove(LocalModes::ECHO);
-    tcsetattr(&stdin, OptionalActions::Flush, &hidden).context("hiding the answer")?;
+    let original_mode = tcgetattr(&stdin).context("asking at the terminal")?;
+    let mut no_echo_mode = original_mode.clone();
+    no_echo_mode.local_modes.remove(LocalModes::ECHO);
+    tcsetattr(&stdin, OptionalActions::Flush, &no_echo_mode).context("hiding the answer")?;
 
-    let mut typed = String::new();
-    let read = stdin.lock().read_line(&mut typed);
-    tcsetattr(&stdin, OptionalActions::Flush, &shown).context("restoring the terminal")?;
+    let mut input = String::new();
+    let result = stdin.lock().read_line(&mut input);
+    tcsetattr(&stdin, OptionalActions::Flush, &original_mode).context("restoring the terminal")?;
     writeln!(out).ok();
-    read.context("reading the answer")?;
-    Ok(typed.trim_end_matches(['\r', '\n']).to_owned())
+    result.context("reading the answer")?;
+    Ok(input.trim_end_matches(['\r', '\n']).to_owned())
 }

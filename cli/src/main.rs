@@ -3,7 +3,7 @@
 
 use clap::Parser;
 use hyperverge_cli::command::Arguments;
-use hyperverge_cli::print::{complete, failure};
+use hyperverge_cli::print::{ensure_written, report_error};
 use std::process::ExitCode;
 
 #[tokio::main]
@@ -11,8 +11,8 @@ async fn main() -> ExitCode {
     let arguments = Arguments::parse();
     // Ignore the error, which only means that a provider is already installed.
     rustls::crypto::ring::default_provider().install_default().ok();
-    match arguments.run().await.and_then(|code| complete().map(|()| code)) {
+    match arguments.run().await.and_then(|code| ensure_written().map(|()| code)) {
         Ok(code) => code,
-        Err(error) => failure(&error),
+        Err(error) => report_error(&error),
     }
 }

@@ -4,14 +4,14 @@ use std::fmt::Display;
 
 #[derive(Debug, thiserror::Error)]
 #[error("{location}: {cause}")]
-pub(crate) struct Malformed {
+pub(crate) struct MalformedFileError {
     /// The file name, followed by the line number if known.
-    pub(crate) place: String,
+    pub(crate) location: String,
     pub(crate) cause: String,
 }
 
-impl Malformed {
-    pub(crate) fn new(place: impl Display, cause: impl Display) -> Self {
-        Self { place: place.to_string(), cause: format!("{cause:#}") }
+impl MalformedFileError {
+    pub(crate) fn new(location: impl Display, cause: impl Display) -> Self {
+        Self { location: location.to_string(), cause: format!("{cause:#}") }
     }
 }

@@ -28,7 +28,7 @@ pub(crate) fn is_closed() -> bool {
 }
 
 /// Fails if any output was lost, for example because the disk is full.
-pub fn complete() -> anyhow::Result<()> {
+pub fn ensure_written() -> anyhow::Result<()> {
     match OUTPUT_ERROR.get().filter(|error| error.kind() != ErrorKind::BrokenPipe) {
         Some(error) => anyhow::bail!("writing the output: {error}"),
         None => Ok(()),
@@ -36,18 +36,18 @@ pub fn complete() -> anyhow::Result<()> {
 }
 
 /// Prints a sanitised line to standard error.
-pub(crate) fn aside(text: &str) {
-    writeln!(io::stderr(), "{}", plain(text)).ok();
+pub(crate) fn stderr_line(text: &str) {
+    writeln!(io::stderr(), "{}", sanitise(text)).ok();
 }
 
 /// Prints a sanitised line to standard output.
 pub(crate) fn line(text: &str) {
-    raw(&(plain(text) + "\n"));
+    raw(&(sanitise(text) + "\n"));
 }
 
 /// Prints `text` in the given ANSI colour code, followed by `rest` without colour.
 pub(crate) fn coloured(text: &str, rest: &str, colour: Option<&str>) {
-    let (text, rest) = (plain(text), plain(rest));
+    let (text, rest) = (sanitise(text), sanitise(rest));
     let text =
         colour.map_or_else(|| text.clone(), |colour| format!("\u{1b}[{colour}m{text}\u{1b}[0m"));
     raw(&format!("{}\n", format!("{text}  {rest}").trim_end()));
@@ -60,17 +60,17 @@ pub(crate) fn clear() {
 
 /// Prints multi-line text, removing control characters other than newlines and tabs.
 pub(crate) fn text(text: &str) {
-    raw(&(plain_lines(text.trim_end()) + "\n"));
+    raw(&(sanitise_multiline(text.trim_end()) + "\n"));
 }
 
 /// Prints a value as formatted JSON.
-pub(crate) fn json(answer: &Value) {
-    raw(&(json_text(answer) + "\n"));
+pub(crate) fn json(value: &Value) {
+    raw(&(to_escaped_json(value) + "\n"));
 }
 
 /// Formats JSON with all control characters escaped. serde_json only escapes those below U+0020,
 /// but terminals also interpret U+0080 to U+009F.
-fn json_text(value: &Value) -> String {
+fn to_escaped_json(value: &Value) -> String {
     let mut text = String::new();
     for c in format!("{value:#}").chars() {
         match is_control(c) && c != '\n' {
@@ -82,21 +82,21 @@ fn json_text(value: &Value) -> String {
 }
 
 /// Prints a table. Each column is as wide as its widest cell.
-pub(crate) fn table(head: &[&str], rows: &[Vec<String>]) {
+pub(crate) fn table(header: &[&str], rows: &[Vec<String>]) {
     let width = |column: usize| {
         let cells = rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count());
-        cells.chain([head[column].len()]).max().unwrap_or(0)
+        cells.chain([header[column].len()]).max().unwrap_or(0)
     };
-    let widths: Vec<usize> = (0..head.len()).map(width).collect();
+    let widths: Vec<usize> = (0..header.len()).map(width).collect();
 
-    let write = |cells: Vec<&str>| {
+    let print_row = |cells: Vec<&str>| {
         let padded: Vec<String> =
             cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}")).collect();
         line(padded.join("  ").trim_end());
     };
-    write(head.to_vec());
+    print_row(header.to_vec());
     for row in rows {
-        write(row.iter().map(String::as_str).collect());
+        print_row(row.iter().map(String::as_str).collect());
     }
 }
 
@@ -109,7 +109,7 @@ macro_rules! row {
 pub(crate) use row;
 
 /// Formats `value`, or returns an empty string if it is `None`.
-pub(crate) fn optional(value: &Option<impl Display>) -> String {
+pub(crate) fn display_or_empty(value: &Option<impl Display>) -> String {
     value.as_ref().map(ToString::to_string).unwrap_or_default()
 }
 
@@ -125,48 +125,48 @@ fn is_control(c: char) -> bool {
 
 /// Replaces control characters with spaces, so that text from targets or users can't manipulate the
 /// terminal.
-pub(crate) fn plain(text: &str) -> String {
+pub(crate) fn sanitise(text: &str) -> String {
     text.chars().map(|c| if is_control(c) { ' ' } else { c }).collect()
 }
 
 /// Replaces control characters with spaces, except for newlines and tabs.
-pub(crate) fn plain_lines(text: &str) -> String {
+pub(crate) fn sanitise_multiline(text: &str) -> String {
     let is_removed = |c: char| is_control(c) && !matches!(c, '\n' | '\t');
     text.replace("\r\n", "\n").replace(is_removed, " ")
 }
 
 /// Prints an error and returns its exit code (see [`crate::command`]).
-pub fn failure(error: &anyhow::Error) -> ExitCode {
+pub fn report_error(error: &anyhow::Error) -> ExitCode {
     let mut out = io::stderr();
-    let known = error.downcast_ref::<ClientError>();
-    if let Some(ClientError::Problem { title, detail, errors, .. }) = known {
+    let client_error = error.downcast_ref::<ClientError>();
+    if let Some(ClientError::Problem { title, detail, errors, .. }) = client_error {
         let title = title.as_deref().unwrap_or("The control plane refused");
-        writeln!(out, "hyperverge: {}: {}", plain(title), plain(detail)).ok();
-        for FieldProblem { field, rule } in beyond(detail, errors) {
-            writeln!(out, "  {} {}", plain(field), plain(rule)).ok();
+        writeln!(out, "hyperverge: {}: {}", sanitise(title), sanitise(detail)).ok();
+        for FieldProblem { field, rule } in remaining_errors(detail, errors) {
+            writeln!(out, "  {} {}", sanitise(field), sanitise(rule)).ok();
         }
     } else {
-        writeln!(out, "hyperverge: {}", plain_lines(&format!("{error:#}"))).ok();
+        writeln!(out, "hyperverge: {}", sanitise_multiline(&format!("{error:#}"))).ok();
     }
 
-    let other = if error.is::<crate::malformed::Malformed>() { 5 } else { 1 };
-    ExitCode::from(known.map_or(other, code))
+    let fallback_code = if error.is::<crate::malformed::MalformedFileError>() { 5 } else { 1 };
+    ExitCode::from(client_error.map_or(fallback_code, exit_code_for))
 }
 
 /// Returns the errors that `detail` doesn't already mention. It usually starts with the first
 /// error.
-fn beyond<'a>(detail: &str, errors: &'a [FieldProblem]) -> &'a [FieldProblem] {
+fn remaining_errors<'a>(detail: &str, errors: &'a [FieldProblem]) -> &'a [FieldProblem] {
     match errors.split_first() {
         Some((first, rest)) if detail.starts_with(first.to_string().trim()) => rest,
         _ => errors,
     }
 }
 
-fn code(error: &ClientError) -> u8 {
+fn exit_code_for(error: &ClientError) -> u8 {
     match error {
-        ClientError::NotSignedIn | ClientError::OtherControlPlane { .. } => 3,
-        ClientError::Unreachable { .. } | ClientError::Incomplete => 6,
-        ClientError::Tokens { .. } | ClientError::Shape { .. } => 1,
+        ClientError::NotSignedIn | ClientError::ControlPlaneMismatch { .. } => 3,
+        ClientError::Unreachable { .. } | ClientError::IncompleteResponse => 6,
+        ClientError::TokenStorage { .. } | ClientError::UnexpectedResponse { .. } => 1,
         ClientError::Problem { status, .. } => match *status {
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => 3,
             StatusCode::NOT_FOUND => 4,
@@ -180,7 +180,7 @@ fn code(error: &ClientError) -> u8 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::session::yaml;
+    use crate::session::to_yaml;
     use serde_json::json;
 
     #[test]
@@ -189,23 +189,23 @@ mod tests {
             let (short, long) = (format!("é{control}2J"), "word ".repeat(40));
             let texts = [short.clone(), format!("a\n{short}"), format!("{long}{short}")];
             let value = json!({ short: texts });
-            let (json, yaml) = (json_text(&value), yaml(&value));
+            let (json, yaml) = (to_escaped_json(&value), to_yaml(&value));
             assert_eq!(serde_json::from_str::<Value>(&json).unwrap(), value);
             assert_eq!(serde_saphyr::from_str::<Value>(&yaml).unwrap(), value);
             for text in [json, yaml] {
-                assert_eq!(plain_lines(&text), text, "{control:?}");
+                assert_eq!(sanitise_multiline(&text), text, "{control:?}");
             }
         }
     }
 
     #[test]
-    fn text_loses_bidirectional_controls() {
+    fn sanitise_removes_bidirectional_controls() {
         let text = "a\u{202e}b\u{2067}c\u{200f}שלום";
-        assert_eq!([plain(text), plain_lines(text)], ["a b c שלום"; 2]);
+        assert_eq!([sanitise(text), sanitise_multiline(text)], ["a b c שלום"; 2]);
     }
 
     #[test]
-    fn lines_keep_only_line_feeds_and_tabs() {
-        assert_eq!(plain_lines("a\r\n\tb\u{1b}[2J\u{9b}2J\rc\u{7f}"), "a\n\tb [2J 2J c ");
+    fn sanitise_multiline_keeps_newlines_and_tabs() {
+        assert_eq!(sanitise_multiline("a\r\n\tb\u{1b}[2J\u{9b}2J\rc\u{7f}"), "a\n\tb [2J 2J c ");
     }
 }

@@ -1,6 +1,6 @@
 //! Helpers shared by commands: the signed-in client, output options and argument parsing.
 
-use crate::client::{Client, ClientError, Monitor, Page, Pages, TokenFile};
+use crate::client::{Client, ClientError, Monitor, Page, Paginator, TokenFile};
 use crate::environment::Environment;
 use crate::print::BIDI_CONTROLS;
 use anyhow::{Context, Result};
@@ -16,11 +16,11 @@ pub struct Output {
     json: bool,
     /// Output format.
     #[arg(short = 'o', long = "output", value_enum, default_value_t, conflicts_with = "json")]
-    form: Form,
+    form: OutputFormat,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]
-enum Form {
+enum OutputFormat {
     #[default]
     Table,
     Json,
@@ -30,15 +30,15 @@ enum Form {
 impl Output {
     /// Returns `true` if the output is human-readable rather than JSON or YAML.
     pub(crate) fn is_table(self) -> bool {
-        self.form == Form::Table && !self.json
+        self.form == OutputFormat::Table && !self.json
     }
 
     /// Prints `response` and returns `true` if JSON or YAML output was requested.
-    pub(crate) fn printed(self, answer: &Value) -> bool {
+    pub(crate) fn print_if_structured(self, response: &Value) -> bool {
         match self.form {
-            Form::Table if !self.json => return false,
-            Form::Yaml => crate::print::text(&yaml(answer)),
-            Form::Table | Form::Json => crate::print::json(answer),
+            OutputFormat::Table if !self.json => return false,
+            OutputFormat::Yaml => crate::print::text(&to_yaml(response)),
+            OutputFormat::Table | OutputFormat::Json => crate::print::json(response),
         }
         true
     }
@@ -47,44 +47,44 @@ impl Output {
     /// `print_human`.
     pub(crate) fn print<T: DeserializeOwned>(
         self,
-        answer: &Value,
-        for_people: impl FnOnce(&T),
+        response: &Value,
+        print_human: impl FnOnce(&T),
     ) -> Result<()> {
-        if !self.printed(answer) {
-            for_people(&typed(answer)?);
+        if !self.print_if_structured(response) {
+            print_human(&decode_response(response)?);
         }
         Ok(())
     }
 }
 
 /// Deserialises a JSON response as `T`.
-pub(crate) fn typed<T: DeserializeOwned>(answer: &Value) -> Result<T> {
-    T::deserialize(answer).context("the control plane returned an unexpected answer")
+pub(crate) fn decode_response<T: DeserializeOwned>(response: &Value) -> Result<T> {
+    T::deserialize(response).context("the control plane returned an unexpected answer")
 }
 
 /// Parses a command-line argument for a request field, with the same rules and error messages as
 /// the control plane.
-pub(crate) fn argument<T: DeserializeOwned>(field: &str, text: &str) -> Result<T, ClientError> {
+pub(crate) fn parse_argument<T: DeserializeOwned>(field: &str, text: &str) -> Result<T, ClientError> {
     hyperverge_protocol::json::read(json!(text).to_string().as_bytes()).map_err(|problems| {
         let rule = problems.into_iter().next().map(|problem| problem.rule).unwrap_or_default();
         let problem = FieldProblem::new(field, rule);
-        invalid("The request breaks a rule", &problem.to_string(), vec![problem])
+        validation_error("The request breaks a rule", &problem.to_string(), vec![problem])
     })
 }
 
 /// Parses an optional command-line argument with `parse_argument`.
-pub(crate) fn optional_argument<T: DeserializeOwned>(
+pub(crate) fn parse_optional_argument<T: DeserializeOwned>(
     field: &str,
     text: Option<&str>,
 ) -> Result<Option<T>, ClientError> {
-    text.map(|text| argument(field, text)).transpose()
+    text.map(|text| parse_argument(field, text)).transpose()
 }
 
 /// Formats a value as YAML, escaping all control characters.
-pub(crate) fn yaml(value: &Value) -> String {
-    let write =
+pub(crate) fn to_yaml(value: &Value) -> String {
+    let serialise =
         |value: &Value| serde_saphyr::to_string(value).unwrap_or_else(|_| value.to_string());
-    let text = write(value);
+    let text = serialise(value);
     if !text.contains(BIDI_CONTROLS) {
         return text;
     }
@@ -96,7 +96,7 @@ pub(crate) fn yaml(value: &Value) -> String {
         text.replace(&format!("\\x01{c}"), &format!("\\u{:04x}", u32::from(c)))
     };
     match serde_json::from_str(&BIDI_CONTROLS.into_iter().fold(value.to_string(), mark)) {
-        Ok(marked) => BIDI_CONTROLS.into_iter().fold(write(&marked), escape),
+        Ok(marked) => BIDI_CONTROLS.into_iter().fold(serialise(&marked), escape),
         Err(_) => text,
     }
 }
@@ -107,28 +107,28 @@ pub(crate) fn client() -> Result<Client> {
     let environment = Environment::read();
     match environment.token_client()? {
         Some(client) => Ok(client),
-        None => environment.session_client(TokenFile::of_user().context("finding the tokens")?),
+        None => environment.session_client(TokenFile::for_current_user().context("finding the tokens")?),
     }
 }
 
 /// Resolves a monitor's name or ID to its ID.
-pub(crate) async fn monitor_id(client: &Client, named: &str) -> Result<String> {
-    let mut pages = Pages::of(client, "monitors");
-    while let Some(monitors) = pages.next::<Page<Monitor>, Monitor>().await? {
-        let is_named = |one: &&Monitor| one.spec.name == named || one.id.to_string() == named;
-        if let Some(monitor) = monitors.iter().find(is_named) {
+pub(crate) async fn resolve_monitor_id(client: &Client, name_or_id: &str) -> Result<String> {
+    let mut pages = Paginator::new(client, "monitors");
+    while let Some(monitors) = pages.next_page::<Page<Monitor>, Monitor>().await? {
+        let is_match = |monitor: &&Monitor| monitor.spec.name == name_or_id || monitor.id.to_string() == name_or_id;
+        if let Some(monitor) = monitors.iter().find(is_match) {
             return Ok(monitor.id.to_string());
         }
     }
     // Fall back to treating the argument as an ID, because a deleted monitor's results are still
     // accessible.
-    Ok(in_path(named)?.to_owned())
+    Ok(validate_path_segment(name_or_id)?.to_owned())
 }
 
 /// Returns `id` if it is safe to use in a URL path without encoding.
-pub(crate) fn in_path(id: &str) -> Result<&str, ClientError> {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-';
-    if !id.is_empty() && id.chars().all(is_plain) {
+pub(crate) fn validate_path_segment(id: &str) -> Result<&str, ClientError> {
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || c == '-';
+    if !id.is_empty() && id.chars().all(is_safe) {
         return Ok(id);
     }
     Err(not_found("that is neither an id nor a name"))
@@ -147,7 +147,7 @@ pub(crate) fn not_found(detail: &str) -> ClientError {
 }
 
 /// Builds an error for fields that failed validation.
-pub(crate) fn invalid(title: &str, detail: &str, errors: Vec<FieldProblem>) -> ClientError {
+pub(crate) fn validation_error(title: &str, detail: &str, errors: Vec<FieldProblem>) -> ClientError {
     ClientError::Problem {
         method: reqwest::Method::POST,
         path: String::new(),
@@ -159,13 +159,13 @@ pub(crate) fn invalid(title: &str, detail: &str, errors: Vec<FieldProblem>) -> C
 }
 
 /// Percent-encodes `text` for use as a query parameter value.
-pub(crate) fn in_query(text: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte);
-    let each = |byte: u8| match plain(byte) {
+pub(crate) fn encode_query_value(text: &str) -> String {
+    let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte);
+    let encode_byte = |byte: u8| match is_unreserved(byte) {
         true => char::from(byte).to_string(),
         false => format!("%{byte:02X}"),
     };
-    text.bytes().map(each).collect()
+    text.bytes().map(encode_byte).collect()
 }
 
 /// Appends a query string to `path`, skipping parameters that are `None`.
@@ -174,7 +174,7 @@ pub(crate) fn with_query<'a>(
     parameters: impl IntoIterator<Item = (&'a str, Option<String>)>,
 ) -> String {
     let pair =
-        |(name, value): (&str, Option<String>)| Some(format!("{name}={}", in_query(&value?)));
+        |(name, value): (&str, Option<String>)| Some(format!("{name}={}", encode_query_value(&value?)));
     let query: Vec<_> = parameters.into_iter().filter_map(pair).collect();
     if query.is_empty() { path.to_owned() } else { format!("{path}?{}", query.join("&")) }
 }
@@ -185,9 +185,9 @@ mod tests {
     use hyperverge_control_core::people::Role;
 
     #[test]
-    fn wrong_argument_is_refused_with_field_and_rule() {
-        assert_eq!(argument::<Role>("role", "admin").unwrap(), Role::Admin);
-        let Err(ClientError::Problem { status, errors, .. }) = argument::<Role>("role", "boss")
+    fn invalid_argument_error_includes_field_and_rule() {
+        assert_eq!(parse_argument::<Role>("role", "admin").unwrap(), Role::Admin);
+        let Err(ClientError::Problem { status, errors, .. }) = parse_argument::<Role>("role", "boss")
         else {
             panic!("accepted");
         };
@@ -196,11 +196,11 @@ mod tests {
     }
 
     #[test]
-    fn what_goes_into_a_path_or_a_query_stays_there() {
-        assert!(in_path("0198-ab").is_ok() && in_path("shop-2").is_ok());
+    fn path_segments_are_validated_and_query_values_encoded() {
+        assert!(validate_path_segment("0198-ab").is_ok() && validate_path_segment("shop-2").is_ok());
         for text in ["", "../x", "a/b", "a?b", "a b"] {
-            assert!(in_path(text).is_err(), "{text}");
+            assert!(validate_path_segment(text).is_err(), "{text}");
         }
-        assert_eq!(in_query("2026-01-31T13:00:00+01:00"), "2026-01-31T13%3A00%3A00%2B01%3A00");
+        assert_eq!(encode_query_value("2026-01-31T13:00:00+01:00"), "2026-01-31T13%3A00%3A00%2B01%3A00");
     }
 }

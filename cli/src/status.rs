@@ -1,14 +1,14 @@
 //! The `hyperverge status` command, which summarises monitor states and open incidents.
 
 use crate::print::{self, row};
-use crate::session::{Output, client, typed};
+use crate::session::{Output, client, decode_response};
 use anyhow::Result;
 use hyperverge_api_types::{BoardCounts, ChannelCoverage, Incident, Page};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-const EVERY: Duration = Duration::from_secs(2);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Arguments for `hyperverge status`.
 #[derive(Debug, clap::Args)]
@@ -30,7 +30,7 @@ struct RawCounts {
 pub(crate) async fn run(options: Options) -> Result<()> {
     let client = client()?;
     loop {
-        let board: Value = match client.get("board/page?limit=1").await {
+        let dashboard: Value = match client.get("board/page?limit=1").await {
             Ok(page) => page,
             // Older control planes only have the unpaginated endpoint.
             Err(_) => client.get("board").await?,
@@ -42,13 +42,13 @@ pub(crate) async fn run(options: Options) -> Result<()> {
         if options.watch {
             print::clear();
         }
-        let RawCounts { counts, behind_seconds } = typed(&board)?;
-        if !options.output.printed(
+        let RawCounts { counts, behind_seconds } = decode_response(&dashboard)?;
+        if !options.output.print_if_structured(
             &json!({ "counts": counts, "incidents": incidents.items, "coverage": coverage, "behind_seconds": behind_seconds }),
         ) {
             let has_more = incidents.next_cursor.is_some();
-            let incidents = incidents.items.iter().map(typed).collect::<Result<Vec<_>>>()?;
-            show(&typed(&counts)?, &incidents);
+            let incidents = incidents.items.iter().map(decode_response).collect::<Result<Vec<_>>>()?;
+            print_status(&decode_response(&counts)?, &incidents);
             if has_more {
                 print::line("More incidents are open. `hyperverge incidents list` shows all.");
             }
@@ -63,11 +63,11 @@ pub(crate) async fn run(options: Options) -> Result<()> {
         if !options.watch || print::is_closed() {
             return Ok(());
         }
-        tokio::time::sleep(EVERY).await;
+        tokio::time::sleep(REFRESH_INTERVAL).await;
     }
 }
 
-fn show(counts: &BoardCounts, incidents: &[Incident]) {
+fn print_status(counts: &BoardCounts, incidents: &[Incident]) {
     let BoardCounts { down, degraded, unknown, up, disabled } = counts;
     print::line(&format!(
         "Monitors: {down} down, {degraded} degraded, {unknown} unknown, {up} up, {disabled} disabled"
@@ -76,6 +76,6 @@ fn show(counts: &BoardCounts, incidents: &[Incident]) {
         return print::line("No incident is open.");
     }
     let rows: Vec<_> =
-        incidents.iter().map(|one| row![one.started_at, one.state, one.summary]).collect();
+        incidents.iter().map(|incident| row![incident.started_at, incident.state, incident.summary]).collect();
     print::table(&["SINCE", "STATE", "INCIDENT"], &rows);
 }

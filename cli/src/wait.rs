@@ -7,52 +7,52 @@ use anyhow::{Result, bail};
 use std::time::Duration;
 
 /// How often a condition is checked.
-const POLL_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The result of polling a condition once.
 #[derive(Debug)]
-pub enum Seen<T> {
+pub enum PollStatus<T> {
     /// The condition is true.
-    Yes(T),
+    Ready(T),
     /// The condition doesn't hold yet. The string describes the current state.
-    NotYet(String),
+    Pending(String),
 }
 
 /// Calls `poll` until it returns `Ready`. Any error aborts the wait, so `poll` should return
 /// `Pending` for transient problems such as a restarting process.
-pub async fn until<T>(
-    what: &str,
-    within: Duration,
-    mut look: impl AsyncFnMut() -> Result<Seen<T>>,
+pub async fn poll_until<T>(
+    description: &str,
+    timeout: Duration,
+    mut poll: impl AsyncFnMut() -> Result<PollStatus<T>>,
 ) -> Result<T> {
-    let mut last = "nothing yet".to_owned();
-    let waiting = async {
+    let mut last_state = "nothing yet".to_owned();
+    let poll_loop = async {
         loop {
-            match look().await? {
-                Seen::Yes(value) => return Ok(value),
-                Seen::NotYet(seen) => last = seen,
+            match poll().await? {
+                PollStatus::Ready(value) => return Ok(value),
+                PollStatus::Pending(state) => last_state = state,
             }
-            tokio::time::sleep(POLL_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
 
-    match tokio::time::timeout(within, waiting).await {
+    match tokio::time::timeout(timeout, poll_loop).await {
         Ok(result) => result,
-        Err(_) => bail!("timed out after {} s: {what}; last seen: {last}", within.as_secs()),
+        Err(_) => bail!("timed out after {} s: {description}; last seen: {last_state}", timeout.as_secs()),
     }
 }
 
 /// Calls `fetch` until `evaluate` accepts the response, retrying if the control plane is
 /// temporarily unavailable.
-pub async fn until_answer<A, T>(
-    what: &str,
-    within: Duration,
-    mut ask: impl AsyncFnMut() -> Result<A, ClientError>,
-    mut judge: impl FnMut(A) -> Result<Seen<T>>,
+pub async fn poll_api_until<A, T>(
+    description: &str,
+    timeout: Duration,
+    mut fetch: impl AsyncFnMut() -> Result<A, ClientError>,
+    mut evaluate: impl FnMut(A) -> Result<PollStatus<T>>,
 ) -> Result<T> {
-    until(what, within, async || match ask().await {
-        Ok(answer) => judge(answer),
-        Err(error) if error.may_pass() => Ok(Seen::NotYet(error.to_string())),
+    poll_until(description, timeout, async || match fetch().await {
+        Ok(response) => evaluate(response),
+        Err(error) if error.is_transient() => Ok(PollStatus::Pending(error.to_string())),
         Err(error) => Err(error.into()),
     })
     .await
@@ -63,21 +63,21 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_wait_ends_with_the_condition() {
-        let mut looks = 0;
-        let value = until("three looks", Duration::from_secs(5), async || {
-            looks += 1;
-            Ok(if looks == 3 { Seen::Yes(looks) } else { Seen::NotYet(looks.to_string()) })
+    async fn poll_returns_value_when_ready() {
+        let mut polls = 0;
+        let value = poll_until("three looks", Duration::from_secs(5), async || {
+            polls += 1;
+            Ok(if polls == 3 { PollStatus::Ready(polls) } else { PollStatus::Pending(polls.to_string()) })
         });
         assert_eq!(value.await.expect("in time"), 3);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_wait_that_fails_says_what_it_saw_last() {
-        let never = until::<()>("the verdict is up", Duration::from_secs(5), async || {
-            Ok(Seen::NotYet("verdict down".into()))
+    async fn timeout_error_includes_last_state() {
+        let wait = poll_until::<()>("the verdict is up", Duration::from_secs(5), async || {
+            Ok(PollStatus::Pending("verdict down".into()))
         });
-        let error = never.await.expect_err("never").to_string();
+        let error = wait.await.expect_err("never").to_string();
         assert!(error.contains("the verdict is up") && error.contains("verdict down"), "{error}");
     }
 }

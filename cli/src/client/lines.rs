@@ -1,64 +1,64 @@
 //! Streams newline-delimited JSON responses.
 
-use super::{Client, ClientError, Patience, problem, read, retry};
+use super::{Client, ClientError, RetryPolicy, parse_problem, parse_response, retry};
 use reqwest::header::ACCEPT;
 use reqwest::{Method, Response, StatusCode};
 use serde_json::Value;
 use std::time::Duration;
 
 /// Timeout for a streaming request. This is long because a single check can take over a minute.
-const LINES_TIMEOUT: Duration = Duration::from_secs(15 * 60);
+const STREAMING_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
 impl Client {
     /// Sends a POST request to `path`, relative to `/api/v1`. Calls `on_line` for each line of the
     /// response as it arrives, and returns the last line. Older servers send only one line.
-    pub(crate) async fn post_lines(
+    pub(crate) async fn post_streaming(
         &self,
         path: &str,
         body: &Value,
-        patience: Patience,
-        mut each: impl FnMut(&Value),
+        retry_policy: RetryPolicy,
+        mut on_line: impl FnMut(&Value),
     ) -> Result<Value, ClientError> {
         let path = format!("/api/v1/{path}");
-        let token = self.token(None).await?;
-        let mut response = self.begin(&path, body, &token, patience).await?;
+        let token = self.access_token(None).await?;
+        let mut response = self.start_stream(&path, body, &token, retry_policy).await?;
         if response.status() == StatusCode::UNAUTHORIZED {
-            let token = self.token(Some(&token)).await?;
-            response = self.begin(&path, body, &token, patience).await?;
+            let token = self.access_token(Some(&token)).await?;
+            response = self.start_stream(&path, body, &token, retry_policy).await?;
         }
 
         let status = response.status();
-        let (mut rest, mut last) = (Vec::new(), Value::Null);
-        while let Some(chunk) = response.chunk().await.map_err(|source| self.unreachable(source))? {
-            rest.extend_from_slice(&chunk);
+        let (mut buffer, mut last) = (Vec::new(), Value::Null);
+        while let Some(chunk) = response.chunk().await.map_err(|source| self.unreachable_error(source))? {
+            buffer.extend_from_slice(&chunk);
             while status.is_success()
-                && let Some(end) = rest.iter().position(|byte| *byte == b'\n')
+                && let Some(end) = buffer.iter().position(|byte| *byte == b'\n')
             {
-                let line: Vec<u8> = rest.drain(..=end).collect();
-                last = read(Method::POST, &path, &line)?;
-                each(&last);
+                let line: Vec<u8> = buffer.drain(..=end).collect();
+                last = parse_response(Method::POST, &path, &line)?;
+                on_line(&last);
             }
         }
 
         if !status.is_success() {
-            return Err(problem(Method::POST, &path, status, &rest));
+            return Err(parse_problem(Method::POST, &path, status, &buffer));
         }
-        if !rest.is_empty() {
-            last = read(Method::POST, &path, &rest)?;
-            each(&last);
+        if !buffer.is_empty() {
+            last = parse_response(Method::POST, &path, &buffer)?;
+            on_line(&last);
         }
         Ok(last)
     }
 
-    async fn begin(
+    async fn start_stream(
         &self,
         path: &str,
         body: &Value,
         token: &str,
-        patience: Patience,
+        retry_policy: RetryPolicy,
     ) -> Result<Response, ClientError> {
-        let request = self.http.post(format!("{}{path}", self.base)).json(body).bearer_auth(token);
-        let request = request.header(ACCEPT, "application/x-ndjson").timeout(LINES_TIMEOUT);
-        retry::send(request, patience).await.map_err(|source| self.unreachable(source))
+        let request = self.http.post(format!("{}{path}", self.base_url)).json(body).bearer_auth(token);
+        let request = request.header(ACCEPT, "application/x-ndjson").timeout(STREAMING_TIMEOUT);
+        retry::send(request, retry_policy).await.map_err(|source| self.unreachable_error(source))
     }
 }

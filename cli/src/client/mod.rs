@@ -25,16 +25,16 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 
 pub use hyperverge_api_types::{Agent, Incident, MonitorRegions, Page, RegionState};
-pub(crate) use pages::Pages;
-pub(crate) use retry::Patience;
+pub(crate) use pages::Paginator;
+pub(crate) use retry::RetryPolicy;
 pub use tokens::{TokenFile, Tokens};
 
 /// Timeout for an entire request, from connecting to reading the last byte.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Maximum number of characters from a non-JSON response to include in an error message.
-const QUOTED_CHARS: usize = 200;
+const MAX_EXCERPT_CHARS: usize = 200;
 /// The error detail that released control planes return for an unknown path.
-const UNKNOWN_PATH: &str = "there is nothing at this path";
+const UNKNOWN_PATH_DETAIL: &str = "there is nothing at this path";
 
 /// A monitor with only the spec fields that the CLI needs.
 pub(crate) type Monitor = hyperverge_api_types::Monitor<MonitorOutline>;
@@ -56,17 +56,17 @@ pub enum ClientError {
         errors: Vec<FieldProblem>,
     },
     #[error("{method} {path} returned an unexpected answer: {detail}")]
-    Shape { method: Method, path: String, detail: String },
+    UnexpectedResponse { method: Method, path: String, detail: String },
     #[error("you are not signed in; run `hyperverge login`")]
     NotSignedIn,
     #[error(
         "HYPERVERGE_URL is {wanted}, but you are signed in to {signed_in}; set HYPERVERGE_TOKEN, or run `hyperverge login --url {wanted}`"
     )]
-    OtherControlPlane { wanted: String, signed_in: String },
+    ControlPlaneMismatch { wanted: String, signed_in: String },
     #[error("the answer of the control plane ended before all results had arrived")]
-    Incomplete,
+    IncompleteResponse,
     #[error("the tokens in {path} cannot be used")]
-    Tokens { path: String, source: std::io::Error },
+    TokenStorage { path: String, source: std::io::Error },
 }
 
 impl ClientError {
@@ -77,18 +77,18 @@ impl ClientError {
     /// Returns `true` if the endpoint itself doesn't exist, as opposed to the requested resource.
     pub(crate) fn is_unknown_path(&self) -> bool {
         self.is_not_found()
-            && matches!(self, Self::Problem { detail, .. } if detail == UNKNOWN_PATH)
+            && matches!(self, Self::Problem { detail, .. } if detail == UNKNOWN_PATH_DETAIL)
     }
 
     /// Returns `true` if a retry may succeed, for example because the server is restarting.
-    pub fn may_pass(&self) -> bool {
+    pub fn is_transient(&self) -> bool {
         match self {
-            Self::Unreachable { .. } | Self::Incomplete => true,
+            Self::Unreachable { .. } | Self::IncompleteResponse => true,
             Self::Problem { status, .. } => status.is_server_error(),
-            Self::Shape { .. }
+            Self::UnexpectedResponse { .. }
             | Self::NotSignedIn
-            | Self::OtherControlPlane { .. }
-            | Self::Tokens { .. } => false,
+            | Self::ControlPlaneMismatch { .. }
+            | Self::TokenStorage { .. } => false,
         }
     }
 }
@@ -112,68 +112,68 @@ impl std::fmt::Debug for Login {
 #[derive(Debug)]
 pub struct Client {
     http: reqwest::Client,
-    base: String,
-    access: Access,
+    base_url: String,
+    auth: AuthMethod,
 }
 
 /// The client's authentication method.
 #[derive(Debug)]
-enum Access {
+enum AuthMethod {
     /// Signs in with a password, and caches the access token in the mutex.
-    Login(Login, Mutex<Option<String>>),
+    Password(Login, Mutex<Option<String>>),
     /// Uses the tokens stored by an earlier sign-in.
-    Kept(TokenFile),
+    StoredSession(TokenFile),
     /// Uses an API token.
-    Api(String),
+    ApiToken(String),
 }
 
 impl Client {
     /// Creates a client for `base_url` (`http://host:port`) that signs in with `login` on first
     /// use. Proxy environment variables are ignored.
-    pub fn new(base: &str, login: Login) -> Result<Self, ClientError> {
-        let http = connections(base, REQUEST_TIMEOUT)
-            .map_err(|source| ClientError::Unreachable { base: base.to_owned(), source })?;
-        let access = Access::Login(login, Mutex::new(None));
-        Ok(Self { http, base: base.to_owned(), access })
+    pub fn new(base_url: &str, login: Login) -> Result<Self, ClientError> {
+        let http = http_client(base_url, REQUEST_TIMEOUT)
+            .map_err(|source| ClientError::Unreachable { base: base_url.to_owned(), source })?;
+        let auth = AuthMethod::Password(login, Mutex::new(None));
+        Ok(Self { http, base_url: base_url.to_owned(), auth })
     }
 
     /// Creates a client that uses the tokens stored by an earlier sign-in.
-    pub fn signed_in(file: TokenFile) -> Result<Self, ClientError> {
-        let kept = read_tokens(&file)?;
-        let http = connections(&kept.url, REQUEST_TIMEOUT)
-            .map_err(|source| ClientError::Unreachable { base: kept.url.clone(), source })?;
-        Ok(Self { http, base: kept.url, access: Access::Kept(file) })
+    pub fn from_token_file(file: TokenFile) -> Result<Self, ClientError> {
+        let stored = read_tokens(&file)?;
+        let http = http_client(&stored.url, REQUEST_TIMEOUT)
+            .map_err(|source| ClientError::Unreachable { base: stored.url.clone(), source })?;
+        Ok(Self { http, base_url: stored.url, auth: AuthMethod::StoredSession(file) })
     }
 
     /// Creates a client that authenticates with an API token.
-    pub fn with_token(base: &str, token: String) -> Result<Self, ClientError> {
-        let http = connections(base, REQUEST_TIMEOUT)
-            .map_err(|source| ClientError::Unreachable { base: base.to_owned(), source })?;
-        Ok(Self { http, base: base.to_owned(), access: Access::Api(token) })
+    pub fn with_token(base_url: &str, token: String) -> Result<Self, ClientError> {
+        let http = http_client(base_url, REQUEST_TIMEOUT)
+            .map_err(|source| ClientError::Unreachable { base: base_url.to_owned(), source })?;
+        Ok(Self { http, base_url: base_url.to_owned(), auth: AuthMethod::ApiToken(token) })
     }
 
     /// Returns the URL of the control plane.
-    pub(crate) fn base(&self) -> &str {
-        &self.base
+    pub(crate) fn base_url(&self) -> &str {
+        &self.base_url
     }
 
     /// Signs in and stores the tokens in `file`.
     pub async fn sign_in(&self, login: &Login, file: &TokenFile) -> Result<(), ClientError> {
         let path = "/auth/login";
-        let answer = self.send(Method::POST, path, Some(&credentials(login)), None).await?;
-        save_tokens(file, &self.base, &login.email, &answer)
+        let response = self.send_json(Method::POST, path, Some(&credentials(login)), None).await?;
+        save_tokens(file, &self.base_url, &login.email, &response)
     }
 
     /// Registers this client's user. The first user of an installation becomes its owner.
     pub async fn register(&self) -> Result<(), ClientError> {
-        let Access::Login(login, _) = &self.access else { return Err(ClientError::NotSignedIn) };
+        let AuthMethod::Password(login, _) = &self.auth else { return Err(ClientError::NotSignedIn) };
         let body = credentials(login);
-        self.send::<IgnoredAny>(Method::POST, "/auth/register", Some(&body), None).await.map(drop)
+        self.send_json::<IgnoredAny>(Method::POST, "/auth/register", Some(&body), None).await.map(drop)
     }
 
     /// Sends a GET request to `path`, relative to `/api/v1`.
     pub async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
-        self.authenticated(Method::GET, path, None).await
+        self.request_json(Method::GET, path, None).await
     }
 
     /// Sends a POST request to `path`, relative to `/api/v1`.
@@ -182,7 +182,7 @@ impl Client {
         path: &str,
         body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        self.authenticated(Method::POST, path, Some(&json!(body))).await
+        self.request_json(Method::POST, path, Some(&json!(body))).await
     }
 
     /// Sends a PATCH request to `path`, relative to `/api/v1`.
@@ -191,7 +191,7 @@ impl Client {
         path: &str,
         body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        self.authenticated(Method::PATCH, path, Some(&json!(body))).await
+        self.request_json(Method::PATCH, path, Some(&json!(body))).await
     }
 
     /// Sends a PUT request to `path`, relative to `/api/v1`.
@@ -200,24 +200,24 @@ impl Client {
         path: &str,
         body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        self.authenticated(Method::PUT, path, Some(&json!(body))).await
+        self.request_json(Method::PUT, path, Some(&json!(body))).await
     }
 
     /// Sends a DELETE request to `path`, relative to `/api/v1`.
     pub async fn delete(&self, path: &str) -> Result<(), ClientError> {
-        self.authenticated_bytes(Method::DELETE, path, None).await.map(drop)
+        self.request_bytes(Method::DELETE, path, None).await.map(drop)
     }
 
     /// Creates a single-use enrolment token for `region`, creating the region if necessary.
-    pub async fn enrollment_token(&self, region: &str) -> Result<String, ClientError> {
-        let new = NewEnrollmentToken {
+    pub async fn create_enrollment_token(&self, region: &str) -> Result<String, ClientError> {
+        let request = NewEnrollmentToken {
             region: region.to_owned(),
             expires_in: None,
             ephemeral: None,
             private: None,
             uses: None,
         };
-        Ok(self.post::<CreatedEnrollmentToken>("enrollment-tokens", &new).await?.token)
+        Ok(self.post::<CreatedEnrollmentToken>("enrollment-tokens", &request).await?.token)
     }
 
     /// Creates a monitor and returns its ID.
@@ -247,42 +247,42 @@ impl Client {
 
     /// Sends a GET request to `path`, relative to `/api/v1`, and returns the body as text.
     pub async fn get_text(&self, path: &str) -> Result<String, ClientError> {
-        let bytes = self.authenticated_bytes(Method::GET, path, None).await?;
+        let bytes = self.request_bytes(Method::GET, path, None).await?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
     /// Fetches a public page as text, using `password` if it is a protected status page.
-    pub async fn page(&self, path: &str, password: Option<&str>) -> Result<String, ClientError> {
-        let mut request = self.http.get(format!("{}{path}", self.base));
+    pub async fn get_public_page(&self, path: &str, password: Option<&str>) -> Result<String, ClientError> {
+        let mut request = self.http.get(format!("{}{path}", self.base_url));
         if password.is_some() {
             request = request.basic_auth("", password);
         }
-        let bytes = self.answer(request, Method::GET, path).await?;
+        let bytes = self.execute(request, Method::GET, path).await?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 
-    async fn authenticated<T: DeserializeOwned>(
+    async fn request_json<T: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,
         body: Option<&Value>,
     ) -> Result<T, ClientError> {
-        let bytes = self.authenticated_bytes(method.clone(), path, body).await?;
-        read(method, path, &bytes)
+        let bytes = self.request_bytes(method.clone(), path, body).await?;
+        parse_response(method, path, &bytes)
     }
 
-    async fn authenticated_bytes(
+    async fn request_bytes(
         &self,
         method: Method,
         path: &str,
         body: Option<&Value>,
     ) -> Result<Vec<u8>, ClientError> {
         let path = format!("/api/v1/{path}");
-        let token = self.token(None).await?;
-        match self.exchange(method.clone(), &path, body, Some(&token)).await {
+        let token = self.access_token(None).await?;
+        match self.send_raw(method.clone(), &path, body, Some(&token)).await {
             Err(ClientError::Problem { status: StatusCode::UNAUTHORIZED, .. }) => {
-                let token = self.token(Some(&token)).await?;
-                self.exchange(method, &path, body, Some(&token)).await
+                let token = self.access_token(Some(&token)).await?;
+                self.send_raw(method, &path, body, Some(&token)).await
             }
             other => other,
         }
@@ -290,101 +290,101 @@ impl Client {
 
     /// Returns the current access token, first obtaining a new one if there is none or if it equals
     /// `expired`.
-    async fn token(&self, expired: Option<&str>) -> Result<String, ClientError> {
-        let (login, held) = match &self.access {
-            Access::Login(login, held) => (login, held),
-            Access::Kept(file) => return self.kept_token(file, expired).await,
-            Access::Api(token) => return Ok(token.clone()),
+    async fn access_token(&self, expired: Option<&str>) -> Result<String, ClientError> {
+        let (login, cached) = match &self.auth {
+            AuthMethod::Password(login, cached) => (login, cached),
+            AuthMethod::StoredSession(file) => return self.stored_access_token(file, expired).await,
+            AuthMethod::ApiToken(token) => return Ok(token.clone()),
         };
 
-        let mut held = held.lock().await;
-        if let Some(token) = held.as_ref()
+        let mut cached = cached.lock().await;
+        if let Some(token) = cached.as_ref()
             && Some(token.as_str()) != expired
         {
             return Ok(token.clone());
         }
 
         let path = "/auth/login";
-        let answer: TokenPair =
-            self.send(Method::POST, path, Some(&credentials(login)), None).await?;
-        Ok(held.insert(answer.access_token).clone())
+        let response: TokenPair =
+            self.send_json(Method::POST, path, Some(&credentials(login)), None).await?;
+        Ok(cached.insert(response.access_token).clone())
     }
 
-    async fn kept_token(
+    async fn stored_access_token(
         &self,
         file: &TokenFile,
         expired: Option<&str>,
     ) -> Result<String, ClientError> {
-        let kept = read_tokens(file)?;
-        if expired.is_none_or(|expired| kept.access_token != expired) {
-            return Ok(kept.access_token);
+        let stored = read_tokens(file)?;
+        if expired.is_none_or(|expired| stored.access_token != expired) {
+            return Ok(stored.access_token);
         }
 
-        let failed =
-            |source| ClientError::Tokens { path: file.path().display().to_string(), source };
-        let _lock = file.lock().map_err(failed)?;
+        let to_error =
+            |source| ClientError::TokenStorage { path: file.path().display().to_string(), source };
+        let _lock = file.lock().map_err(to_error)?;
         // Reread the file, because another process may have refreshed the tokens while we waited
         // for the lock.
-        let kept = read_tokens(file)?;
-        if Some(kept.access_token.as_str()) != expired {
-            return Ok(kept.access_token);
+        let stored = read_tokens(file)?;
+        if Some(stored.access_token.as_str()) != expired {
+            return Ok(stored.access_token);
         }
 
         let path = "/auth/refresh";
-        let body = json!(RefreshRequest { refresh_token: Some(kept.refresh_token) });
-        let answer: TokenPair = self.send(Method::POST, path, Some(&body), None).await?;
-        save_tokens(file, &kept.url, &kept.email, &answer)?;
-        Ok(answer.access_token)
+        let body = json!(RefreshRequest { refresh_token: Some(stored.refresh_token) });
+        let response: TokenPair = self.send_json(Method::POST, path, Some(&body), None).await?;
+        save_tokens(file, &stored.url, &stored.email, &response)?;
+        Ok(response.access_token)
     }
 
-    async fn send<T: DeserializeOwned>(
+    async fn send_json<T: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,
         body: Option<&Value>,
         token: Option<&str>,
     ) -> Result<T, ClientError> {
-        let bytes = self.exchange(method.clone(), path, body, token).await?;
-        read(method, path, &bytes)
+        let bytes = self.send_raw(method.clone(), path, body, token).await?;
+        parse_response(method, path, &bytes)
     }
 
-    async fn exchange(
+    async fn send_raw(
         &self,
         method: Method,
         path: &str,
         body: Option<&Value>,
         token: Option<&str>,
     ) -> Result<Vec<u8>, ClientError> {
-        let mut request = self.http.request(method.clone(), format!("{}{path}", self.base));
+        let mut request = self.http.request(method.clone(), format!("{}{path}", self.base_url));
         if let Some(body) = body {
             request = request.json(body);
         }
         if let Some(token) = token {
             request = request.bearer_auth(token);
         }
-        self.answer(request, method, path).await
+        self.execute(request, method, path).await
     }
 
-    async fn answer(
+    async fn execute(
         &self,
         request: reqwest::RequestBuilder,
         method: Method,
         path: &str,
     ) -> Result<Vec<u8>, ClientError> {
-        let response = retry::send(request, Patience::USUAL)
+        let response = retry::send(request, RetryPolicy::DEFAULT)
             .await
-            .map_err(|source| self.unreachable(source))?;
+            .map_err(|source| self.unreachable_error(source))?;
         let status = response.status();
-        let bytes = response.bytes().await.map_err(|source| self.unreachable(source))?;
+        let bytes = response.bytes().await.map_err(|source| self.unreachable_error(source))?;
         if status.is_success() {
             Ok(bytes.to_vec())
         } else {
-            Err(problem(method, path, status, &bytes))
+            Err(parse_problem(method, path, status, &bytes))
         }
     }
 
-    fn unreachable(&self, source: reqwest::Error) -> ClientError {
-        ClientError::Unreachable { base: self.base.clone(), source }
+    fn unreachable_error(&self, source: reqwest::Error) -> ClientError {
+        ClientError::Unreachable { base: self.base_url.clone(), source }
     }
 }
 
@@ -393,80 +393,80 @@ fn credentials(login: &Login) -> Value {
     json!(Credentials { email, password, code, cookie: false, setup_code: None })
 }
 
-fn read<T: DeserializeOwned>(method: Method, path: &str, bytes: &[u8]) -> Result<T, ClientError> {
+fn parse_response<T: DeserializeOwned>(method: Method, path: &str, bytes: &[u8]) -> Result<T, ClientError> {
     let bytes = if bytes.is_empty() { b"null".as_slice() } else { bytes };
-    serde_json::from_slice(bytes).map_err(|error| ClientError::Shape {
+    serde_json::from_slice(bytes).map_err(|error| ClientError::UnexpectedResponse {
         method,
         path: path.to_owned(),
-        detail: format!("{error} in {}", quoted(bytes)),
+        detail: format!("{error} in {}", excerpt(bytes)),
     })
 }
 
 fn read_tokens(file: &TokenFile) -> Result<Tokens, ClientError> {
-    let failed = |source| ClientError::Tokens { path: file.path().display().to_string(), source };
-    file.load().map_err(failed)?.ok_or(ClientError::NotSignedIn)
+    let to_error = |source| ClientError::TokenStorage { path: file.path().display().to_string(), source };
+    file.load().map_err(to_error)?.ok_or(ClientError::NotSignedIn)
 }
 
 fn save_tokens(
     file: &TokenFile,
     url: &str,
     email: &str,
-    answer: &TokenPair,
+    token_pair: &TokenPair,
 ) -> Result<(), ClientError> {
     let tokens = Tokens {
         url: url.to_owned(),
         email: email.to_owned(),
-        access_token: answer.access_token.clone(),
-        refresh_token: answer.refresh_token.clone(),
+        access_token: token_pair.access_token.clone(),
+        refresh_token: token_pair.refresh_token.clone(),
     };
-    let failed = |source| ClientError::Tokens { path: file.path().display().to_string(), source };
-    file.save(&tokens).map_err(failed)
+    let to_error = |source| ClientError::TokenStorage { path: file.path().display().to_string(), source };
+    file.save(&tokens).map_err(to_error)
 }
 
 /// Builds an HTTP client for the control plane at `base_url`. Plain HTTP doesn't load the
 /// certificate store, which a minimal container may lack.
-pub(crate) fn connections(base: &str, timeout: Duration) -> reqwest::Result<reqwest::Client> {
-    builder(base, timeout).no_proxy().build()
+pub(crate) fn http_client(base_url: &str, timeout: Duration) -> reqwest::Result<reqwest::Client> {
+    http_client_builder(base_url, timeout).no_proxy().build()
 }
 
 /// Returns an HTTP client builder for `base_url` that trusts any additional CAs.
-pub(crate) fn builder(base: &str, timeout: Duration) -> reqwest::ClientBuilder {
+pub(crate) fn http_client_builder(base_url: &str, timeout: Duration) -> reqwest::ClientBuilder {
     let builder = reqwest::Client::builder().timeout(timeout);
-    match TRUSTED.get() {
-        _ if base.starts_with("http:") => builder.tls_certs_only([]),
-        Some(authorities) => builder.tls_certs_merge(authorities.iter().cloned()),
+    match EXTRA_CA_CERTIFICATES.get() {
+        _ if base_url.starts_with("http:") => builder.tls_certs_only([]),
+        Some(certificates) => builder.tls_certs_merge(certificates.iter().cloned()),
         None => builder,
     }
 }
 
 /// CA certificates that new clients trust in addition to the system roots.
-static TRUSTED: OnceLock<Vec<reqwest::Certificate>> = OnceLock::new();
+static EXTRA_CA_CERTIFICATES: OnceLock<Vec<reqwest::Certificate>> = OnceLock::new();
 
 /// Makes new clients trust the CA certificates in a PEM file.
-pub(crate) fn trust(file: &Path) -> anyhow::Result<()> {
-    TRUSTED.set(authorities(file)?).ok();
+pub(crate) fn trust_ca_file(file: &Path) -> anyhow::Result<()> {
+    EXTRA_CA_CERTIFICATES.set(read_ca_certificates(file)?).ok();
     Ok(())
 }
 
 /// Reads the CA certificates from a PEM file.
-pub(crate) fn authorities(file: &Path) -> anyhow::Result<Vec<reqwest::Certificate>> {
+pub(crate) fn read_ca_certificates(file: &Path) -> anyhow::Result<Vec<reqwest::Certificate>> {
     let name = file.display();
     let pem = std::fs::read(file).with_context(|| format!("reading the authorities in {name}"))?;
-    let authorities = reqwest::Certificate::from_pem_bundle(&pem).unwrap_or_default();
-    anyhow::ensure!(!authorities.is_empty(), "{name} has no PEM certificate");
-    Ok(authorities)
+    let certificates = reqwest::Certificate::from_pem_bundle(&pem).unwrap_or_default();
+    anyhow::ensure!(!certificates.is_empty(), "{name} has no PEM certificate");
+    Ok(certificates)
 }
 
 /// Converts an error response to a `ClientError`, using an excerpt of the body if it isn't a
 /// problem document.
-fn problem(method: Method, path: &str, status: StatusCode, bytes: &[u8]) -> ClientError {
+fn parse_problem(method: Method, path: &str, status: StatusCode, bytes: &[u8]) -> ClientError {
     let ProblemBody { title, detail, errors, .. } =
         serde_json::from_slice(bytes).unwrap_or_default();
     let [title, detail] = [title, detail].map(|text| Some(text).filter(|text| !text.is_empty()));
-    let detail = detail.or_else(|| title.clone()).unwrap_or_else(|| quoted(bytes));
+    let detail = detail.or_else(|| title.clone()).unwrap_or_else(|| excerpt(bytes));
     ClientError::Problem { method, path: path.to_owned(), status, detail, title, errors }
 }
 
-fn quoted(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).chars().take(QUOTED_CHARS).collect()
+fn excerpt(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).chars().take(MAX_EXCERPT_CHARS).collect()
 }

@@ -7,44 +7,44 @@ use std::time::Duration;
 
 /// Limits how long a request waits when it is rate limited.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Patience {
+pub(crate) struct RetryPolicy {
     /// Maximum delay before one retry. The request fails immediately if `Retry-After` is longer.
-    each: Duration,
+    max_delay: Duration,
     /// Maximum total delay across all retries.
-    total: Duration,
+    max_total_delay: Duration,
 }
 
-impl Patience {
+impl RetryPolicy {
     /// Waits out the general rate limit only. Longer delays come from other limits, such as the
     /// limit on failed sign-ins.
-    pub(crate) const USUAL: Self =
-        Self { each: Duration::from_secs(10), total: Duration::from_secs(60) };
+    pub(crate) const DEFAULT: Self =
+        Self { max_delay: Duration::from_secs(10), max_total_delay: Duration::from_secs(60) };
     /// Waits out the per-minute limit on test runs, because a deployment gate that gave up would
     /// roll back a good release.
-    pub(crate) const GATE: Self =
-        Self { each: Duration::from_secs(60), total: Duration::from_secs(300) };
+    pub(crate) const DEPLOYMENT_GATE: Self =
+        Self { max_delay: Duration::from_secs(60), max_total_delay: Duration::from_secs(300) };
 }
 
 /// Sends a request, retrying after the `Retry-After` delay if the response is HTTP 429.
-pub(super) async fn send(request: RequestBuilder, patience: Patience) -> reqwest::Result<Response> {
+pub(super) async fn send(request: RequestBuilder, policy: RetryPolicy) -> reqwest::Result<Response> {
     let mut waited = Duration::ZERO;
     while let Some(attempt) = request.try_clone() {
         let response = attempt.send().await?;
-        let fits = |wait: &Duration| *wait <= patience.each && waited + *wait <= patience.total;
-        let Some(wait) = wait(&response).filter(fits) else {
+        let is_within_limits = |delay: &Duration| *delay <= policy.max_delay && waited + *delay <= policy.max_total_delay;
+        let Some(delay) = retry_delay(&response).filter(is_within_limits) else {
             return Ok(response);
         };
         drop(response);
-        tokio::time::sleep(wait).await;
-        waited += wait;
+        tokio::time::sleep(delay).await;
+        waited += delay;
     }
     request.send().await
 }
 
-fn wait(response: &Response) -> Option<Duration> {
+fn retry_delay(response: &Response) -> Option<Duration> {
     let seconds: u64 = response.headers().get(RETRY_AFTER)?.to_str().ok()?.trim().parse().ok()?;
-    let wait = Duration::from_secs(seconds.max(1));
-    (response.status() == StatusCode::TOO_MANY_REQUESTS).then_some(wait)
+    let delay = Duration::from_secs(seconds.max(1));
+    (response.status() == StatusCode::TOO_MANY_REQUESTS).then_some(delay)
 }
 
 #[cfg(test)]
@@ -56,37 +56,37 @@ mod tests {
 
     /// Sends a request to a server that rejects the first `rejections` attempts. Returns the final
     /// status and the number of attempts.
-    async fn outcome(status: u16, retry_after: &'static str, refusals: usize) -> (u16, usize) {
+    async fn send_to_mock_server(status: u16, retry_after: &'static str, rejections: usize) -> (u16, usize) {
         rustls::crypto::ring::default_provider().install_default().ok();
         let requests = Arc::new(AtomicUsize::new(0));
-        let counted = requests.clone();
-        let answer = async move |body: String| {
+        let counter = requests.clone();
+        let handler = async move |body: String| {
             assert_eq!(body, "the body");
-            let refuses = counted.fetch_add(1, Ordering::Relaxed) < refusals;
-            let status = StatusCode::from_u16(if refuses { status } else { 200 }).unwrap();
+            let should_reject = counter.fetch_add(1, Ordering::Relaxed) < rejections;
+            let status = StatusCode::from_u16(if should_reject { status } else { 200 }).unwrap();
             (status, [(RETRY_AFTER, retry_after)])
         };
 
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        tokio::spawn(axum::serve(listener, Router::new().route("/", post(answer))).into_future());
+        tokio::spawn(axum::serve(listener, Router::new().route("/", post(handler))).into_future());
         // Don't set a timeout, because the paused clock would advance straight to it.
         let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
-        let response = send(client.post(url).body("the body"), Patience::USUAL).await.unwrap();
+        let response = send(client.post(url).body("the body"), RetryPolicy::DEFAULT).await.unwrap();
         (response.status().as_u16(), requests.load(Ordering::Relaxed))
     }
 
     #[tokio::test(start_paused = true)]
-    async fn short_rate_limit_is_retried_for_a_minute() {
-        assert_eq!(outcome(429, "1", 3).await, (200, 4));
-        assert_eq!(outcome(429, "10", usize::MAX).await, (429, 7));
-        assert_eq!(outcome(429, "0", usize::MAX).await, (429, 61));
+    async fn short_rate_limit_is_retried_for_one_minute() {
+        assert_eq!(send_to_mock_server(429, "1", 3).await, (200, 4));
+        assert_eq!(send_to_mock_server(429, "10", usize::MAX).await, (429, 7));
+        assert_eq!(send_to_mock_server(429, "0", usize::MAX).await, (429, 61));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn other_refusals_are_not_retried() {
+    async fn long_delays_and_other_errors_are_not_retried() {
         for (status, retry_after) in [(429, "900"), (429, "soon"), (503, "1")] {
-            assert_eq!(outcome(status, retry_after, 1).await, (status, 1));
+            assert_eq!(send_to_mock_server(status, retry_after, 1).await, (status, 1));
         }
     }
 }

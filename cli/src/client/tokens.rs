@@ -35,16 +35,16 @@ pub struct TokenFile {
 impl TokenFile {
     /// Uses `$XDG_CONFIG_HOME/hyperverge/session.json`, falling back to `~/.config` if the variable
     /// is unset.
-    pub fn of_user() -> io::Result<Self> {
-        let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
-        let config = set("XDG_CONFIG_HOME")
+    pub fn for_current_user() -> io::Result<Self> {
+        let non_empty_var = |name| std::env::var_os(name).filter(|value| !value.is_empty());
+        let config = non_empty_var("XDG_CONFIG_HOME")
             .map(PathBuf::from)
-            .or_else(|| set("HOME").map(|home| PathBuf::from(home).join(".config")))
+            .or_else(|| non_empty_var("HOME").map(|home| PathBuf::from(home).join(".config")))
             .ok_or_else(|| io::Error::other("neither XDG_CONFIG_HOME nor HOME is set"))?;
-        Ok(Self::at(config.join("hyperverge").join("session.json")))
+        Ok(Self::new(config.join("hyperverge").join("session.json")))
     }
 
-    pub fn at(path: PathBuf) -> Self {
+    pub fn new(path: PathBuf) -> Self {
         Self { path }
     }
 
@@ -63,26 +63,26 @@ impl TokenFile {
 
     /// Writes `tokens` atomically.
     pub fn save(&self, tokens: &Tokens) -> io::Result<()> {
-        if let Some(folder) = self.path.parent() {
-            std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+        if let Some(dir) = self.path.parent() {
+            std::fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
         }
-        let new = self.path.with_extension("new");
-        let mut file = private(&new)?;
+        let temp_path = self.path.with_extension("new");
+        let mut file = open_private(&temp_path)?;
         file.set_len(0)?;
         file.write_all(&serde_json::to_vec_pretty(tokens)?)?;
         file.sync_all()?;
-        std::fs::rename(&new, &self.path)
+        std::fs::rename(&temp_path, &self.path)
     }
 
     /// Takes an exclusive lock, which is held until the returned file is dropped.
     pub(super) fn lock(&self) -> io::Result<File> {
-        let file = private(&self.path.with_extension("lock"))?;
+        let file = open_private(&self.path.with_extension("lock"))?;
         flock(&file, FlockOperation::LockExclusive)?;
         Ok(file)
     }
 }
 
-fn private(path: &Path) -> io::Result<File> {
+fn open_private(path: &Path) -> io::Result<File> {
     OpenOptions::new().write(true).create(true).truncate(false).mode(0o600).open(path)
 }
 
@@ -92,9 +92,9 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     #[test]
-    fn what_is_kept_is_read_again_and_by_nobody_else() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = TokenFile::at(folder.path().join("new").join("session.json"));
+    fn tokens_round_trip_with_owner_only_permissions() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let file = TokenFile::new(dir.path().join("new").join("session.json"));
         assert!(file.load().expect("no error").is_none());
         let mut tokens = Tokens {
             url: "http://127.0.0.1:1".into(),
@@ -106,10 +106,10 @@ mod tests {
         file.save(&tokens).expect("saved");
         tokens.access_token = "b".into();
         file.save(&tokens).expect("saved again");
-        let read = file.load().expect("no error").expect("signed in");
-        assert_eq!((read.access_token.as_str(), read.url.as_str()), ("b", "http://127.0.0.1:1"));
+        let loaded = file.load().expect("no error").expect("signed in");
+        assert_eq!((loaded.access_token.as_str(), loaded.url.as_str()), ("b", "http://127.0.0.1:1"));
         let mode = std::fs::metadata(file.path()).expect("a file").permissions().mode();
         assert_eq!(mode & 0o777, 0o600);
-        assert!(!format!("{read:?}").contains("ann"));
+        assert!(!format!("{loaded:?}").contains("ann"));
     }
 }

@@ -1,7 +1,7 @@
 //! Default field values for the resources in a directory tree, declared with `kind: Defaults` in
 //! `_defaults.yaml`.
 
-use super::kind::{Kind, is_same_word};
+use super::kind::{Kind, eq_ignore_case_and_separators};
 use anyhow::{Result, bail};
 use hyperverge_import::minimal::FREE_FORM_FIELDS;
 use serde_json::{Map, Value};
@@ -9,18 +9,18 @@ use std::collections::BTreeMap;
 
 pub(super) const KIND: &str = "Defaults";
 /// Defaults files have fixed names, so that they are also found when a single file is applied.
-pub(super) const FILES: [&str; 3] = ["_defaults.yaml", "_defaults.yml", "_defaults.json"];
+pub(super) const FILE_NAMES: [&str; 3] = ["_defaults.yaml", "_defaults.yml", "_defaults.json"];
 /// Fields that identify a resource, and so can't have a default.
-pub(super) const WITHOUT_DEFAULT: [&str; 5] = ["kind", "name", "renamed_from", "target", "url"];
+pub(super) const IDENTITY_FIELDS: [&str; 5] = ["kind", "name", "renamed_from", "target", "url"];
 /// Object fields that select one of several variants, and so can't be merged.
-const CHOICES: [&str; 2] = ["auth", "quorum"];
+const ONE_OF_FIELDS: [&str; 2] = ["auth", "quorum"];
 
 /// Default field values for each resource kind.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Defaults(BTreeMap<Kind, Map<String, Value>>);
 
 pub(super) fn is_defaults(entry: &Value) -> bool {
-    entry["kind"].as_str().is_some_and(|kind| is_same_word(kind, KIND))
+    entry["kind"].as_str().is_some_and(|kind| eq_ignore_case_and_separators(kind, KIND))
 }
 
 impl Defaults {
@@ -28,36 +28,36 @@ impl Defaults {
     pub(super) fn add(&mut self, entry: &Value) -> Result<()> {
         let sections = entry.as_object().into_iter().flatten();
         for (name, section) in sections.filter(|(name, _)| *name != "kind") {
-            let Some(kind) = Kind::named(name) else { bail!("`{name}` {}", Kind::rule()) };
+            let Some(kind) = Kind::from_name(name) else { bail!("`{name}` {}", Kind::unknown_kind_message()) };
             let Value::Object(mut fields) = section.clone() else {
                 bail!("`{name}` must have fields and values, such as `interval: 30s`");
             };
-            if let Some(field) = WITHOUT_DEFAULT.iter().find(|field| fields.contains_key(**field)) {
+            if let Some(field) = IDENTITY_FIELDS.iter().find(|field| fields.contains_key(**field)) {
                 bail!("`{name}.{field}` cannot have a default; set it in each resource");
             }
-            let known = self.0.entry(kind).or_default();
-            fill(&mut fields, known);
-            *known = fields;
+            let existing = self.0.entry(kind).or_default();
+            merge_defaults(&mut fields, existing);
+            *existing = fields;
         }
         Ok(())
     }
 
-    pub(super) fn give_to(&self, resource: &mut Value) {
-        let defaults = Kind::of(resource).and_then(|kind| self.0.get(&kind));
+    pub(super) fn apply_to(&self, resource: &mut Value) {
+        let defaults = Kind::from_resource(resource).and_then(|kind| self.0.get(&kind));
         if let (Some(defaults), Value::Object(fields)) = (defaults, resource) {
-            fill(fields, defaults);
+            merge_defaults(fields, defaults);
         }
     }
 }
 
 /// Recursively fills in missing `fields` from `defaults`. An explicit null opts out of a default.
-fn fill(fields: &mut Map<String, Value>, defaults: &Map<String, Value>) {
+fn merge_defaults(fields: &mut Map<String, Value>, defaults: &Map<String, Value>) {
     for (name, default) in defaults {
-        let is_whole = CHOICES.contains(&name.as_str()) || FREE_FORM_FIELDS.contains(&name.as_str());
+        let is_atomic = ONE_OF_FIELDS.contains(&name.as_str()) || FREE_FORM_FIELDS.contains(&name.as_str());
         match (fields.get_mut(name), default) {
             (None, _) => _ = fields.insert(name.clone(), default.clone()),
             (Some(Value::Null), _) => _ = fields.remove(name),
-            (Some(Value::Object(own)), Value::Object(default)) if !is_whole => fill(own, default),
+            (Some(Value::Object(nested)), Value::Object(default)) if !is_atomic => merge_defaults(nested, default),
             (Some(_), _) => {}
         }
     }

@@ -3,9 +3,9 @@
 use super::defaults;
 use super::kind::{Kind, rename_field};
 use super::rules::NewStatusPage;
-use crate::client::{Client, ClientError, Pages};
+use crate::client::{Client, ClientError, Paginator};
 use crate::print;
-use crate::session::{client, yaml};
+use crate::session::{client, to_yaml};
 use anyhow::{Context, Result};
 use hyperverge_api_types::{NewChannel, NewMaintenanceWindow, NewNamedSecret};
 use hyperverge_control_core::notification::ChannelConfig;
@@ -21,9 +21,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// Fields that are written first in each document, in this order.
-const FIRST: [&str; 5] = ["kind", "name", "title", "type", "target"];
+const LEADING_FIELDS: [&str; 5] = ["kind", "name", "title", "type", "target"];
 /// Maximum length of a file name, excluding the extension.
-const STEM_BYTES: usize = 200;
+const MAX_FILE_STEM_BYTES: usize = 200;
 
 /// Arguments for `hyperverge export`.
 #[derive(Debug, clap::Args)]
@@ -36,15 +36,15 @@ pub struct Options {
 pub(crate) async fn run(options: Options) -> Result<()> {
     let client = client()?;
     for kind in Kind::ALL {
-        let mut items = stored(&client, kind).await?;
+        let mut items = fetch_resources(&client, kind).await?;
         items.retain(|item| kind != Kind::MaintenanceWindow || item["state"] != "expired");
-        items.sort_by(|one, other| one["name"].as_str().cmp(&other["name"].as_str()));
+        items.sort_by(|a, b| a["name"].as_str().cmp(&b["name"].as_str()));
         match &options.into {
-            Some(folder) => write(&folder.join(kind.path()), kind, items)?,
+            Some(dir) => write_files(&dir.join(kind.api_path()), kind, items)?,
             // Print the YAML verbatim. It has no control characters to escape, and trailing spaces
             // may be part of a string.
             None => items.into_iter().for_each(|item| {
-                print::raw(&format!("---\n{}", document(kind, item)));
+                print::raw(&format!("---\n{}", to_yaml_document(kind, item)));
             }),
         }
     }
@@ -52,84 +52,84 @@ pub(crate) async fn run(options: Options) -> Result<()> {
 }
 
 /// Fetches all resources of the given kind from the API.
-pub(super) async fn stored(client: &Client, kind: Kind) -> Result<Vec<Value>, ClientError> {
-    let is_newer = matches!(kind, Kind::Secret | Kind::Objective | Kind::ReportSchedule);
-    match Pages::of(client, kind.path()).raw().await {
+pub(super) async fn fetch_resources(client: &Client, kind: Kind) -> Result<Vec<Value>, ClientError> {
+    let is_newer_kind = matches!(kind, Kind::Secret | Kind::Objective | Kind::ReportSchedule);
+    match Paginator::new(client, kind.api_path()).fetch_all_json().await {
         // Older control planes don't support these kinds.
-        Err(error) if is_newer && error.is_not_found() => Ok(Vec::new()),
+        Err(error) if is_newer_kind && error.is_not_found() => Ok(Vec::new()),
         items => items,
     }
 }
 
 /// Writes one file per resource. Resources whose names map to the same file name share a file.
-fn write(folder: &Path, kind: Kind, items: Vec<Value>) -> Result<()> {
+fn write_files(dir: &Path, kind: Kind, items: Vec<Value>) -> Result<()> {
     let mut files: BTreeMap<String, (String, Vec<String>)> = BTreeMap::new();
     for item in items {
         let name = item["name"].as_str().unwrap_or_default().replace(['/', '\\'], "-");
         // Strip leading dots, because `apply` skips hidden files.
         let mut stem = name.trim_start_matches('.').to_owned();
-        while stem.len() > STEM_BYTES {
+        while stem.len() > MAX_FILE_STEM_BYTES {
             stem.pop();
         }
         let stem = if stem.is_empty() { "-".to_owned() } else { stem };
-        files.entry(stem.to_lowercase()).or_insert((stem, Vec::new())).1.push(document(kind, item));
+        files.entry(stem.to_lowercase()).or_insert((stem, Vec::new())).1.push(to_yaml_document(kind, item));
     }
 
-    let mut left = earlier_files(folder);
+    let mut stale_files = existing_export_files(dir);
     for (stem, documents) in files.into_values() {
-        let file = folder.join(format!("{stem}.yaml"));
-        left.remove(&file);
-        std::fs::create_dir_all(folder)
+        let file = dir.join(format!("{stem}.yaml"));
+        stale_files.remove(&file);
+        std::fs::create_dir_all(dir)
             .and_then(|()| std::fs::write(&file, documents.join("---\n")))
             .with_context(|| format!("writing {}", file.display()))?;
     }
 
     // Warn about stale files instead of deleting them, because users also edit these directories by
     // hand.
-    for file in left {
+    for file in stale_files {
         let advice = "delete it, or `apply` creates its resources again";
-        print::aside(&format!("Warning: {} is not part of this export; {advice}", file.display()));
+        print::stderr_line(&format!("Warning: {} is not part of this export; {advice}", file.display()));
     }
     Ok(())
 }
 
 /// Returns the files in `dir` that a previous export may have written.
-fn earlier_files(folder: &Path) -> BTreeSet<PathBuf> {
-    let files = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
-    let yaml = files.filter(|file| file.extension().is_some_and(|end| end == "yaml"));
-    yaml.filter(|file| !defaults::FILES.iter().any(|name| file.ends_with(name))).collect()
+fn existing_export_files(dir: &Path) -> BTreeSet<PathBuf> {
+    let files = std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
+    let yaml = files.filter(|file| file.extension().is_some_and(|extension| extension == "yaml"));
+    yaml.filter(|file| !defaults::FILE_NAMES.iter().any(|name| file.ends_with(name))).collect()
 }
 
 /// Converts an API resource to YAML, preserving unknown fields and `__redacted__` markers.
-pub(super) fn document(kind: Kind, mut item: Value) -> String {
+pub(super) fn to_yaml_document(kind: Kind, mut item: Value) -> String {
     if let Some(fields) = item.as_object_mut() {
         fields.retain(|name, value| !kind.is_read_only(name) && !value.is_null());
     }
     match kind {
-        Kind::Secret => remove_defaults(&mut item, normal::<NewNamedSecret>),
-        Kind::Channel => remove_defaults(&mut item, normal_channel),
-        Kind::Monitor => remove_defaults(&mut item, |it| MonitorSpec::deserialize(it).ok()),
-        Kind::Route => remove_defaults(&mut item, normal::<Route>),
-        Kind::MaintenanceWindow => remove_defaults(&mut item, normal::<NewMaintenanceWindow>),
-        Kind::StatusPage => remove_defaults(&mut item, normal::<NewStatusPage>),
-        Kind::Objective => remove_defaults(&mut item, normal::<ObjectiveSpec>),
-        Kind::ReportSchedule => remove_defaults(&mut item, normal::<ScheduleSpec>),
+        Kind::Secret => remove_defaults(&mut item, normalise::<NewNamedSecret>),
+        Kind::Channel => remove_defaults(&mut item, normalise_channel),
+        Kind::Monitor => remove_defaults(&mut item, |value| MonitorSpec::deserialize(value).ok()),
+        Kind::Route => remove_defaults(&mut item, normalise::<Route>),
+        Kind::MaintenanceWindow => remove_defaults(&mut item, normalise::<NewMaintenanceWindow>),
+        Kind::StatusPage => remove_defaults(&mut item, normalise::<NewStatusPage>),
+        Kind::Objective => remove_defaults(&mut item, normalise::<ObjectiveSpec>),
+        Kind::ReportSchedule => remove_defaults(&mut item, normalise::<ScheduleSpec>),
     }
 
     escape(&mut item);
     rename_field(&mut item, "kind", "type");
     item["kind"] = kind.name().into();
     let Value::Object(mut rest) = item else { return String::new() };
-    let first: Vec<_> = FIRST.iter().filter_map(|name| rest.remove_entry(*name)).collect();
-    first.into_iter().chain(rest).map(|(name, value)| yaml(&json!({ name: value }))).collect()
+    let leading: Vec<_> = LEADING_FIELDS.iter().filter_map(|name| rest.remove_entry(*name)).collect();
+    leading.into_iter().chain(rest).map(|(name, value)| to_yaml(&json!({ name: value }))).collect()
 }
 
 /// Returns the resource with all default values filled in.
-fn normal<T: DeserializeOwned + Serialize>(resource: &Value) -> Option<Value> {
-    T::deserialize(resource).ok().map(|whole| json!(whole))
+fn normalise<T: DeserializeOwned + Serialize>(resource: &Value) -> Option<Value> {
+    T::deserialize(resource).ok().map(|parsed| json!(parsed))
 }
 
-fn normal_channel(resource: &Value) -> Option<Value> {
+fn normalise_channel(resource: &Value) -> Option<Value> {
     let channel = NewChannel::deserialize(resource).ok()?;
     let config = ChannelConfig::stored(channel.kind.parse().ok()?, channel.config.clone()).ok()?;
     Some(json!(NewChannel { config: json!(config), ..channel }))

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// Fields that only the control plane sets.
-const READ_ONLY: [&str; 19] = [
+const READ_ONLY_FIELDS: [&str; 19] = [
     "id",
     "revision",
     "created_at",
@@ -49,16 +49,16 @@ impl Kind {
         Self::ReportSchedule,
     ];
 
-    pub(super) fn named(word: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| is_same_word(kind.name(), word))
+    pub(super) fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| eq_ignore_case_and_separators(kind.name(), name))
     }
 
-    pub(crate) fn of(resource: &Value) -> Option<Self> {
-        Self::named(resource["kind"].as_str()?)
+    pub(crate) fn from_resource(resource: &Value) -> Option<Self> {
+        Self::from_name(resource["kind"].as_str()?)
     }
 
     /// Returns the validation message for an unknown kind.
-    pub(crate) fn rule() -> String {
+    pub(crate) fn unknown_kind_message() -> String {
         format!("must be one of {}", Self::ALL.map(Self::name).join(", "))
     }
 
@@ -76,7 +76,7 @@ impl Kind {
     }
 
     /// Returns the API path of this kind's list endpoint.
-    pub(super) fn path(self) -> &'static str {
+    pub(super) fn api_path(self) -> &'static str {
         match self {
             Self::Secret => "secrets",
             Self::Channel => "channels",
@@ -92,11 +92,11 @@ impl Kind {
     /// Returns `true` if only the control plane sets `field`. A secret's `source` is writable,
     /// because it specifies the secret manager.
     pub(super) fn is_read_only(self, field: &str) -> bool {
-        READ_ONLY.contains(&field) || (field == "source" && self != Self::Secret)
+        READ_ONLY_FIELDS.contains(&field) || (field == "source" && self != Self::Secret)
     }
 
     /// Normalises a resource name in the same way as the control plane.
-    pub(crate) fn stored_name(self, name: &str) -> String {
+    pub(crate) fn normalise_name(self, name: &str) -> String {
         match self {
             Self::Secret => name.trim().to_lowercase(),
             Self::MaintenanceWindow => name.trim().to_owned(),
@@ -106,9 +106,9 @@ impl Kind {
 }
 
 /// Compares two strings ignoring case and separators, so that `StatusPage` equals `status-page`.
-pub(super) fn is_same_word(one: &str, other: &str) -> bool {
-    let plain = |word: &str| word.replace(['-', '_', ' '], "").to_ascii_lowercase();
-    plain(one) == plain(other)
+pub(super) fn eq_ignore_case_and_separators(a: &str, b: &str) -> bool {
+    let normalise = |word: &str| word.replace(['-', '_', ' '], "").to_ascii_lowercase();
+    normalise(a) == normalise(b)
 }
 
 /// Renames a field, for example to convert between `type` in files and `kind` in the API.

@@ -35,11 +35,11 @@ pub use validate::Options as ValidateOptions;
 pub(crate) use validate::run as validate;
 
 /// Exit code of `diff` and `apply --dry-run` when there are pending changes.
-const DIFFERENT: u8 = 7;
+const EXIT_HAS_CHANGES: u8 = 7;
 
 /// The files to read.
 #[derive(Debug, clap::Args)]
-struct Paths {
+struct PathArgs {
     /// A YAML or JSON file, or a directory of such files. Use `-` for standard input.
     #[arg(short, long = "file", value_name = "PATH", required = true)]
     file: Vec<PathBuf>,
@@ -47,9 +47,9 @@ struct Paths {
 
 /// The files to compare or apply.
 #[derive(Debug, clap::Args)]
-struct Files {
+struct PlanArgs {
     #[command(flatten)]
-    paths: Paths,
+    paths: PathArgs,
     /// Name of the source that manages these resources. Defaults to the name of the Git repository.
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
@@ -67,7 +67,7 @@ struct Files {
 #[derive(Debug, clap::Args)]
 pub struct DiffOptions {
     #[command(flatten)]
-    files: Files,
+    files: PlanArgs,
     /// Skip fields whose variables are unset or empty, such as secrets in a pull request build.
     #[arg(long)]
     allow_unset: bool,
@@ -77,7 +77,7 @@ pub struct DiffOptions {
 #[derive(Debug, clap::Args)]
 pub struct ApplyOptions {
     #[command(flatten)]
-    files: Files,
+    files: PlanArgs,
     /// Show the changes without applying them. Exits with code 7 if there are changes.
     #[arg(long)]
     dry_run: bool,
@@ -91,12 +91,12 @@ pub(crate) async fn diff(DiffOptions { files, allow_unset }: DiffOptions) -> Res
     let (plan, outcome) = if allow_unset {
         unset::compare(&client()?, &files).await?
     } else {
-        let plan = Plan::new(&files, read::all(&files.paths.file)?)?;
-        let outcome = plan.compare(&client()?).await?;
+        let plan = Plan::new(&files, read::load_resources(&files.paths.file)?)?;
+        let outcome = plan.dry_run(&client()?).await?;
         (plan, outcome)
     };
     plan.report(&outcome, files.output)?;
-    Ok(if outcome.result.items.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(DIFFERENT) })
+    Ok(if outcome.result.items.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(EXIT_HAS_CHANGES) })
 }
 
 /// Applies the files, first showing the changes and asking for confirmation unless `--yes` is set.
@@ -105,8 +105,8 @@ pub(crate) async fn apply(ApplyOptions { files, dry_run, yes }: ApplyOptions) ->
         return diff(DiffOptions { files, allow_unset: false }).await;
     }
 
-    let plan = Plan::new(&files, read::all(&files.paths.file)?)?;
-    if !yes && !is_agreed(&plan, files.output).await? {
+    let plan = Plan::new(&files, read::load_resources(&files.paths.file)?)?;
+    if !yes && !confirm_changes(&plan, files.output).await? {
         return Ok(ExitCode::SUCCESS);
     }
 
@@ -116,23 +116,23 @@ pub(crate) async fn apply(ApplyOptions { files, dry_run, yes }: ApplyOptions) ->
         plan.report(&outcome, files.output)?;
     }
     if files.output.is_table() && !outcome.result.items.is_empty() {
-        print::line(&format!("Applied {}.", diff::counted(&outcome.result)));
+        print::line(&format!("Applied {}.", diff::summarise(&outcome.result)));
     }
     Ok(ExitCode::SUCCESS)
 }
 
 /// Shows the changes and asks for confirmation. With JSON or YAML output, the preview goes to
 /// standard error so that standard output contains only one document.
-async fn is_agreed(plan: &Plan, output: Output) -> Result<bool> {
-    let outcome = plan.compare(&client()?).await?;
+async fn confirm_changes(plan: &Plan, output: Output) -> Result<bool> {
+    let outcome = plan.dry_run(&client()?).await?;
     let items = &outcome.result.items;
     let stdin = std::io::stdin();
-    let is_refused = items.iter().any(|item| item.action.is(ApplyAction::Refused));
-    if output.is_table() || items.is_empty() || is_refused || !stdin.is_terminal() {
+    let has_rejections = items.iter().any(|item| item.action.is(ApplyAction::Refused));
+    if output.is_table() || items.is_empty() || has_rejections || !stdin.is_terminal() {
         plan.report(&outcome, output)?;
     } else {
-        for line in diff::lines(&outcome.result, &plan.resources) {
-            print::aside(&line.text);
+        for line in diff::format_lines(&outcome.result, &plan.resources) {
+            print::stderr_line(&line.text);
         }
     }
 
@@ -144,9 +144,9 @@ async fn is_agreed(plan: &Plan, output: Output) -> Result<bool> {
     }
 
     write!(std::io::stderr(), "Apply this? [y/N] ").ok();
-    let mut typed = String::new();
-    stdin.lock().read_line(&mut typed)?;
-    match matches!(typed.trim().to_lowercase().as_str(), "y" | "yes") {
+    let mut input = String::new();
+    stdin.lock().read_line(&mut input)?;
+    match matches!(input.trim().to_lowercase().as_str(), "y" | "yes") {
         true => return Ok(true),
         false if output.is_table() => print::line("Nothing was changed."),
         false => plan.report(&outcome, output)?,

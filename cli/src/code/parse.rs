@@ -9,14 +9,14 @@ use serde_saphyr::Spanned;
 use std::fmt;
 
 /// Maximum number of keys and values in a file, after expanding aliases.
-const NODES: usize = 4_000_000;
+const MAX_NODES: usize = 4_000_000;
 /// Maximum number of YAML documents in a file.
-const DOCUMENTS: usize = 100_000;
+const MAX_DOCUMENTS: usize = 100_000;
 /// Maximum nesting depth of lists and objects.
-const DEPTH: usize = 128;
+const MAX_DEPTH: usize = 128;
 
 /// Fields that are always parsed as strings.
-const TEXTS: [&str; 10] = [
+const STRING_FIELDS: [&str; 10] = [
     "name",
     "renamed_from",
     "title",
@@ -29,24 +29,24 @@ const TEXTS: [&str; 10] = [
     "min_version",
 ];
 /// Fields that are maps with string values.
-const TEXT_MAPS: [&str; 3] = ["labels", "headers", "metadata"];
+const STRING_MAP_FIELDS: [&str; 3] = ["labels", "headers", "metadata"];
 
 /// Returns each document with its line number. A document that is a list yields one entry per item.
-pub(crate) fn entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphyr::Error> {
+pub(crate) fn parse_entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphyr::Error> {
     let options = serde_saphyr::options! {
         // Disable YAML 1.1 booleans, which would parse the country code `no` as false.
         strict_booleans: true,
         // Don't quote the source in errors, because nearby lines may contain secrets.
         with_snippet: false,
-        alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: NODES },
+        alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: MAX_NODES },
         budget: serde_saphyr::budget! {
-            max_nodes: NODES,
-            max_events: 2 * NODES,
-            max_documents: DOCUMENTS,
-            max_depth: DEPTH,
-            max_aliases: NODES,
-            max_anchors: NODES,
-            max_merge_keys: NODES,
+            max_nodes: MAX_NODES,
+            max_events: 2 * MAX_NODES,
+            max_documents: MAX_DOCUMENTS,
+            max_depth: MAX_DEPTH,
+            max_aliases: MAX_NODES,
+            max_anchors: MAX_NODES,
+            max_merge_keys: MAX_NODES,
             enforce_alias_anchor_ratio: false,
         },
     };
@@ -80,15 +80,15 @@ impl From<Node> for Value {
 
 impl<'de> Deserialize<'de> for Node {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        NodeReader { is_text_map: false }.deserialize(deserializer)
+        NodeVisitor { is_string_map: false }.deserialize(deserializer)
     }
 }
 
-struct NodeReader {
-    is_text_map: bool,
+struct NodeVisitor {
+    is_string_map: bool,
 }
 
-impl<'de> DeserializeSeed<'de> for NodeReader {
+impl<'de> DeserializeSeed<'de> for NodeVisitor {
     type Value = Node;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Node, D::Error> {
@@ -104,7 +104,7 @@ macro_rules! scalars {
     };
 }
 
-impl<'de> Visitor<'de> for NodeReader {
+impl<'de> Visitor<'de> for NodeVisitor {
     type Value = Node;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -128,13 +128,13 @@ impl<'de> Visitor<'de> for NodeReader {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Node, A::Error> {
         let mut fields = Map::new();
         while let Some(name) = map.next_key::<String>()? {
-            let value = if self.is_text_map || TEXTS.contains(&name.as_str()) {
+            let value = if self.is_string_map || STRING_FIELDS.contains(&name.as_str()) {
                 map.next_value::<Option<String>>()?.into()
             } else if FREE_FORM_FIELDS.contains(&name.as_str()) {
                 map.next_value::<Json>()?.0
             } else {
-                let is_text_map = TEXT_MAPS.contains(&name.as_str());
-                map.next_value_seed(Self { is_text_map })?.into()
+                let is_string_map = STRING_MAP_FIELDS.contains(&name.as_str());
+                map.next_value_seed(Self { is_string_map })?.into()
             };
             fields.insert(name, value);
         }

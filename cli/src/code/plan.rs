@@ -1,9 +1,9 @@
 //! Sends resources to `POST /apply` and prints the result.
 
 use super::read::{self, Resource};
-use super::{Files, diff, rules, source};
+use super::{PlanArgs, diff, rules, source};
 use crate::client::{Client, ClientError};
-use crate::session::{Output, invalid, typed};
+use crate::session::{Output, validation_error, decode_response};
 use anyhow::Result;
 use hyperverge_api_types::{ApplyAction, ApplyRequest, ApplyResult};
 use hyperverge_protocol::problem::FieldProblem;
@@ -18,44 +18,44 @@ pub(super) struct Plan {
 
 /// The response to an apply request. The control plane computes the diff, because only it can
 /// compare secrets.
-pub(super) struct Outcome {
-    answer: Value,
+pub(super) struct ApplyOutcome {
+    response: Value,
     pub(super) result: ApplyResult,
 }
 
 impl Plan {
-    pub(super) fn new(files: &Files, resources: Vec<Resource>) -> Result<Self> {
+    pub(super) fn new(files: &PlanArgs, resources: Vec<Resource>) -> Result<Self> {
         let paths = &files.paths.file;
         if files.prune {
-            read::refuse_empty(paths)?;
+            read::reject_empty_files(paths)?;
         }
-        resources.iter().for_each(rules::warn);
+        resources.iter().for_each(rules::print_warnings);
 
         let options = ApplyRequest {
-            source: files.source.clone().map_or_else(|| source::name(paths), Ok)?,
+            source: files.source.clone().map_or_else(|| source::default_name(paths), Ok)?,
             resources: Vec::new(),
             prune: files.prune,
             dry_run: true,
             take_over: Some(files.take_over),
-            paths: source::paths(paths),
+            paths: source::relative_paths(paths),
             repository: source::remote_path(paths),
         };
         Ok(Self { resources, options })
     }
 
-    pub(super) async fn compare(&self, client: &Client) -> Result<Outcome> {
+    pub(super) async fn dry_run(&self, client: &Client) -> Result<ApplyOutcome> {
         self.send(client, true).await
     }
 
-    pub(super) async fn apply(&self, client: &Client) -> Result<Outcome> {
+    pub(super) async fn apply(&self, client: &Client) -> Result<ApplyOutcome> {
         self.send(client, false).await
     }
 
-    async fn send(&self, client: &Client, dry_run: bool) -> Result<Outcome> {
-        let resources = self.resources.iter().map(|one| one.fields.clone()).collect();
+    async fn send(&self, client: &Client, dry_run: bool) -> Result<ApplyOutcome> {
+        let resources = self.resources.iter().map(|resource| resource.fields.clone()).collect();
         let request = ApplyRequest { resources, dry_run, ..self.options.clone() };
-        let answer = match client.post("apply", &request).await {
-            Err(ClientError::Problem { errors, .. }) if errors.iter().any(is_unknown_option) => {
+        let response = match client.post("apply", &request).await {
+            Err(ClientError::Problem { errors, .. }) if errors.iter().any(is_unsupported_option) => {
                 let request = ApplyRequest {
                     take_over: None,
                     paths: Vec::new(),
@@ -64,21 +64,21 @@ impl Plan {
                 };
                 client.post("apply", &request).await?
             }
-            answer => answer?,
+            result => result?,
         };
-        Ok(Outcome { result: typed(&answer)?, answer })
+        Ok(ApplyOutcome { result: decode_response(&response)?, response })
     }
 
     /// Prints the outcome, and fails if any resource was rejected.
-    pub(super) fn report(&self, outcome: &Outcome, output: Output) -> Result<()> {
-        if !output.printed(&outcome.answer) {
+    pub(super) fn report(&self, outcome: &ApplyOutcome, output: Output) -> Result<()> {
+        if !output.print_if_structured(&outcome.response) {
             diff::print(&outcome.result, &self.resources);
         }
 
         let mut errors = Vec::new();
-        for item in outcome.result.items.iter().filter(|one| one.action.is(ApplyAction::Refused)) {
-            let written = item.index.and_then(|index| self.resources.get(index));
-            errors.extend(item.errors.iter().map(|error| placed(written, &item.name, error)));
+        for item in outcome.result.items.iter().filter(|item| item.action.is(ApplyAction::Refused)) {
+            let resource = item.index.and_then(|index| self.resources.get(index));
+            errors.extend(item.errors.iter().map(|error| with_location(resource, &item.name, error)));
         }
 
         let detail = match outcome.result.truncated {
@@ -87,21 +87,21 @@ impl Plan {
             }
             false => "nothing was applied; correct these fields",
         };
-        if errors.is_empty() { Ok(()) } else { Err(invalid("Refused", detail, errors).into()) }
+        if errors.is_empty() { Ok(()) } else { Err(validation_error("Refused", detail, errors).into()) }
     }
 }
 
 /// Detects an older control plane that doesn't support `take_over`, `paths` or `repository`. Newer
 /// versions never reject `take_over`.
-fn is_unknown_option(problem: &FieldProblem) -> bool {
+fn is_unsupported_option(problem: &FieldProblem) -> bool {
     problem.field == "take_over"
 }
 
 /// Prefixes a validation error with the resource's file, line and name.
-pub(super) fn placed(written: Option<&Resource>, name: &str, error: &FieldProblem) -> FieldProblem {
-    let place = written.map(|one| format!("{}: ", one.place)).unwrap_or_default();
+pub(super) fn with_location(resource: Option<&Resource>, name: &str, error: &FieldProblem) -> FieldProblem {
+    let location = resource.map(|resource| format!("{}: ", resource.location)).unwrap_or_default();
     // Avoid `FieldProblem::new`, which would redact the location because it doesn't look like a
     // field name.
-    let field = format!("{place}{name} {}", error.field).trim().to_owned();
+    let field = format!("{location}{name} {}", error.field).trim().to_owned();
     FieldProblem { field, rule: error.rule.clone() }
 }

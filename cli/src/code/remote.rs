@@ -9,11 +9,11 @@ pub(super) struct Remote(String);
 impl Remote {
     /// Reads the first remote of the repository at `root`. Supports linked worktrees, where `.git`
     /// is a file that points to the Git directory.
-    pub(super) fn of(root: &Path) -> Option<Self> {
+    pub(super) fn from_repository(root: &Path) -> Option<Self> {
         let read = |path: PathBuf| std::fs::read_to_string(path).unwrap_or_default();
         let link = read(root.join(".git"));
-        let own = root.join(link.strip_prefix("gitdir:").map_or(".git", str::trim));
-        let config = read(own.join(read(own.join("commondir")).trim()).join("config"));
+        let git_dir = root.join(link.strip_prefix("gitdir:").map_or(".git", str::trim));
+        let config = read(git_dir.join(read(git_dir.join("commondir")).trim()).join("config"));
         config.lines().find_map(|line| line.trim().strip_prefix("url = ")).map(Self::new)
     }
 
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_address_of_a_repository_has_the_same_name_and_path() {
+    fn remote_url_formats_yield_same_name_and_path() {
         for url in [
             "git@example.com:shop/ops/monitoring.git",
             "ssh://git@example.com:7999/Shop/ops/monitoring.git",

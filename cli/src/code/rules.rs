@@ -28,9 +28,9 @@ use serde_json::Value;
 
 /// The validation errors for one resource.
 #[derive(Default)]
-pub(super) struct Problems {
+pub(super) struct ValidationErrors {
     /// Errors for fields that are unknown, missing or can't be parsed.
-    pub(super) form: Vec<FieldProblem>,
+    pub(super) structural: Vec<FieldProblem>,
     /// The structural errors, plus errors for values that violate a rule.
     pub(super) all: Vec<FieldProblem>,
 }
@@ -65,19 +65,19 @@ pub(super) struct NewStatusPage {
 }
 
 /// Prints warnings for monitor settings that are valid but probably mistakes.
-pub(super) fn warn(Resource { place, fields }: &Resource) {
+pub(super) fn print_warnings(Resource { location, fields }: &Resource) {
     let has_schema = || fields.to_string().contains("\"schema\"");
-    if Kind::of(fields) == Some(Kind::Monitor) && has_schema() {
+    if Kind::from_resource(fields) == Some(Kind::Monitor) && has_schema() {
         let draft =
-            document(Kind::Monitor, fields).ok().and_then(|it| it.draft::<MonitorSpec>().ok());
+            to_api_document(Kind::Monitor, fields).ok().and_then(|body| body.draft::<MonitorSpec>().ok());
         for warning in draft.iter().flat_map(|draft| draft.value.warnings()) {
-            print::aside(&format!("Warning: {place}: {warning}"));
+            print::stderr_line(&format!("Warning: {location}: {warning}"));
         }
     }
 }
 
 /// Converts a resource from the file format to the API's request format.
-fn document(kind: Kind, resource: &Value) -> Result<Document, FieldProblem> {
+fn to_api_document(kind: Kind, resource: &Value) -> Result<Document, FieldProblem> {
     let mut body = resource.clone();
     if let Some(fields) = body.as_object_mut() {
         fields
@@ -87,42 +87,42 @@ fn document(kind: Kind, resource: &Value) -> Result<Document, FieldProblem> {
     Document::parse(body.to_string().as_bytes())
 }
 
-pub(super) fn check(kind: Kind, resource: &Value) -> Problems {
-    let mut document = match document(kind, resource) {
+pub(super) fn validate_resource(kind: Kind, resource: &Value) -> ValidationErrors {
+    let mut document = match to_api_document(kind, resource) {
         Ok(document) => document,
-        Err(problem) => return Problems { form: vec![problem.clone()], all: vec![problem] },
+        Err(problem) => return ValidationErrors { structural: vec![problem.clone()], all: vec![problem] },
     };
     match kind {
-        Kind::Secret => judge(document, secret),
-        Kind::Channel => judge(document, channel),
+        Kind::Secret => parse_and_validate(document, validate_secret),
+        Kind::Channel => parse_and_validate(document, validate_channel),
         Kind::Monitor => {
             normalise(&mut document);
-            judge(document, |spec: MonitorSpec| named::validate_monitor(&spec, None, Vec::new()))
+            parse_and_validate(document, |spec: MonitorSpec| named::validate_monitor(&spec, None, Vec::new()))
         }
-        Kind::Route => judge(document, route),
-        Kind::MaintenanceWindow => judge(document, window),
-        Kind::StatusPage => judge(document, page),
-        Kind::Objective => judge(document, |spec: ObjectiveSpec| spec.validate()),
-        Kind::ReportSchedule => judge(document, |spec: ScheduleSpec| spec.validate()),
+        Kind::Route => parse_and_validate(document, validate_route),
+        Kind::MaintenanceWindow => parse_and_validate(document, validate_window),
+        Kind::StatusPage => parse_and_validate(document, validate_page),
+        Kind::Objective => parse_and_validate(document, |spec: ObjectiveSpec| spec.validate()),
+        Kind::ReportSchedule => parse_and_validate(document, |spec: ScheduleSpec| spec.validate()),
     }
 }
 
-fn judge<T: DeserializeOwned>(document: Document, rules: fn(T) -> Vec<FieldProblem>) -> Problems {
-    let (mut form, mut broken) = match document.draft() {
-        Ok(draft) => (draft.problems, rules(draft.value)),
+fn parse_and_validate<T: DeserializeOwned>(document: Document, validate: fn(T) -> Vec<FieldProblem>) -> ValidationErrors {
+    let (mut structural, mut violations) = match document.draft() {
+        Ok(draft) => (draft.problems, validate(draft.value)),
         Err(problems) => (problems, Vec::new()),
     };
-    for problem in form.iter_mut().chain(&mut broken).filter(|problem| problem.field == "kind") {
+    for problem in structural.iter_mut().chain(&mut violations).filter(|problem| problem.field == "kind") {
         "type".clone_into(&mut problem.field);
     }
-    Problems { all: merge_problems(form.clone(), broken), form }
+    ValidationErrors { all: merge_problems(structural.clone(), violations), structural }
 }
 
-fn name(name: String) -> Vec<FieldProblem> {
+fn validate_name(name: String) -> Vec<FieldProblem> {
     Vec::from_iter((!is_slug(&to_slug(name))).then(|| FieldProblem::new("name", NAME_RULE)))
 }
 
-fn secret(secret: NewNamedSecret) -> Vec<FieldProblem> {
+fn validate_secret(secret: NewNamedSecret) -> Vec<FieldProblem> {
     let mut problems = named::normalise_hosts(&secret.hosts).err().unwrap_or_default();
     if !named::is_valid_name(secret.name.trim()) {
         problems.push(FieldProblem::new("name", named::NAME_RULE));
@@ -132,8 +132,8 @@ fn secret(secret: NewNamedSecret) -> Vec<FieldProblem> {
     problems
 }
 
-fn channel(channel: NewChannel) -> Vec<FieldProblem> {
-    let mut problems = name(channel.name);
+fn validate_channel(channel: NewChannel) -> Vec<FieldProblem> {
+    let mut problems = validate_name(channel.name);
     problems.extend(match channel.kind.parse::<ChannelKind>() {
         Ok(kind) => ChannelConfig::parse(kind, channel.config).err().unwrap_or_default(),
         Err(rule) => vec![FieldProblem::new("kind", rule.to_string())],
@@ -144,13 +144,13 @@ fn channel(channel: NewChannel) -> Vec<FieldProblem> {
     problems
 }
 
-fn route(route: Route) -> Vec<FieldProblem> {
+fn validate_route(route: Route) -> Vec<FieldProblem> {
     Route { name: to_slug(route.name), channels: route.channels.each(to_slug), ..route }.validate()
 }
 
 /// Validates a maintenance window as of its start time, so that the file stays valid after the
 /// window ends.
-fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
+fn validate_window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
     let ends_at = Timestamp::from(window.ends_at);
     let starts_at = window.starts_at.map_or(ends_at - TimeDelta::MILLISECOND, Timestamp::from);
     let suppression = Suppression {
@@ -173,9 +173,9 @@ fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
 
 /// Validates a status page, except for `host`, whose allowed values depend on the control plane's
 /// settings.
-fn page(page: NewStatusPage) -> Vec<FieldProblem> {
+fn validate_page(page: NewStatusPage) -> Vec<FieldProblem> {
     let NewStatusPage { logo, colour, links, embed_in, .. } = page;
-    let whole = StatusPage {
+    let status_page = StatusPage {
         title: page.title,
         networks: page.networks,
         ungrouped: page.parts.into_iter().map(Component::from).collect(),
@@ -185,7 +185,7 @@ fn page(page: NewStatusPage) -> Vec<FieldProblem> {
         ..StatusPage::default()
     };
 
-    let mut problems = merge_problems(name(page.name), whole.validate());
+    let mut problems = merge_problems(validate_name(page.name), status_page.validate());
     problems.extend(PasswordChange::from_request(page.password.as_deref(), page.remove_password, true).err());
     problems
 }

@@ -3,23 +3,23 @@
 
 use super::defaults;
 use super::kind::{Kind, rename_field};
-use super::spellings::{any_spelling, choices, widen};
+use super::spellings::{lenient_pattern, enum_alternatives, relax_schema};
 use crate::print;
 use anyhow::{Context, Result};
 use serde_json::{Map, Value, json};
 
 const OPENAPI: &str = include_str!("../../../docs/openapi.json");
 /// The `$ref` prefixes used by OpenAPI and by JSON Schema, respectively.
-const PLACES: (&str, &str) = ("#/components/schemas/", "#/$defs/");
+const REF_PREFIXES: (&str, &str) = ("#/components/schemas/", "#/$defs/");
 
 pub(crate) fn run() -> Result<()> {
-    print::json(&schema().context("the built-in OpenAPI document lacks a schema")?);
+    print::json(&build_schema().context("the built-in OpenAPI document lacks a schema")?);
     Ok(())
 }
 
 /// Returns the schema name of the kind's create request, and the name of its section in a defaults
 /// file.
-fn names(kind: Kind) -> (&'static str, &'static str) {
+fn schema_and_section_names(kind: Kind) -> (&'static str, &'static str) {
     match kind {
         Kind::Secret => ("NewNamedSecret", "secret"),
         Kind::Channel => ("NewChannel", "channel"),
@@ -32,21 +32,21 @@ fn names(kind: Kind) -> (&'static str, &'static str) {
     }
 }
 
-pub(super) fn schema() -> Option<Value> {
-    let document: Value = serde_json::from_str(&OPENAPI.replace(PLACES.0, PLACES.1)).ok()?;
-    let known = document["components"]["schemas"].as_object()?;
-    let reference = |name: &str| json!({ "$ref": format!("{}{name}", PLACES.1) });
-    let of_kind = |kind: &str, then: Value| {
-        let kind = json!({ "type": "string", "pattern": any_spelling(&[kind]) });
+pub(super) fn build_schema() -> Option<Value> {
+    let document: Value = serde_json::from_str(&OPENAPI.replace(REF_PREFIXES.0, REF_PREFIXES.1)).ok()?;
+    let api_schemas = document["components"]["schemas"].as_object()?;
+    let reference = |name: &str| json!({ "$ref": format!("{}{name}", REF_PREFIXES.1) });
+    let if_kind = |kind: &str, then: Value| {
+        let kind = json!({ "type": "string", "pattern": lenient_pattern(&[kind]) });
         json!({ "if": { "properties": { "kind": kind }, "required": ["kind"] }, "then": then })
     };
 
-    let (mut used, mut cases) = (Map::new(), Vec::new());
+    let (mut definitions, mut cases) = (Map::new(), Vec::new());
     let mut sections = json!({ "properties": { "kind": true }, "additionalProperties": false });
     for kind in Kind::ALL {
-        let (request, section) = names(kind);
-        let file = file(kind, known.get(request)?.clone())?;
-        keep(&file, known, &mut used);
+        let (request, section) = schema_and_section_names(kind);
+        let file = to_file_schema(kind, api_schemas.get(request)?.clone())?;
+        collect_references(&file, api_schemas, &mut definitions);
         // Add a suffix, because names such as `Monitor` are already used by the response schemas.
         let name = format!("{}File", kind.name());
         let mut then = reference(&name);
@@ -54,35 +54,35 @@ pub(super) fn schema() -> Option<Value> {
         if kind == Kind::Monitor {
             then["anyOf"] = json!([{ "required": ["target"] }, { "required": ["url"] }]);
         }
-        cases.push(of_kind(kind.name(), then));
+        cases.push(if_kind(kind.name(), then));
         sections["properties"][section] = reference(&name);
-        sections["patternProperties"][any_spelling(&[section])] = reference(&name);
-        used.insert(name, file);
+        sections["patternProperties"][lenient_pattern(&[section])] = reference(&name);
+        definitions.insert(name, file);
     }
 
-    cases.push(of_kind(defaults::KIND, sections));
-    add_other_forms(&mut used)?;
-    used.values_mut().for_each(widen);
+    cases.push(if_kind(defaults::KIND, sections));
+    add_alternative_forms(&mut definitions)?;
+    definitions.values_mut().for_each(relax_schema);
 
     let kinds = [Kind::ALL.map(Kind::name).as_slice(), &[defaults::KIND]].concat();
-    let kind = json!({ "type": "string", "anyOf": choices(&kinds) });
+    let kind = json!({ "type": "string", "anyOf": enum_alternatives(&kinds) });
     let resource = json!({
         "type": "object", "properties": { "kind": kind }, "required": ["kind"], "allOf": cases,
     });
-    used.insert("Resource".to_owned(), resource);
+    definitions.insert("Resource".to_owned(), resource);
     Some(json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "HyperVerge: monitors as code",
         "if": { "type": ["array", "null"] },
         "then": { "items": reference("Resource") },
         "else": reference("Resource"),
-        "$defs": used,
+        "$defs": definitions,
     }))
 }
 
 /// Adapts a request schema to the file format. No fields are required, because a defaults file may
 /// supply them.
-fn file(kind: Kind, mut request: Value) -> Option<Value> {
+fn to_file_schema(kind: Kind, mut request: Value) -> Option<Value> {
     request.as_object_mut()?.remove("required");
     let fields = &mut request["properties"];
     rename_field(fields, "kind", "type");
@@ -94,20 +94,20 @@ fn file(kind: Kind, mut request: Value) -> Option<Value> {
 
     let ignored = json!({ "description": "Ignored in files.", "doNotSuggest": true });
     fields.as_object_mut()?.entry("source").or_insert(Value::Null);
-    for (_, field) in fields.as_object_mut()?.iter_mut().filter(|it| kind.is_read_only(it.0)) {
+    for (_, field) in fields.as_object_mut()?.iter_mut().filter(|property| kind.is_read_only(property.0)) {
         *field = ignored.clone();
     }
     Some(request)
 }
 
 /// Extends the schemas of specific fields with the alternative forms that they accept.
-fn add_other_forms(used: &mut Map<String, Value>) -> Option<()> {
+fn add_alternative_forms(definitions: &mut Map<String, Value>) -> Option<()> {
     // Responses always include a step's `path`, but a file can specify `url` instead.
-    used.get_mut("FlowStep")?["required"].as_array_mut()?.retain(|field| field != "path");
-    used.get_mut("Quorum")?["oneOf"].as_array_mut()?.push(json!({ "type": "integer" }));
-    used.get_mut("ObjectiveTarget")?["type"] = json!(["number", "string"]);
-    used.get_mut("Repeats")?.as_object_mut()?.remove("required");
-    for config in used.get_mut("ChannelConfig")?["anyOf"].as_array_mut()? {
+    definitions.get_mut("FlowStep")?["required"].as_array_mut()?.retain(|field| field != "path");
+    definitions.get_mut("Quorum")?["oneOf"].as_array_mut()?.push(json!({ "type": "integer" }));
+    definitions.get_mut("ObjectiveTarget")?["type"] = json!(["number", "string"]);
+    definitions.get_mut("Repeats")?.as_object_mut()?.remove("required");
+    for config in definitions.get_mut("ChannelConfig")?["anyOf"].as_array_mut()? {
         config.as_object_mut()?.remove("required");
         if config["title"] == "twilio" {
             config["properties"]["auth_token"] = config["properties"]["token"].clone();
@@ -117,19 +117,19 @@ fn add_other_forms(used: &mut Map<String, Value>) -> Option<()> {
 }
 
 /// Copies every schema that `schema` references, directly or transitively, into `definitions`.
-fn keep(schema: &Value, known: &Map<String, Value>, used: &mut Map<String, Value>) {
-    let parts: Vec<&Value> = match schema {
+fn collect_references(schema: &Value, api_schemas: &Map<String, Value>, definitions: &mut Map<String, Value>) {
+    let children: Vec<&Value> = match schema {
         Value::Object(fields) => fields.values().collect(),
         Value::Array(items) => items.iter().collect(),
         _ => return,
     };
 
-    let name = schema["$ref"].as_str().and_then(|path| path.strip_prefix(PLACES.1));
-    if let Some((name, found)) = name.and_then(|name| known.get_key_value(name))
-        && !used.contains_key(name)
+    let name = schema["$ref"].as_str().and_then(|path| path.strip_prefix(REF_PREFIXES.1));
+    if let Some((name, referenced)) = name.and_then(|name| api_schemas.get_key_value(name))
+        && !definitions.contains_key(name)
     {
-        used.insert(name.clone(), found.clone());
-        keep(found, known, used);
+        definitions.insert(name.clone(), referenced.clone());
+        collect_references(referenced, api_schemas, definitions);
     }
-    parts.into_iter().for_each(|part| keep(part, known, used));
+    children.into_iter().for_each(|child| collect_references(child, api_schemas, definitions));
 }

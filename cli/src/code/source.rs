@@ -7,53 +7,53 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Maximum number of paths in an apply request.
-const PATHS: usize = 100;
+const MAX_PATHS: usize = 100;
 /// Maximum combined length of the paths in an apply request.
-const PATH_BYTES: usize = 8_192;
+const MAX_TOTAL_PATH_BYTES: usize = 8_192;
 
-pub(super) fn name(paths: &[PathBuf]) -> Result<String> {
-    let name = first_repository(paths).and_then(|folder| {
-        let remote = Remote::of(&folder).and_then(|remote| remote.name().map(str::to_owned));
-        remote.or_else(|| Some(folder.file_name()?.to_string_lossy().into_owned()))
+pub(super) fn default_name(paths: &[PathBuf]) -> Result<String> {
+    let name = first_repository(paths).and_then(|root| {
+        let remote = Remote::from_repository(&root).and_then(|remote| remote.name().map(str::to_owned));
+        remote.or_else(|| Some(root.file_name()?.to_string_lossy().into_owned()))
     });
     name.context("these files are not in a Git repository; name their source with --source NAME")
 }
 
 /// Returns the remote's path, which distinguishes repositories that have the same name.
 pub(super) fn remote_path(paths: &[PathBuf]) -> Option<String> {
-    Remote::of(&first_repository(paths)?)?.path()
+    Remote::from_repository(&first_repository(paths)?)?.path()
 }
 
 fn first_repository(paths: &[PathBuf]) -> Option<PathBuf> {
-    repository(paths.first().map_or(Path::new("."), PathBuf::as_path))
+    repository_root(paths.first().map_or(Path::new("."), PathBuf::as_path))
 }
 
 /// Returns the root of the Git repository that contains `path`.
-pub(super) fn repository(path: &Path) -> Option<PathBuf> {
+pub(super) fn repository_root(path: &Path) -> Option<PathBuf> {
     let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    path.ancestors().find(|folder| folder.join(".git").exists()).map(Path::to_owned)
+    path.ancestors().find(|dir| dir.join(".git").exists()).map(Path::to_owned)
 }
 
 /// Returns the paths relative to their repository root, which is written as `.`. Paths are
 /// collapsed to their parent directories until they fit the request limits. The result is empty if
 /// any path is outside a repository.
-pub(super) fn paths(given: &[PathBuf]) -> Vec<String> {
-    let within = |path: &PathBuf| {
-        Some(path.canonicalize().ok()?.strip_prefix(repository(path)?).ok()?.to_owned())
+pub(super) fn relative_paths(inputs: &[PathBuf]) -> Vec<String> {
+    let to_relative = |path: &PathBuf| {
+        Some(path.canonicalize().ok()?.strip_prefix(repository_root(path)?).ok()?.to_owned())
     };
     let mut paths: BTreeSet<PathBuf> =
-        given.iter().map(within).collect::<Option<_>>().unwrap_or_default();
+        inputs.iter().map(to_relative).collect::<Option<_>>().unwrap_or_default();
 
-    let bytes = |path: &PathBuf| path.to_string_lossy().len().max(1);
-    while paths.len() > PATHS || paths.iter().map(bytes).sum::<usize>() > PATH_BYTES {
+    let path_len = |path: &PathBuf| path.to_string_lossy().len().max(1);
+    while paths.len() > MAX_PATHS || paths.iter().map(path_len).sum::<usize>() > MAX_TOTAL_PATH_BYTES {
         paths = paths.iter().map(|path| path.parent().unwrap_or(path).to_owned()).collect();
     }
 
-    let text = |path: PathBuf| match path.to_string_lossy() {
+    let to_string = |path: PathBuf| match path.to_string_lossy() {
         root if root.is_empty() => ".".to_owned(),
         path => path.into_owned(),
     };
-    paths.into_iter().map(text).collect()
+    paths.into_iter().map(to_string).collect()
 }
 
 #[cfg(test)]
@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn linked_work_tree_has_the_owner_and_name_of_its_repository() {
+    fn linked_worktree_uses_main_repository_remote() {
         let root = tempfile::tempdir().unwrap();
         for (file, text) in [
             ("main/.git/config", "url = https://git.example.com/shop/monitoring.git"),
@@ -73,20 +73,20 @@ mod tests {
             std::fs::write(file, text).unwrap();
         }
         let linked = [root.path().join("linked")];
-        assert_eq!(name(&linked).unwrap(), "monitoring");
+        assert_eq!(default_name(&linked).unwrap(), "monitoring");
         assert_eq!(remote_path(&linked).unwrap(), "shop/monitoring");
     }
 
     #[test]
-    fn paths_begin_at_the_root_of_the_repository() {
+    fn paths_are_relative_to_repository_root() {
         let root = tempfile::tempdir().unwrap();
         let team = root.path().join("teams/a");
         std::fs::create_dir_all(&team).unwrap();
         std::fs::create_dir(root.path().join(".git")).unwrap();
-        assert_eq!(paths(&[team.join("../a/"), root.path().to_owned()]), [".", "teams/a"]);
-        let files: Vec<_> = (0..=PATHS).map(|number| team.join(number.to_string())).collect();
+        assert_eq!(relative_paths(&[team.join("../a/"), root.path().to_owned()]), [".", "teams/a"]);
+        let files: Vec<_> = (0..=MAX_PATHS).map(|number| team.join(number.to_string())).collect();
         files.iter().for_each(|file| std::fs::write(file, "").unwrap());
-        assert_eq!(paths(&files), ["teams/a"]);
-        assert!(paths(&[team, "-".into()]).is_empty());
+        assert_eq!(relative_paths(&files), ["teams/a"]);
+        assert!(relative_paths(&[team, "-".into()]).is_empty());
     }
 }

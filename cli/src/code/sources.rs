@@ -1,6 +1,6 @@
 //! The `hyperverge sources` commands. A source identifies the set of files that manages a resource.
 
-use crate::client::{Page, Pages};
+use crate::client::{Page, Paginator};
 use crate::print::{self, row};
 use crate::session::{Output, client};
 use anyhow::Result;
@@ -22,8 +22,8 @@ impl Command {
         let client = client()?;
         match self {
             Self::List(output) => {
-                let items = Pages::of(&client, "sources").raw().await?;
-                output.print(&json!(Page::unpaginated(items)), table)
+                let items = Paginator::new(&client, "sources").fetch_all_json().await?;
+                output.print(&json!(Page::unpaginated(items)), print_table)
             }
             Self::Rename { from, to } => {
                 let rename = SourceRename { from, to };
@@ -35,7 +35,7 @@ impl Command {
     }
 }
 
-fn table(sources: &Page<Source>) {
-    let rows: Vec<_> = sources.items.iter().map(|one| row![one.name, one.resources]).collect();
+fn print_table(sources: &Page<Source>) {
+    let rows: Vec<_> = sources.items.iter().map(|source| row![source.name, source.resources]).collect();
     print::table(&["NAME", "RESOURCES"], &rows);
 }

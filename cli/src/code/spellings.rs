@@ -6,14 +6,14 @@
 
 use serde_json::{Map, Value, json};
 
-const VARIABLE: &str = r"\$\{";
-const NUMBER: &str = r"^\s*[-+]?[0-9.]+\s*%?\s*$";
-const BOOLEAN_WORDS: [&str; 6] = ["true", "false", "on", "off", "1", "0"];
+const VARIABLE_PATTERN: &str = r"\$\{";
+const NUMBER_PATTERN: &str = r"^\s*[-+]?[0-9.]+\s*%?\s*$";
+const BOOLEAN_STRINGS: [&str; 6] = ["true", "false", "on", "off", "1", "0"];
 /// String constraints that must be removed, because they would reject variables and
 /// `{{secret.NAME}}`.
-const TEXT_RULES: [&str; 4] = ["pattern", "format", "minLength", "maxLength"];
+const STRING_CONSTRAINTS: [&str; 4] = ["pattern", "format", "minLength", "maxLength"];
 
-pub(super) fn widen(schema: &mut Value) {
+pub(super) fn relax_schema(schema: &mut Value) {
     let Some(schema) = schema.as_object_mut() else { return };
     // Replace `oneOf` with `anyOf`, because the relaxed alternatives can overlap.
     if let Some(choices) = schema.remove("oneOf") {
@@ -22,62 +22,62 @@ pub(super) fn widen(schema: &mut Value) {
 
     for (keyword, inner) in schema.iter_mut() {
         match (keyword.as_str(), inner) {
-            ("properties", Value::Object(fields)) => fields.values_mut().for_each(widen),
-            ("anyOf" | "allOf", Value::Array(choices)) => choices.iter_mut().for_each(widen),
-            ("items" | "additionalProperties", inner) => widen(inner),
+            ("properties", Value::Object(fields)) => fields.values_mut().for_each(relax_schema),
+            ("anyOf" | "allOf", Value::Array(choices)) => choices.iter_mut().for_each(relax_schema),
+            ("items" | "additionalProperties", inner) => relax_schema(inner),
             _ => {}
         }
     }
 
-    if let Some(Value::Array(words)) = schema.remove("enum") {
+    if let Some(Value::Array(variants)) = schema.remove("enum") {
         schema.remove("type");
-        let words: Vec<&str> = words.iter().filter_map(Value::as_str).collect();
-        schema.insert("anyOf".to_owned(), choices(&words));
+        let variants: Vec<&str> = variants.iter().filter_map(Value::as_str).collect();
+        schema.insert("anyOf".to_owned(), enum_alternatives(&variants));
     } else {
-        widen_type(schema);
+        relax_type(schema);
     }
 }
 
-fn widen_type(schema: &mut Map<String, Value>) {
+fn relax_type(schema: &mut Map<String, Value>) {
     let Some(types) = schema.get("type") else { return };
-    let has =
-        |name: &str| types == name || types.as_array().is_some_and(|it| it.contains(&name.into()));
-    let (types, pattern) = if has("array") {
+    let allows_type =
+        |name: &str| types == name || types.as_array().is_some_and(|list| list.contains(&name.into()));
+    let (types, pattern) = if allows_type("array") {
         (json!(["array", "string", "number", "null"]), None)
-    } else if has("object") {
+    } else if allows_type("object") {
         (json!(["object", "null"]), None)
-    } else if has("string") {
+    } else if allows_type("string") {
         (json!(["string", "number", "boolean", "null"]), None)
-    } else if has("boolean") {
-        (json!(["boolean", "string", "null"]), Some(any_spelling(&BOOLEAN_WORDS)))
-    } else if has("integer") || has("number") {
-        (json!(["number", "string", "null"]), Some(NUMBER.to_owned()))
+    } else if allows_type("boolean") {
+        (json!(["boolean", "string", "null"]), Some(lenient_pattern(&BOOLEAN_STRINGS)))
+    } else if allows_type("integer") || allows_type("number") {
+        (json!(["number", "string", "null"]), Some(NUMBER_PATTERN.to_owned()))
     } else {
         return;
     };
 
-    schema.retain(|keyword, _| !TEXT_RULES.contains(&keyword.as_str()));
+    schema.retain(|keyword, _| !STRING_CONSTRAINTS.contains(&keyword.as_str()));
     schema.insert("type".to_owned(), types);
-    schema.extend(pattern.map(|it| ("pattern".to_owned(), format!("{it}|{VARIABLE}").into())));
+    schema.extend(pattern.map(|regex| ("pattern".to_owned(), format!("{regex}|{VARIABLE_PATTERN}").into())));
 }
 
 /// Returns the `anyOf` alternatives for an enum. Editors suggest only the canonical values, but
 /// accept the other forms.
-pub(super) fn choices(words: &[&str]) -> Value {
-    let mut others: Vec<Value> = words.iter().filter_map(|word| word.parse().ok()).collect();
-    others.push(Value::Null);
-    let pattern = format!("{}|{VARIABLE}", any_spelling(words));
+pub(super) fn enum_alternatives(variants: &[&str]) -> Value {
+    let mut non_string_forms: Vec<Value> = variants.iter().filter_map(|variant| variant.parse().ok()).collect();
+    non_string_forms.push(Value::Null);
+    let pattern = format!("{}|{VARIABLE_PATTERN}", lenient_pattern(variants));
     json!([
-        { "enum": words },
+        { "enum": variants },
         { "type": "string", "pattern": pattern },
-        { "enum": others, "doNotSuggest": true },
+        { "enum": non_string_forms, "doNotSuggest": true },
     ])
 }
 
 /// Returns a regex that matches any of `words`, ignoring case and with optional separators.
-pub(super) fn any_spelling(words: &[&str]) -> String {
+pub(super) fn lenient_pattern(words: &[&str]) -> String {
     const SEPARATOR: &str = "[-_ ]?";
-    let spelt = |word: &&str| {
+    let word_pattern = |word: &&str| {
         let (mut pattern, mut is_after_lower) = (String::new(), false);
         for c in word.chars() {
             if c == '_' || (is_after_lower && c.is_ascii_uppercase()) {
@@ -92,5 +92,5 @@ pub(super) fn any_spelling(words: &[&str]) -> String {
         }
         pattern
     };
-    format!(r"^\s*({})\s*$", words.iter().map(spelt).collect::<Vec<_>>().join("|"))
+    format!(r"^\s*({})\s*$", words.iter().map(word_pattern).collect::<Vec<_>>().join("|"))
 }

@@ -2,12 +2,12 @@
 //! plane.
 
 use super::kind::Kind;
-use super::plan::placed;
+use super::plan::with_location;
 use super::read::{self, Resource};
-use super::{Paths, rules, unset};
-use crate::malformed::Malformed;
+use super::{PathArgs, rules, unset};
+use crate::malformed::MalformedFileError;
 use crate::print;
-use crate::session::{Output, invalid};
+use crate::session::{Output, validation_error};
 use anyhow::Result;
 use hyperverge_import::variables::UnsetVariable;
 use hyperverge_protocol::problem::FieldProblem;
@@ -16,15 +16,15 @@ use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Maximum number of errors to report.
-const ERRORS: usize = 1_000;
+const MAX_ERRORS: usize = 1_000;
 /// Fields that affect how other fields are validated.
-const DECISIVE: [&str; 4] = ["type", "target", "interval", "timeout"];
+const PREREQUISITE_FIELDS: [&str; 4] = ["type", "target", "interval", "timeout"];
 
 /// Arguments for `hyperverge validate`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
     #[command(flatten)]
-    paths: Paths,
+    paths: PathArgs,
     #[command(flatten)]
     output: Output,
 }
@@ -38,25 +38,25 @@ struct Report {
 }
 
 pub(crate) fn run(Options { paths, output }: &Options) -> Result<()> {
-    let (resources, errors) = match read::with_unset(&paths.file) {
-        Ok(found) if found.is_empty() => {
+    let (resources, errors) = match read::load_allowing_unset(&paths.file) {
+        Ok(loaded) if loaded.is_empty() => {
             (0, vec![FieldProblem::new("files", "must have a resource")])
         }
-        Ok(found) => {
-            unset::warn("checked", &found);
-            found.iter().for_each(|(resource, _)| rules::warn(resource));
-            (found.len(), errors(&found))
+        Ok(loaded) => {
+            unset::warn_about_unset("checked", &loaded);
+            loaded.iter().for_each(|(resource, _)| rules::print_warnings(resource));
+            (loaded.len(), collect_errors(&loaded))
         }
         Err(error) => {
-            let Malformed { place, cause } = error.downcast::<Malformed>()?;
-            (0, vec![FieldProblem { field: format!("{place}:"), rule: cause }])
+            let MalformedFileError { location, cause } = error.downcast::<MalformedFileError>()?;
+            (0, vec![FieldProblem { field: format!("{location}:"), rule: cause }])
         }
     };
 
     let report = Report { valid: errors.is_empty(), resources, errors };
-    let is_printed = output.printed(&json!(report));
+    let is_printed = output.print_if_structured(&json!(report));
     if !report.valid {
-        return Err(invalid("Invalid", "correct these errors", report.errors).into());
+        return Err(validation_error("Invalid", "correct these errors", report.errors).into());
     }
     if !is_printed {
         print::line(&match resources {
@@ -67,45 +67,45 @@ pub(crate) fn run(Options { paths, output }: &Options) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn errors(found: &[(Resource, Vec<UnsetVariable>)]) -> Vec<FieldProblem> {
-    let (mut errors, mut places) = (Vec::new(), BTreeMap::new());
-    for (resource, unset) in found {
+pub(super) fn collect_errors(resources: &[(Resource, Vec<UnsetVariable>)]) -> Vec<FieldProblem> {
+    let (mut errors, mut locations) = (Vec::new(), BTreeMap::new());
+    for (resource, unset) in resources {
         let name = resource.fields["name"].as_str().unwrap_or_default();
-        let Some(kind) = Kind::of(&resource.fields) else {
-            errors.push(placed(Some(resource), name, &FieldProblem::new("kind", Kind::rule())));
+        let Some(kind) = Kind::from_resource(&resource.fields) else {
+            errors.push(with_location(Some(resource), name, &FieldProblem::new("kind", Kind::unknown_kind_message())));
             continue;
         };
 
-        let mut problems = problems(kind, resource, unset);
-        let is_known = !name.is_empty() && unset.iter().all(|one| one.field != "name");
-        let other = places.insert((kind, kind.stored_name(name)), &resource.place);
-        if let Some(other) = other.filter(|_| is_known) {
-            problems.push(FieldProblem::new("name", format!("is also used in {other}")));
+        let mut problems = resource_errors(kind, resource, unset);
+        let has_known_name = !name.is_empty() && unset.iter().all(|variable| variable.field != "name");
+        let duplicate = locations.insert((kind, kind.normalise_name(name)), &resource.location);
+        if let Some(duplicate) = duplicate.filter(|_| has_known_name) {
+            problems.push(FieldProblem::new("name", format!("is also used in {duplicate}")));
         }
-        errors.extend(problems.iter().map(|problem| placed(Some(resource), name, problem)));
-        if errors.len() >= ERRORS {
+        errors.extend(problems.iter().map(|problem| with_location(Some(resource), name, problem)));
+        if errors.len() >= MAX_ERRORS {
             break;
         }
     }
-    errors.truncate(ERRORS);
+    errors.truncate(MAX_ERRORS);
     errors
 }
 
 /// Returns a resource's errors, excluding those caused by the placeholder for an unset variable.
-fn problems(kind: Kind, resource: &Resource, unset: &[UnsetVariable]) -> Vec<FieldProblem> {
-    let is_unset = |problem: &FieldProblem| unset.iter().any(|one| is_about(problem, &one.field));
-    let rules::Problems { form, all } = rules::check(kind, &resource.fields);
-    let is_open = all.iter().any(|one| is_unset(one) && DECISIVE.contains(&one.field.as_str()));
-    let mut problems = if is_open { form } else { all };
+fn resource_errors(kind: Kind, resource: &Resource, unset: &[UnsetVariable]) -> Vec<FieldProblem> {
+    let is_unset = |problem: &FieldProblem| unset.iter().any(|variable| refers_to_field(problem, &variable.field));
+    let rules::ValidationErrors { structural, all } = rules::validate_resource(kind, &resource.fields);
+    let has_unset_prerequisite = all.iter().any(|problem| is_unset(problem) && PREREQUISITE_FIELDS.contains(&problem.field.as_str()));
+    let mut problems = if has_unset_prerequisite { structural } else { all };
     problems.retain(|problem| !is_unset(problem) || is_unknown_field(problem));
     problems
 }
 
 /// Returns `true` if the error refers to `field`, including when a single value stands for a
 /// one-item list.
-fn is_about(problem: &FieldProblem, field: &str) -> bool {
-    let is_whole = problem.field == "policy.quorum" && field.starts_with(&problem.field);
-    is_whole || problem.field == field || problem.field.strip_suffix("[0]") == Some(field)
+fn refers_to_field(problem: &FieldProblem, field: &str) -> bool {
+    let is_quorum_error = problem.field == "policy.quorum" && field.starts_with(&problem.field);
+    is_quorum_error || problem.field == field || problem.field.strip_suffix("[0]") == Some(field)
 }
 
 /// Returns `true` for an unknown-field error, which applies regardless of the field's value.

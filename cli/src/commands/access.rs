@@ -7,15 +7,15 @@ use crate::session::Output;
 use anyhow::Result;
 use hyperverge_api_types::{ApiToken, EnrollmentToken, OpenInvitation, PersonAccess};
 
-pub(super) async fn show(client: &Client, person: &str, output: Output) -> Result<()> {
-    output.print(&client.get(&format!("people/{person}/access")).await?, lines)
+pub(super) async fn show(client: &Client, user_id: &str, output: Output) -> Result<()> {
+    output.print(&client.get(&format!("people/{user_id}/access")).await?, print_access)
 }
 
-fn lines(access: &PersonAccess) {
+fn print_access(access: &PersonAccess) {
     print::line(&format!("sessions: {}", access.sessions));
     for ApiToken { name, role, used_at, .. } in &access.api_tokens {
-        let used = used_at.as_ref().map_or("never used".to_owned(), |at| format!("last used {at}"));
-        print::line(&format!("API token: {name} ({role}, {used})"));
+        let last_used = used_at.as_ref().map_or("never used".to_owned(), |time| format!("last used {time}"));
+        print::line(&format!("API token: {name} ({role}, {last_used})"));
     }
     for OpenInvitation { email, role, .. } in &access.invitations {
         print::line(&format!("invitation: {email} ({role})"));

@@ -1,9 +1,9 @@
 //! The `hyperverge agents` commands.
 
 use super::resource::list_at;
-use super::{Named, Resource, act};
-use crate::print::{self, optional, row};
-use crate::session::{Output, client, typed, with_query};
+use super::{ResourceArg, Resource, run_action};
+use crate::print::{self, display_or_empty, row};
+use crate::session::{Output, client, decode_response, with_query};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{Agent, AgentState, AgentVersion, AgentVersions, Page, MonitorSample};
@@ -12,8 +12,8 @@ use serde_json::Value;
 impl Resource for Agent {
     type List = Page<Self>;
     const PATH: &str = "agents";
-    const NOUN: &str = "agent";
-    const HEAD: &[&str] =
+    const TYPE_NAME: &str = "agent";
+    const COLUMNS: &[&str] =
         &["HOST", "REGION", "STATE", "VERSION", "LAST HEARTBEAT", "OFFLINE SINCE", "MONITORS"];
 
     fn id(&self) -> String {
@@ -35,8 +35,8 @@ impl Resource for Agent {
             self.region,
             state,
             self.version,
-            optional(&self.last_heartbeat_at),
-            optional(&self.lost_at),
+            display_or_empty(&self.last_heartbeat_at),
+            display_or_empty(&self.lost_at),
             self.monitors
         ]
     }
@@ -64,11 +64,11 @@ pub enum AgentsCommand {
     /// on that version.
     Versions(Output),
     /// Move an agent's monitors to the other agents in its region.
-    Drain(Named),
+    Drain(ResourceArg),
     /// Stop draining an agent.
-    Resume(Named),
+    Resume(ResourceArg),
     /// Permanently revoke an agent's key. The other agents in its region take over its monitors.
-    Revoke(Named),
+    Revoke(ResourceArg),
 }
 
 impl AgentsCommand {
@@ -78,29 +78,29 @@ impl AgentsCommand {
                 let path = with_query("agents", [("state", state), ("region", region)]);
                 list_at::<Agent>(&path, output).await
             }
-            Self::Versions(output) => versions(output).await,
-            Self::Drain(named) => act::<Agent>(&named, Some("drain"), "draining").await,
-            Self::Resume(named) => act::<Agent>(&named, Some("resume"), "resumed").await,
-            Self::Revoke(named) => act::<Agent>(&named, Some("revoke"), "revoked").await,
+            Self::Versions(output) => print_versions(output).await,
+            Self::Drain(selector) => run_action::<Agent>(&selector, Some("drain"), "draining").await,
+            Self::Resume(selector) => run_action::<Agent>(&selector, Some("resume"), "resumed").await,
+            Self::Revoke(selector) => run_action::<Agent>(&selector, Some("revoke"), "revoked").await,
         }
     }
 }
 
-async fn versions(output: Output) -> Result<()> {
-    let answer: Value = client()?.get("agents/versions").await?;
+async fn print_versions(output: Output) -> Result<()> {
+    let response: Value = client()?.get("agents/versions").await?;
     if !output.is_table() {
-        output.printed(&answer);
+        output.print_if_structured(&response);
         return Ok(());
     }
 
-    let AgentVersions { items, .. } = typed(&answer)?;
-    let row = |it: &AgentVersion| {
+    let AgentVersions { items, .. } = decode_response(&response)?;
+    let row = |entry: &AgentVersion| {
         row![
-            it.version,
-            it.agents.len(),
-            some(&it.cannot_run),
-            some(&it.fails_alone),
-            it.lacks.join(" ")
+            entry.version,
+            entry.agents.len(),
+            format_monitor_list(&entry.cannot_run),
+            format_monitor_list(&entry.fails_alone),
+            entry.lacks.join(" ")
         ]
     };
     let rows: Vec<_> = items.iter().map(row).collect();
@@ -108,9 +108,9 @@ async fn versions(output: Output) -> Result<()> {
     Ok(())
 }
 
-fn some(MonitorSample { count, monitors }: &MonitorSample) -> String {
+fn format_monitor_list(MonitorSample { count, monitors }: &MonitorSample) -> String {
     match count - monitors.len() {
         0 => monitors.join(", "),
-        more => format!("{} and {more} more", monitors.join(", ")),
+        omitted => format!("{} and {omitted} more", monitors.join(", ")),
     }
 }

@@ -1,6 +1,6 @@
 //! The `hyperverge audit-log` commands.
 
-use super::Newest;
+use super::LimitArgs;
 use crate::client::Page;
 use crate::print::{self, row};
 use crate::session::{Output, client, with_query};
@@ -17,7 +17,7 @@ pub enum AuditLogCommand {
         #[command(flatten)]
         filter: Filter,
         #[command(flatten)]
-        newest: Newest,
+        newest: LimitArgs,
         #[command(flatten)]
         output: Output,
     },
@@ -51,12 +51,12 @@ pub struct Filter {
 }
 
 impl Filter {
-    fn path(self, path: &str, format: Option<String>) -> String {
+    fn into_request_path(self, path: &str, format: Option<String>) -> String {
         let Self { actor, kind, subject, since, until } = self;
-        let who = [("actor", actor), ("kind", kind), ("subject", subject)];
+        let filters = [("actor", actor), ("kind", kind), ("subject", subject)];
         with_query(
             path,
-            who.into_iter().chain([("from", since), ("to", until), ("format", format)]),
+            filters.into_iter().chain([("from", since), ("to", until), ("format", format)]),
         )
     }
 }
@@ -77,10 +77,10 @@ impl AuditLogCommand {
         let client = client()?;
         match self {
             Self::List { filter, newest, output } => {
-                output.print(&newest.read(&client, &filter.path("audit-log", None)).await?, table)
+                output.print(&newest.fetch(&client, &filter.into_request_path("audit-log", None)).await?, print_table)
             }
             Self::Export { filter, format } => {
-                let text = client.get_text(&filter.path("audit-log/export", Some(format))).await?;
+                let text = client.get_text(&filter.into_request_path("audit-log/export", Some(format))).await?;
                 if !text.is_empty() {
                     print::text(&text);
                 }
@@ -90,7 +90,7 @@ impl AuditLogCommand {
     }
 }
 
-fn table(page: &Page<AuditEntry>) {
+fn print_table(page: &Page<AuditEntry>) {
     let row = |AuditEntry { at, actor, action, kind, subject, changes }: &AuditEntry| {
         let fields: Vec<_> = changes.keys().map(String::as_str).collect();
         row![at, actor, action, kind, subject, fields.join(", ")]

@@ -1,10 +1,10 @@
 //! The `hyperverge channels` commands.
 
-use super::{Named, Resource, act, find, list};
+use super::{ResourceArg, Resource, run_action, resolve_id, list};
 use crate::check::exit_code;
 use crate::fields;
-use crate::print::{self, optional, row};
-use crate::session::{Output, client, typed, with_query, yaml};
+use crate::print::{self, display_or_empty, row};
+use crate::session::{Output, client, decode_response, with_query, to_yaml};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{Channel, ChannelTest, NewSecret, Page};
@@ -15,8 +15,8 @@ use std::process::ExitCode;
 impl Resource for Channel {
     type List = Page<Self>;
     const PATH: &str = "channels";
-    const NOUN: &str = "channel";
-    const HEAD: &[&str] = &["NAME", "KIND", "DEFAULT", "ENABLED", "FAILING SINCE", "REMINDS"];
+    const TYPE_NAME: &str = "channel";
+    const COLUMNS: &[&str] = &["NAME", "KIND", "DEFAULT", "ENABLED", "FAILING SINCE", "REMINDS"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -32,8 +32,8 @@ impl Resource for Channel {
             self.kind,
             self.default,
             self.enabled,
-            optional(&self.failing_since),
-            optional(&self.remind_every)
+            display_or_empty(&self.failing_since),
+            display_or_empty(&self.remind_every)
         ]
     }
 }
@@ -46,7 +46,7 @@ pub enum ChannelsCommand {
     /// Show a channel, without its secrets.
     Show {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         #[command(flatten)]
         output: Output,
     },
@@ -65,7 +65,7 @@ pub enum ChannelsCommand {
     /// Edit a channel.
     Edit {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         /// Field to change, such as remind_every=1h. `remind_every=` restores the default.
         #[arg(long, value_name = "FIELD=VALUE", required = true)]
         set: Vec<String>,
@@ -73,27 +73,27 @@ pub enum ChannelsCommand {
         output: Output,
     },
     /// Re-enable a disabled channel.
-    Enable(Named),
+    Enable(ResourceArg),
     /// Disable a channel. Its notifications become dead letters.
-    Disable(Named),
+    Disable(ResourceArg),
     /// Send a test message and print the result for each recipient. Exits with code 8 unless all
     /// accept it.
     Test {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         #[command(flatten)]
         output: Output,
     },
     /// Generate and print a new signing secret for a webhook.
     NewSecret {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         /// How long the old secret remains valid, such as 24h.
         #[arg(long, value_name = "TIME")]
         keep_old: Option<String>,
     },
     /// Delete a channel that isn't used by any monitor or route.
-    Delete(Named),
+    Delete(ResourceArg),
 }
 
 /// The response to creating or updating a channel.
@@ -110,71 +110,71 @@ impl ChannelsCommand {
         match self {
             Self::List(output) => list::<Channel>(output).await,
             Self::Show { named, output } => {
-                let channel = client()?.get(&path(&named).await?).await?;
-                output.print(&channel, |channel| print::text(&yaml(channel)))
+                let channel = client()?.get(&channel_path(&named).await?).await?;
+                output.print(&channel, |channel| print::text(&to_yaml(channel)))
             }
             Self::Create { name, kind, set, output } => {
-                let body = fields::set(json!({ "name": name, "kind": kind, "config": {} }), &set)?;
-                output.print(&client()?.create_channel(&body).await?, saved)
+                let body = fields::apply_assignments(json!({ "name": name, "kind": kind, "config": {} }), &set)?;
+                output.print(&client()?.create_channel(&body).await?, print_saved)
             }
             Self::Edit { named, set, output } => {
-                let (client, path) = (client()?, path(&named).await?);
-                let body = change(&client.get(&path).await?, &set)?;
-                output.print(&client.patch(&path, &body).await?, saved)
+                let (client, path) = (client()?, channel_path(&named).await?);
+                let body = build_patch(&client.get(&path).await?, &set)?;
+                output.print(&client.patch(&path, &body).await?, print_saved)
             }
-            Self::Enable(named) => enable(&named, true).await,
-            Self::Disable(named) => enable(&named, false).await,
-            Self::Test { named, output } => return test(&named, output).await,
+            Self::Enable(selector) => set_enabled(&selector, true).await,
+            Self::Disable(selector) => set_enabled(&selector, false).await,
+            Self::Test { named, output } => return send_test_message(&named, output).await,
             Self::NewSecret { named, keep_old } => {
-                let path = format!("{}/rotate-secret", path(&named).await?);
+                let path = format!("{}/rotate-secret", channel_path(&named).await?);
                 let path = with_query(&path, [("keep_old", keep_old)]);
                 print::line(&client()?.post::<NewSecret>(&path, &json!({})).await?.secret);
                 Ok(())
             }
-            Self::Delete(named) => act::<Channel>(&named, None, "deleted").await,
+            Self::Delete(selector) => run_action::<Channel>(&selector, None, "deleted").await,
         }?;
         Ok(ExitCode::SUCCESS)
     }
 }
 
-async fn path(named: &Named) -> Result<String> {
-    Ok(format!("channels/{}", find::<Channel>(&client()?, &named.named).await?))
+async fn channel_path(channel: &ResourceArg) -> Result<String> {
+    Ok(format!("channels/{}", resolve_id::<Channel>(&client()?, &channel.named).await?))
 }
 
 /// Builds the PATCH body. The API replaces `config` and `templates` entirely, so their unchanged
 /// fields are copied from `current`.
-fn change(present: &Value, set: &[String]) -> Result<Value> {
-    let mut body = json!({ "revision": present["revision"] });
+fn build_patch(current: &Value, assignments: &[String]) -> Result<Value> {
+    let mut body = json!({ "revision": current["revision"] });
     for section in ["config", "templates"] {
-        if set.iter().any(|pair| pair.trim_start().starts_with(&format!("{section}."))) {
-            body[section] = present[section].clone();
+        if assignments.iter().any(|pair| pair.trim_start().starts_with(&format!("{section}."))) {
+            body[section] = current[section].clone();
         }
     }
-    fields::set(body, set)
+    fields::apply_assignments(body, assignments)
 }
 
-fn saved(SavedChannel { id, name, secret }: &SavedChannel) {
+fn print_saved(SavedChannel { id, name, secret }: &SavedChannel) {
     print::line(&format!("{id} {name}"));
     if let Some(secret) = secret {
         print::line(&format!("Signing secret, shown only once: {secret}"));
     }
 }
 
-async fn enable(named: &Named, enabled: bool) -> Result<()> {
-    client()?.patch::<Value>(&path(named).await?, &json!({ "enabled": enabled })).await?;
-    print::line(&format!("{}: {}", named.named, if enabled { "enabled" } else { "disabled" }));
+async fn set_enabled(channel: &ResourceArg, enabled: bool) -> Result<()> {
+    client()?.patch::<Value>(&channel_path(channel).await?, &json!({ "enabled": enabled })).await?;
+    print::line(&format!("{}: {}", channel.named, if enabled { "enabled" } else { "disabled" }));
     Ok(())
 }
 
-async fn test(named: &Named, output: Output) -> Result<ExitCode> {
-    let answer = client()?.post(&format!("{}/test", path(named).await?), &json!({})).await?;
-    output.print(&answer, |tested: &ChannelTest| {
-        for one in &tested.results {
-            let said = if one.accepted { "received".to_owned() } else { optional(&one.error) };
-            print::line(format!("{} {said}", one.recipient).trim());
+async fn send_test_message(channel: &ResourceArg, output: Output) -> Result<ExitCode> {
+    let response = client()?.post(&format!("{}/test", channel_path(channel).await?), &json!({})).await?;
+    output.print(&response, |report: &ChannelTest| {
+        for result in &report.results {
+            let status = if result.accepted { "received".to_owned() } else { display_or_empty(&result.error) };
+            print::line(format!("{} {status}", result.recipient).trim());
         }
     })?;
-    Ok(exit_code(typed::<ChannelTest>(&answer)?.accepted))
+    Ok(exit_code(decode_response::<ChannelTest>(&response)?.accepted))
 }
 
 #[cfg(test)]
@@ -182,11 +182,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn change_of_one_setting_keeps_the_others() {
-        let present = json!({ "revision": 3, "templates": { "title": "t" },
+    fn editing_one_config_field_preserves_others() {
+        let current = json!({ "revision": 3, "templates": { "title": "t" },
             "config": { "token": "__redacted__", "channel": "#old" } });
         let expected =
             json!({ "revision": 3, "config": { "token": "__redacted__", "channel": "#new" } });
-        assert_eq!(change(&present, &["config.channel=#new".to_owned()]).unwrap(), expected);
+        assert_eq!(build_patch(&current, &["config.channel=#new".to_owned()]).unwrap(), expected);
     }
 }

@@ -1,8 +1,8 @@
 //! The `hyperverge regions compare` command.
 
-use crate::client::Pages;
+use crate::client::Paginator;
 use crate::clock;
-use crate::print::{self, optional, row};
+use crate::print::{self, display_or_empty, row};
 use crate::session::{Output, client, with_query};
 use anyhow::Result;
 use hyperverge_api_types::{MonitorComparison, RegionDifference, RegionStats, Timestamp};
@@ -12,7 +12,7 @@ use hyperverge_protocol::duration::Span;
 use serde::Deserialize;
 use serde_json::json;
 
-const HEAD: [&str; 9] =
+const COLUMNS: [&str; 9] =
     ["MONITOR", "REGION", "NOW", "AVAILABLE", "P50", "P95", "P99", "CHANGE", "LAST SLOWDOWN"];
 
 /// The monitors and time range to compare.
@@ -48,53 +48,53 @@ pub(super) async fn run(options: Options) -> Result<()> {
     let Options { monitor, region, label, since, until, output } = options;
     let label = (!label.is_empty()).then(|| label.join(","));
     let filters = [("monitor", monitor), ("region", region), ("label", label)];
-    let differences = with_query("region-differences", filters.clone());
-    let range = [("from", since.map(time)), ("to", until.map(time))];
-    let items = with_query("region-comparison", filters.into_iter().chain(range));
+    let differences_path = with_query("region-differences", filters.clone());
+    let range = [("from", since.map(resolve_relative_time)), ("to", until.map(resolve_relative_time))];
+    let comparison_path = with_query("region-comparison", filters.into_iter().chain(range));
 
-    let answer = json!({
-        "differences": Pages::of(&client, &differences).raw().await?,
-        "items": Pages::of(&client, &items).raw().await?,
+    let response = json!({
+        "differences": Paginator::new(&client, &differences_path).fetch_all_json().await?,
+        "items": Paginator::new(&client, &comparison_path).fetch_all_json().await?,
     });
-    output.print(&answer, |Comparison { differences, items }: &Comparison| {
-        differences.iter().for_each(|it| print::line(&print::plain(&it.summary)));
+    output.print(&response, |Comparison { differences, items }: &Comparison| {
+        differences.iter().for_each(|difference| print::line(&print::sanitise(&difference.summary)));
         if !differences.is_empty() {
             print::line("");
         }
-        let rows = items.iter().flat_map(|it| it.regions.iter().map(|one| cells(&it.monitor, one)));
-        print::table(&HEAD, &rows.collect::<Vec<_>>());
+        let rows = items.iter().flat_map(|item| item.regions.iter().map(|stats| format_row(&item.monitor, stats)));
+        print::table(&COLUMNS, &rows.collect::<Vec<_>>());
     })
 }
 
 /// Converts a duration such as `7d` to the timestamp that long ago. Other input is passed through
 /// for the API to validate.
-fn time(text: String) -> String {
+fn resolve_relative_time(text: String) -> String {
     let Ok(ago) = text.parse::<Span>() else { return text };
     Timestamp(clock::now().0.saturating_sub_unsigned(ago.as_millis()).max(0)).to_string()
 }
 
-fn cells(monitor: &str, figures: &RegionStats) -> Vec<String> {
-    let took = |ms: Option<f64>| optional(&ms.map(|ms| format!("{ms:.1} ms")));
+fn format_row(monitor: &str, stats: &RegionStats) -> Vec<String> {
+    let format_ms = |ms: Option<f64>| display_or_empty(&ms.map(|ms| format!("{ms:.1} ms")));
     // Round down, so that a region with any failure never shows 100%.
     let available =
-        figures.availability.map(|it| format!("{:.2} %", (it * 1e4 + 1e-6).floor() / 1e2));
-    let slowdown = figures.slowdowns.first().map(|it| match it.ended_at {
+        stats.availability.map(|ratio| format!("{:.2} %", (ratio * 1e4 + 1e-6).floor() / 1e2));
+    let slowdown = stats.slowdowns.first().map(|slowdown| match slowdown.ended_at {
         Some(end) => {
-            let lasted = format_elapsed(TimeDelta::from_millis(end.0 - it.started_at.0));
-            format!("{} for {lasted} from {}", it.summary, format_utc(it.started_at.into()))
+            let duration = format_elapsed(TimeDelta::from_millis(end.0 - slowdown.started_at.0));
+            format!("{} for {duration} from {}", slowdown.summary, format_utc(slowdown.started_at.into()))
         }
-        None => format!("{} since {}", it.summary, format_utc(it.started_at.into())),
+        None => format!("{} since {}", slowdown.summary, format_utc(slowdown.started_at.into())),
     });
 
     row![
         monitor,
-        figures.region,
-        figures.state,
-        optional(&available),
-        took(figures.p50),
-        took(figures.p95),
-        took(figures.p99),
-        optional(&figures.change.map(|change| format!("{change:.1}x"))),
-        optional(&slowdown)
+        stats.region,
+        stats.state,
+        display_or_empty(&available),
+        format_ms(stats.p50),
+        format_ms(stats.p95),
+        format_ms(stats.p99),
+        display_or_empty(&stats.change.map(|change| format!("{change:.1}x"))),
+        display_or_empty(&slowdown)
     ]
 }

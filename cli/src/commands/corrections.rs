@@ -1,8 +1,8 @@
 //! The `hyperverge corrections` commands.
 
-use super::{Named, Resource, Selected, act, list};
+use super::{ResourceArg, Resource, MonitorSelector, run_action, list};
 use crate::print::{self, row};
-use crate::session::{Output, argument, client};
+use crate::session::{Output, parse_argument, client};
 use anyhow::Result;
 use hyperverge_api_types::{Correction, NewCorrection, Page};
 use hyperverge_control_core::uptime::CorrectionKind;
@@ -17,7 +17,7 @@ pub enum CorrectionsCommand {
     /// Record a past period as downtime.
     AddOutage(CorrectionOptions),
     /// Delete a correction, identified by its ID or its reason.
-    Delete(Named),
+    Delete(ResourceArg),
 }
 
 /// The period and monitors that a correction applies to.
@@ -26,7 +26,7 @@ pub struct CorrectionOptions {
     /// The reason for the correction, shown on status pages and in reports.
     reason: String,
     #[command(flatten)]
-    selected: Selected,
+    selected: MonitorSelector,
     /// Start of the period, in UTC unless an offset is given.
     #[arg(long, value_name = "TIME")]
     from: String,
@@ -39,21 +39,21 @@ impl CorrectionsCommand {
     pub(crate) async fn run(self) -> Result<()> {
         let (kind, options) = match self {
             Self::List(output) => return list::<Correction>(output).await,
-            Self::Delete(named) => return act::<Correction>(&named, None, "deleted").await,
+            Self::Delete(selector) => return run_action::<Correction>(&selector, None, "deleted").await,
             Self::Exclude(options) => (CorrectionKind::Exclude, options),
             Self::AddOutage(options) => (CorrectionKind::Outage, options),
         };
 
-        let new = NewCorrection {
+        let request = NewCorrection {
             kind,
             labels: options.selected.labels()?,
             monitors: options.selected.monitor,
-            starts_at: argument("starts_at", &options.from)?,
-            ends_at: argument("ends_at", &options.to)?,
+            starts_at: parse_argument("starts_at", &options.from)?,
+            ends_at: parse_argument("ends_at", &options.to)?,
             reason: options.reason,
         };
-        let made: Correction = client()?.post(Correction::PATH, &new).await?;
-        print::table(Correction::HEAD, &[made.row()]);
+        let created: Correction = client()?.post(Correction::PATH, &request).await?;
+        print::table(Correction::COLUMNS, &[created.row()]);
         Ok(())
     }
 }
@@ -61,8 +61,8 @@ impl CorrectionsCommand {
 impl Resource for Correction {
     type List = Page<Self>;
     const PATH: &str = "corrections";
-    const NOUN: &str = "correction";
-    const HEAD: &[&str] = &["ID", "KIND", "FROM", "TO", "MONITORS", "REASON"];
+    const TYPE_NAME: &str = "correction";
+    const COLUMNS: &[&str] = &["ID", "KIND", "FROM", "TO", "MONITORS", "REASON"];
 
     fn id(&self) -> String {
         self.span.id.to_string()

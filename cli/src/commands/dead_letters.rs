@@ -1,7 +1,7 @@
 //! The `hyperverge dead-letters` commands.
 
-use super::{Named, Resource, act, list};
-use crate::print::{self, optional, row};
+use super::{ResourceArg, Resource, run_action, list};
+use crate::print::{self, display_or_empty, row};
 use crate::session::{Output, client};
 use anyhow::Result;
 use clap::Subcommand;
@@ -10,8 +10,8 @@ use hyperverge_api_types::{DeadLetter, Page, ResendRequest, ResendResult};
 impl Resource for DeadLetter {
     type List = Page<Self>;
     const PATH: &str = "dead-letters";
-    const NOUN: &str = "dead letter";
-    const HEAD: &[&str] = &["ID", "CHANNEL", "RECIPIENT", "SUMMARY", "LAST ERROR"];
+    const TYPE_NAME: &str = "dead letter";
+    const COLUMNS: &[&str] = &["ID", "CHANNEL", "RECIPIENT", "SUMMARY", "LAST ERROR"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -22,7 +22,7 @@ impl Resource for DeadLetter {
     }
 
     fn row(&self) -> Vec<String> {
-        row![self.id, self.channel, self.recipient, self.summary, optional(&self.last_error)]
+        row![self.id, self.channel, self.recipient, self.summary, display_or_empty(&self.last_error)]
     }
 }
 
@@ -32,7 +32,7 @@ pub enum DeadLettersCommand {
     /// List notifications that could not be delivered.
     List(Output),
     /// Resend a notification.
-    Resend(Named),
+    Resend(ResourceArg),
     /// Resend all notifications.
     ResendAll {
         /// Only resend notifications for this channel.
@@ -40,24 +40,24 @@ pub enum DeadLettersCommand {
         channel: Option<String>,
     },
     /// Discard a notification.
-    Discard(Named),
+    Discard(ResourceArg),
 }
 
 impl DeadLettersCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List(output) => list::<DeadLetter>(output).await,
-            Self::Resend(named) => act::<DeadLetter>(&named, Some("replay"), "resent").await,
+            Self::Resend(selector) => run_action::<DeadLetter>(&selector, Some("replay"), "resent").await,
             Self::ResendAll { channel } => {
                 let body = ResendRequest { channel, from: None, to: None };
-                let sent: ResendResult = client()?.post("dead-letters/replay", &body).await?;
-                print::line(&format!("{} resent", sent.replayed));
-                for name in sent.disabled_channels {
+                let result: ResendResult = client()?.post("dead-letters/replay", &body).await?;
+                print::line(&format!("{} resent", result.replayed));
+                for name in result.disabled_channels {
                     print::line(&format!("The channel {name} is disabled. Enable it first"));
                 }
                 Ok(())
             }
-            Self::Discard(named) => act::<DeadLetter>(&named, Some("discard"), "discarded").await,
+            Self::Discard(selector) => run_action::<DeadLetter>(&selector, Some("discard"), "discarded").await,
         }
     }
 }

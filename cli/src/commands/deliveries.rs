@@ -1,9 +1,9 @@
 //! The `hyperverge deliveries` commands.
 
-use super::{Newest, find};
-use crate::client::{Page, Pages};
-use crate::print::{self, optional, row};
-use crate::session::{Output, client, typed, with_query};
+use super::{LimitArgs, resolve_id};
+use crate::client::{Page, Paginator};
+use crate::print::{self, display_or_empty, row};
+use crate::session::{Output, client, decode_response, with_query};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::Channel;
@@ -24,7 +24,7 @@ pub enum DeliveriesCommand {
         #[arg(long, value_name = "TIME")]
         since: Option<String>,
         #[command(flatten)]
-        newest: Newest,
+        newest: LimitArgs,
         #[command(flatten)]
         output: Output,
     },
@@ -43,7 +43,7 @@ struct Delivery {
     last_error: Option<String>,
 }
 
-const HEAD: &[&str] =
+const COLUMNS: &[&str] =
     &["TIME", "CHANNEL", "RECIPIENT", "SUBJECT", "KIND", "STATE", "ATTEMPTS", "LAST ERROR"];
 
 impl DeliveriesCommand {
@@ -51,26 +51,26 @@ impl DeliveriesCommand {
         let Self::List { channel, state, since, newest, output } = self;
         let client = client()?;
         let channel = match channel {
-            Some(named) => Some(find::<Channel>(&client, &named).await?),
+            Some(name) => Some(resolve_id::<Channel>(&client, &name).await?),
             None => None,
         };
 
         let filters = [("channel", channel), ("state", state), ("since", since)];
-        let answer = newest.read(&client, &with_query("deliveries", filters)).await?;
-        if output.printed(&answer) {
+        let response = newest.fetch(&client, &with_query("deliveries", filters)).await?;
+        if output.print_if_structured(&response) {
             return Ok(());
         }
 
-        let channels = Pages::of(&client, "channels").all::<Page<Channel>, Channel>().await?;
-        let row = |one: &Delivery| {
-            let channel = channels.iter().find(|channel| channel.id.to_string() == one.channel_id);
+        let channels = Paginator::new(&client, "channels").fetch_all::<Page<Channel>, Channel>().await?;
+        let row = |delivery: &Delivery| {
+            let channel = channels.iter().find(|channel| channel.id.to_string() == delivery.channel_id);
             let channel = channel.map_or("a deleted channel", |channel| &channel.name);
-            let Delivery { created_at, recipient, subject, kind, state, attempts, .. } = one;
-            let error = optional(&one.last_error);
+            let Delivery { created_at, recipient, subject, kind, state, attempts, .. } = delivery;
+            let error = display_or_empty(&delivery.last_error);
             row![created_at, channel, recipient, subject, kind, state, attempts, error]
         };
-        let page: Page<Delivery> = typed(&answer)?;
-        print::table(HEAD, &page.items.iter().map(row).collect::<Vec<_>>());
+        let page: Page<Delivery> = decode_response(&response)?;
+        print::table(COLUMNS, &page.items.iter().map(row).collect::<Vec<_>>());
         Ok(())
     }
 }

@@ -36,7 +36,7 @@ pub use objectives::ObjectivesCommand;
 pub use organisation::OrganisationCommand;
 pub use people::{PeopleCommand, TokensCommand};
 pub use regions::RegionsCommand;
-pub use repeats::{Once, RepeatOptions};
+pub use repeats::{NoRepeatOptions, RepeatOptions};
 pub use report::ReportOptions;
 pub use report_schedules::ReportSchedulesCommand;
 pub(crate) use resource::Resource;
@@ -44,16 +44,16 @@ pub use routes::RoutesCommand;
 pub use secrets::SecretsCommand;
 pub use status_pages::StatusPagesCommand;
 pub use suppressions::SuppressionsCommand;
-pub(crate) use suppressions::{maintenance, silences};
+pub(crate) use suppressions::{run_maintenance, run_silences};
 
 use anyhow::{Result, bail};
 use hyperverge_control_core::notification::Labels;
-use newest::Newest;
-use resource::{act, find, list};
+use newest::LimitArgs;
+use resource::{run_action, resolve_id, list};
 
 /// Selects a resource by name or ID.
 #[derive(Debug, clap::Args)]
-pub struct Named {
+pub struct ResourceArg {
     /// Name, ID or ID prefix.
     #[arg(value_name = "NAME")]
     named: String,
@@ -61,7 +61,7 @@ pub struct Named {
 
 /// Selects the monitors for an SLO, a report or a correction.
 #[derive(Debug, clap::Args)]
-pub struct Selected {
+pub struct MonitorSelector {
     /// Name of a monitor to include. Can be repeated.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     monitor: Vec<String>,
@@ -70,15 +70,15 @@ pub struct Selected {
     label: Vec<String>,
 }
 
-impl Selected {
+impl MonitorSelector {
     fn labels(&self) -> Result<Labels> {
-        required_labels(&self.label)
+        parse_label_selector(&self.label)
     }
 }
 
 /// Parses a label selector. Duplicate names are rejected, because a monitor must match every label.
-fn required_labels(pairs: &[String]) -> Result<Labels> {
-    let labels = labels(pairs)?;
+fn parse_label_selector(pairs: &[String]) -> Result<Labels> {
+    let labels = parse_labels(pairs)?;
     if labels.len() < pairs.len() {
         bail!("--label must name each label once, because a monitor must match all of them");
     }
@@ -86,7 +86,7 @@ fn required_labels(pairs: &[String]) -> Result<Labels> {
 }
 
 /// Parses labels written as `name=value` or `name:value`.
-fn labels(pairs: &[String]) -> Result<Labels> {
+fn parse_labels(pairs: &[String]) -> Result<Labels> {
     let mut labels = Labels::new();
     for pair in pairs {
         let Some((name, value)) = pair.split_once(['=', ':']) else {

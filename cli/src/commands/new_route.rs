@@ -1,6 +1,6 @@
 //! Arguments for `hyperverge routes create`. The values are validated by the control plane.
 
-use super::required_labels;
+use super::parse_label_selector;
 use crate::fields;
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -27,7 +27,7 @@ pub struct NewRouteOptions {
     subject: Vec<String>,
     /// Channels to notify if the incident is still unacknowledged after a delay, such as
     /// 10m=sms,call. Repeat to add more steps.
-    #[arg(long, value_name = "AFTER=CHANNELS", value_parser = step)]
+    #[arg(long, value_name = "AFTER=CHANNELS", value_parser = parse_escalation_step)]
     escalate: Vec<Value>,
     /// Set any other field, such as 'hours=[{on: [saturday, sunday], time_zone: Europe/Berlin}]'.
     #[arg(long, value_name = "FIELD=VALUE")]
@@ -36,21 +36,21 @@ pub struct NewRouteOptions {
 
 impl NewRouteOptions {
     /// Builds the request body for `POST /routes`.
-    pub(super) fn body(self) -> Result<Value> {
+    pub(super) fn into_body(self) -> Result<Value> {
         let Self { name, channel, label, severity, scope, subject, escalate, set } = self;
-        let labels = required_labels(&label)?;
+        let labels = parse_label_selector(&label)?;
         let body = json!({
             "name": name,
             "match": { "labels": labels, "severity": severity, "scope": scope, "subject": subject },
             "channels": channel,
             "escalate": escalate,
         });
-        fields::set(body, &set)
+        fields::apply_assignments(body, &set)
     }
 }
 
 /// Parses an escalation step, such as `10m=sms,call`.
-fn step(text: &str) -> Result<Value, &'static str> {
+fn parse_escalation_step(text: &str) -> Result<Value, &'static str> {
     let (after, channels) =
         text.split_once('=').ok_or("write a time and channels: 10m=sms,call")?;
     let channels: Vec<_> = channels.split(',').map(str::trim).collect();

@@ -1,27 +1,27 @@
 //! The `--limit` option for lists that grow without bound.
 
-use crate::client::{Client, Page, Pages};
+use crate::client::{Client, Page, Paginator};
 use anyhow::Result;
 use serde_json::{Value, json};
 
 /// Maximum value of `--limit`.
-const MOST_ITEMS: i64 = 10_000;
+const MAX_LIMIT: i64 = 10_000;
 
 /// Limits a list to its latest items.
 #[derive(Debug, Clone, Copy, clap::Args)]
-pub struct Newest {
+pub struct LimitArgs {
     /// Maximum number of items to show, from 1 to 10000.
-    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=MOST_ITEMS))]
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=MAX_LIMIT))]
     limit: u16,
 }
 
-impl Newest {
+impl LimitArgs {
     /// Fetches up to `limit` items from the list at `path`, and returns them as a single page.
-    pub(super) async fn read(self, client: &Client, path: &str) -> Result<Value> {
-        let (mut pages, mut items) = (Pages::of(client, path), Vec::new());
+    pub(super) async fn fetch(self, client: &Client, path: &str) -> Result<Value> {
+        let (mut pages, mut items) = (Paginator::new(client, path), Vec::new());
         let limit = usize::from(self.limit);
         while items.len() < limit
-            && let Some(page) = pages.next::<Page<Value>, Value>().await?
+            && let Some(page) = pages.next_page::<Page<Value>, Value>().await?
         {
             items.extend(page);
         }

@@ -1,8 +1,8 @@
 //! The `hyperverge objectives` commands.
 
-use super::{Named, Resource, Selected, act, list};
+use super::{ResourceArg, Resource, MonitorSelector, run_action, list};
 use crate::print::{self, row};
-use crate::session::{Output, argument, client, optional_argument};
+use crate::session::{Output, parse_argument, client, parse_optional_argument};
 use anyhow::Result;
 use hyperverge_api_types::{Objective, Page};
 use hyperverge_control_core::objective::{ObjectiveSpec, ObjectiveStatus};
@@ -17,7 +17,7 @@ pub enum ObjectivesCommand {
     /// Create an SLO.
     Create(Box<ObjectiveOptions>),
     /// Delete an SLO.
-    Delete(Named),
+    Delete(ResourceArg),
 }
 
 /// Arguments for `hyperverge objectives create`.
@@ -25,7 +25,7 @@ pub enum ObjectivesCommand {
 pub struct ObjectiveOptions {
     name: String,
     #[command(flatten)]
-    selected: Selected,
+    selected: MonitorSelector,
     /// Percentage of time that the objective must be met, such as 99.9.
     #[arg(long, value_name = "PERCENT")]
     target: String,
@@ -56,49 +56,49 @@ pub struct ObjectiveOptions {
 impl ObjectivesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) if output.is_table() => table().await,
+            Self::List(output) if output.is_table() => print_table().await,
             Self::List(output) => list::<Objective>(output).await,
             Self::Create(options) => create(*options).await,
-            Self::Delete(named) => act::<Objective>(&named, None, "deleted").await,
+            Self::Delete(selector) => run_action::<Objective>(&selector, None, "deleted").await,
         }
     }
 }
 
-async fn table() -> Result<()> {
-    let mut all: Vec<Objective> = super::resource::all(&client()?).await?;
+async fn print_table() -> Result<()> {
+    let mut objectives: Vec<Objective> = super::resource::fetch_all(&client()?).await?;
     let left = |objective: &Objective| {
         objective.state.as_ref().and_then(|state| state.budget.left).unwrap_or(0.0)
     };
-    all.sort_by(|one, other| left(one).total_cmp(&left(other)));
-    print::table(Objective::HEAD, &Vec::from_iter(all.iter().map(Objective::row)));
+    objectives.sort_by(|a, b| left(a).total_cmp(&left(b)));
+    print::table(Objective::COLUMNS, &Vec::from_iter(objectives.iter().map(Objective::row)));
     Ok(())
 }
 
 async fn create(options: ObjectiveOptions) -> Result<()> {
-    let new = ObjectiveSpec {
+    let spec = ObjectiveSpec {
         name: options.name,
         title: options.title,
         labels: options.selected.labels()?,
         monitors: options.selected.monitor,
-        target: argument("target", &options.target)?,
-        latency: optional_argument("latency", options.latency.as_deref())?,
-        window: argument("window", &options.window)?,
+        target: parse_argument("target", &options.target)?,
+        latency: parse_optional_argument("latency", options.latency.as_deref())?,
+        window: parse_argument("window", &options.window)?,
         time_zone: options.time_zone,
         count_maintenance: options.count_maintenance,
         alerts: !options.no_alerts,
         notify: options.notify,
     };
 
-    let made: Objective = client()?.post(Objective::PATH, &new).await?;
-    print::line(&format!("{}: created", made.name));
+    let created: Objective = client()?.post(Objective::PATH, &spec).await?;
+    print::line(&format!("{}: created", created.name));
     Ok(())
 }
 
 impl Resource for Objective {
     type List = Page<Self>;
     const PATH: &str = "objectives";
-    const NOUN: &str = "objective";
-    const HEAD: &[&str] =
+    const TYPE_NAME: &str = "objective";
+    const COLUMNS: &[&str] =
         &["NAME", "TARGET", "WINDOW", "STATUS", "ACHIEVED", "BUDGET LEFT", "MONITORS"];
 
     fn id(&self) -> String {
@@ -110,32 +110,32 @@ impl Resource for Objective {
     }
 
     fn row(&self) -> Vec<String> {
-        let good = self.latency.as_ref().map_or("up".to_owned(), |it| format!("within {it}"));
-        let target = format!("{}% {good}", self.target);
+        let criterion = self.latency.as_ref().map_or("up".to_owned(), |latency| format!("within {latency}"));
+        let target = format!("{}% {criterion}", self.target);
         let Some(state) = &self.state else {
             return row![self.name, target, self.window, "not calculated", "", "", ""];
         };
 
         let budget = &state.budget;
-        let time = format_elapsed(TimeDelta::from_millis(
+        let margin = format_elapsed(TimeDelta::from_millis(
             ((budget.allowed_seconds - budget.bad_seconds).abs() * 1e3) as i64,
         ));
-        let left = match budget.left {
-            Some(left) if left >= 0.0 => format!("{} ({time})", format_percent(left, 0)),
-            Some(_) => format!("none ({time} over)"),
+        let remaining = match budget.left {
+            Some(fraction) if fraction >= 0.0 => format!("{} ({margin})", format_percent(fraction, 0)),
+            Some(_) => format!("none ({margin} over)"),
             None => String::new(),
         };
-        let achieved = budget.achieved.map(|share| format_percent(share, 3)).unwrap_or_default();
+        let achieved = budget.achieved.map(|ratio| format_percent(ratio, 3)).unwrap_or_default();
         let monitors = match state.monitors_without_data {
             0 => state.monitors.to_string(),
-            some => format!("{} ({some} without data)", state.monitors),
+            count => format!("{} ({count} without data)", state.monitors),
         };
 
         // A monthly SLO can be below target without being missed, because the rest of the month may
         // make up for it.
         let is_behind = budget
             .achieved
-            .is_some_and(|share| (share * 1e6).round() < (self.target * 1e4).round());
+            .is_some_and(|ratio| (ratio * 1e6).round() < (self.target * 1e4).round());
         let status = match budget.status.is(ObjectiveStatus::Met) {
             // Version 0.3.0 reports `met` even if no monitor has data.
             true if state.monitors_without_data == state.monitors => "no data now".to_owned(),
@@ -146,7 +146,7 @@ impl Resource for Objective {
             _ => budget.status.to_string(),
         };
 
-        row![self.name, target, self.window, status, achieved, left, monitors]
+        row![self.name, target, self.window, status, achieved, remaining, monitors]
     }
 }
 
@@ -158,15 +158,15 @@ mod tests {
     #[test]
     fn objective_without_data_is_not_listed_as_met() {
         let status = |(status, monitors, without_data): (&str, u32, u32)| {
-            let at = "2026-01-01T00:00:00Z";
+            let timestamp = "2026-01-01T00:00:00Z";
             let budget = json!({ "status": status, "achieved": 1, "allowed_seconds": 1,
                 "bad_seconds": 0, "good_seconds": 100, "unknown_seconds": 0 });
-            let state = json!({ "at": at, "from": at, "to": at, "budget": budget, "curve": [],
+            let state = json!({ "at": timestamp, "from": timestamp, "to": timestamp, "budget": budget, "curve": [],
                 "burn_rates": {}, "monitors": monitors, "monitors_without_data": without_data });
             let objective = json!({ "id": "0".repeat(32), "name": "shop", "monitors": [],
                 "labels": {}, "target": 99, "window": "30d", "count_maintenance": false,
                 "alerts": true, "notify": [], "state": state, "revision": 1,
-                "created_at": at, "updated_at": at });
+                "created_at": timestamp, "updated_at": timestamp });
             serde_json::from_value::<Objective>(objective).unwrap().row().remove(3)
         };
         assert_eq!(status(("met", 2, 0)), "met");

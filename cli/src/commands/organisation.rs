@@ -15,9 +15,9 @@ pub enum OrganisationCommand {
 impl OrganisationCommand {
     pub(crate) async fn run(self) -> Result<()> {
         let Self::Rename { name } = self;
-        let changed: Organisation =
+        let updated: Organisation =
             client()?.patch("organisation", &OrganisationChange { name }).await?;
-        print::line(&format!("{}: renamed", changed.name));
+        print::line(&format!("{}: renamed", updated.name));
         Ok(())
     }
 }

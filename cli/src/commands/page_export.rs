@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Suffixes of the files that are exported alongside `index.html`.
-const FORMS: [&str; 4] = [".json", ".atom", ".svg", ".shields.json"];
+const FILE_SUFFIXES: [&str; 4] = [".json", ".atom", ".svg", ".shields.json"];
 /// How often `--watch` re-exports the page.
-const EVERY: Duration = Duration::from_secs(15);
+const WATCH_INTERVAL: Duration = Duration::from_secs(15);
 
 #[derive(Debug, clap::Args)]
 pub struct ExportOptions {
@@ -32,13 +32,13 @@ pub(super) async fn export(options: ExportOptions) -> Result<()> {
     let ExportOptions { name, folder, watch, password_file } = options;
     let password = password_file.as_deref().map(read_password).transpose()?;
     if password.is_some() {
-        print::aside("Warning: no password protects these files; the host that serves them must");
+        print::stderr_line("Warning: no password protects these files; the host that serves them must");
     }
 
     let client = client()?;
     std::fs::create_dir_all(&folder).with_context(|| format!("making {}", folder.display()))?;
     loop {
-        match write_all(&client, (&name, password.as_deref()), &folder).await {
+        match export_once(&client, (&name, password.as_deref()), &folder).await {
             Ok(()) if !watch => {
                 print::line(&format!("{name}: written into {}", folder.display()));
                 return Ok(());
@@ -48,40 +48,40 @@ pub(super) async fn export(options: ExportOptions) -> Result<()> {
             Err(error) if watch => print::line(&format!("{name}: {error:#}")),
             Err(error) => return Err(error),
         }
-        tokio::time::sleep(EVERY).await;
+        tokio::time::sleep(WATCH_INTERVAL).await;
     }
 }
 
-async fn write_all(
+async fn export_once(
     client: &Client,
     (name, password): (&str, Option<&str>),
-    folder: &Path,
+    dir: &Path,
 ) -> Result<()> {
     let mut files = vec![
         ("status.css".to_owned(), "status.css".to_owned()),
         ("status.js".to_owned(), "status.js".to_owned()),
     ];
-    files.extend(FORMS.map(|form| (format!("{name}{form}"), format!("{name}{form}"))));
+    files.extend(FILE_SUFFIXES.map(|suffix| (format!("{name}{suffix}"), format!("{name}{suffix}"))));
     files.push((name.to_owned(), "index.html".to_owned()));
 
-    let mut texts = Vec::new();
-    for (from, to) in files {
-        match client.page(&format!("/status/{from}"), password).await {
+    let mut downloads = Vec::new();
+    for (url_path, file_name) in files {
+        match client.get_public_page(&format!("/status/{url_path}"), password).await {
             Err(ClientError::Problem { status: StatusCode::UNAUTHORIZED, .. }) => {
                 bail!("this page needs its present password in --password-file");
             }
             Err(ClientError::Problem { status: StatusCode::NOT_FOUND, .. }) => {
                 return Err(not_found(&format!("no published status page is called {name}")).into());
             }
-            text => texts.push((to, text?)),
+            result => downloads.push((file_name, result?)),
         }
     }
 
-    for (to, text) in texts {
+    for (file_name, text) in downloads {
         // Replace each file with an atomic rename, so that visitors never see a partial file.
-        let (draft, file) = (folder.join(format!(".{to}.new")), folder.join(&to));
-        std::fs::write(&draft, text)
-            .and_then(|()| std::fs::rename(&draft, &file))
+        let (temp_path, file) = (dir.join(format!(".{file_name}.new")), dir.join(&file_name));
+        std::fs::write(&temp_path, text)
+            .and_then(|()| std::fs::rename(&temp_path, &file))
             .with_context(|| format!("writing {}", file.display()))?;
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! Arguments for `hyperverge status-pages edit`.
 
-use crate::session::{invalid, optional_argument};
+use crate::session::{validation_error, parse_optional_argument};
 use anyhow::{Context, Result};
 use hyperverge_api_types::StatusPageComponent;
 use hyperverge_control_core::status_page::{
@@ -12,7 +12,7 @@ use std::io::{IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 /// Maximum number of bytes to read from a password file.
-const PASSWORD_FILE_BYTES: u64 = 4_096;
+const MAX_PASSWORD_FILE_BYTES: u64 = 4_096;
 
 #[derive(Debug, clap::Args)]
 #[group(required = true, multiple = true)]
@@ -50,7 +50,7 @@ pub struct PageOptions {
 }
 
 #[derive(Serialize)]
-pub(super) struct Change {
+pub(super) struct StatusPagePatch {
     #[serde(skip_serializing_if = "Option::is_none")]
     logo: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -72,35 +72,35 @@ pub(super) struct Change {
 }
 
 impl PageOptions {
-    pub(super) fn change(self) -> Result<Change> {
-        let given = |texts: Vec<String>| texts.into_iter().filter(|text| !text.trim().is_empty());
-        let link = |text: String| {
+    pub(super) fn into_patch(self) -> Result<StatusPagePatch> {
+        let non_empty = |values: Vec<String>| values.into_iter().filter(|text| !text.trim().is_empty());
+        let parse_link = |text: String| {
             let (title, url) = text.split_once('=').unwrap_or((&text, &text));
             PageLink { title: title.trim().to_owned(), url: url.to_owned() }
         };
-        let part = |text: String| {
+        let parse_component = |text: String| {
             let (name, monitors) = text.split_once('=').unwrap_or((&text, ""));
-            let monitors = given(monitors.split(',').map(str::to_owned).collect()).collect();
+            let monitors = non_empty(monitors.split(',').map(str::to_owned).collect()).collect();
             StatusPageComponent { name: name.trim().to_owned(), monitors, state: ComponentStateOverride::Automatic }
         };
         // Leave a missing label empty so that the API rejects it, rather than publishing an
         // internal region name by mistake.
-        let region = |text: String| {
+        let parse_region = |text: String| {
             let (region, label) = text.split_once('=').unwrap_or((&text, ""));
             PublicRegion { region: region.to_owned(), label: label.trim().to_owned() }
         };
 
-        Ok(Change {
+        Ok(StatusPagePatch {
             name: self.rename,
-            parts: self.component.map(|texts| given(texts).map(part).collect()),
-            response_times: self.response_times.map(|texts| given(texts).map(region).collect()),
-            maintenance: optional_argument("maintenance", self.maintenance.as_deref())?,
+            parts: self.component.map(|values| non_empty(values).map(parse_component).collect()),
+            response_times: self.response_times.map(|values| non_empty(values).map(parse_region).collect()),
+            maintenance: parse_optional_argument("maintenance", self.maintenance.as_deref())?,
             password: self.password_file.as_deref().map(read_password).transpose()?,
             remove_password: self.remove_password.then_some(true),
             logo: self.logo.as_deref().map(read_logo).transpose()?,
             colour: self.colour,
-            links: self.link.map(|texts| given(texts).map(link).collect()),
-            embed_in: self.embed_in.map(|texts| given(texts).collect()),
+            links: self.link.map(|values| non_empty(values).map(parse_link).collect()),
+            embed_in: self.embed_in.map(|values| non_empty(values).collect()),
         })
     }
 }
@@ -110,11 +110,11 @@ impl PageOptions {
 pub(super) fn read_password(path: &Path) -> Result<String> {
     let text = match path.to_str() {
         Some("-") if std::io::stdin().is_terminal() => {
-            return crate::login::ask("Password of the page: ");
+            return crate::login::prompt_hidden("Password of the page: ");
         }
-        Some("-") => std::io::read_to_string(std::io::stdin().take(PASSWORD_FILE_BYTES)),
+        Some("-") => std::io::read_to_string(std::io::stdin().take(MAX_PASSWORD_FILE_BYTES)),
         _ => std::fs::File::open(path)
-            .and_then(|file| std::io::read_to_string(file.take(PASSWORD_FILE_BYTES))),
+            .and_then(|file| std::io::read_to_string(file.take(MAX_PASSWORD_FILE_BYTES))),
     };
     let text = text.with_context(|| format!("reading {}", path.display()))?;
     Ok(text.lines().next().unwrap_or_default().to_owned())
@@ -130,7 +130,7 @@ fn read_logo(path: &str) -> Result<String> {
         .and_then(|file| file.take(logo::MAX_BYTES as u64 + 1).read_to_end(&mut image))
         .with_context(|| format!("reading {path}"))?;
 
-    let refused =
-        |rule| invalid("Invalid", "choose another file", vec![FieldProblem::new("logo", rule)]);
-    Ok(logo::to_data_url(&image).map_err(|error| refused(error.to_string()))?)
+    let to_error =
+        |rule| validation_error("Invalid", "choose another file", vec![FieldProblem::new("logo", rule)]);
+    Ok(logo::to_data_url(&image).map_err(|error| to_error(error.to_string()))?)
 }

@@ -1,8 +1,8 @@
 //! The `hyperverge people` and `hyperverge tokens` commands.
 
-use super::{Named, Resource, act, find, list};
-use crate::print::{self, optional, row};
-use crate::session::{Output, argument, client, optional_argument};
+use super::{ResourceArg, Resource, run_action, resolve_id, list};
+use crate::print::{self, display_or_empty, row};
+use crate::session::{Output, parse_argument, client, parse_optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
@@ -14,8 +14,8 @@ use serde::de::IgnoredAny;
 impl Resource for Member {
     type List = People;
     const PATH: &str = "people";
-    const NOUN: &str = "person";
-    const HEAD: &[&str] = &["E-MAIL", "ROLE", "SECOND FACTOR", "STANDING", "LAST SEEN"];
+    const TYPE_NAME: &str = "person";
+    const COLUMNS: &[&str] = &["E-MAIL", "ROLE", "SECOND FACTOR", "STANDING", "LAST SEEN"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -26,15 +26,15 @@ impl Resource for Member {
     }
 
     fn row(&self) -> Vec<String> {
-        row![self.email, self.role, self.second_factor, self.standing, optional(&self.seen_at)]
+        row![self.email, self.role, self.second_factor, self.standing, display_or_empty(&self.seen_at)]
     }
 }
 
 impl Resource for ApiToken {
     type List = ApiTokens;
     const PATH: &str = "api-tokens";
-    const NOUN: &str = "API token";
-    const HEAD: &[&str] =
+    const TYPE_NAME: &str = "API token";
+    const COLUMNS: &[&str] =
         &["NAME", "BEGINS WITH", "ROLE", "PERSON", "PAUSED", "LAST USED", "EXPIRES"];
 
     fn id(&self) -> String {
@@ -50,10 +50,10 @@ impl Resource for ApiToken {
             self.name,
             self.prefix,
             self.role,
-            optional(&self.person),
+            display_or_empty(&self.person),
             self.paused,
-            optional(&self.used_at),
-            optional(&self.expires_at)
+            display_or_empty(&self.used_at),
+            display_or_empty(&self.expires_at)
         ]
     }
 }
@@ -73,32 +73,32 @@ pub enum PeopleCommand {
     /// Change a user's role.
     Role {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         /// The new role: viewer, editor, admin or owner.
         role: String,
     },
     /// Show the access that would be revoked by removing a user.
     Access {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         #[command(flatten)]
         output: Output,
     },
     /// Remove a user, immediately revoking their sessions, API tokens, invitations and enrolment
     /// tokens.
-    Remove(Named),
+    Remove(ResourceArg),
     /// Reset two-factor authentication for a user who has lost their authenticator.
-    ResetSecondFactor(Named),
+    ResetSecondFactor(ResourceArg),
     /// Link a user to their account at the SSO provider.
     Link {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         /// The `sub` claim of the SSO account, which is shown when a sign-in is rejected.
         #[arg(long, allow_hyphen_values = true)]
         subject: String,
     },
     /// Unlink a user from the SSO provider, making their account local.
-    Unlink(Named),
+    Unlink(ResourceArg),
 }
 
 /// Commands for API tokens.
@@ -118,9 +118,9 @@ pub enum TokensCommand {
         expires_at: Option<String>,
     },
     /// Revoke a token with immediate effect.
-    Revoke(Named),
+    Revoke(ResourceArg),
     /// Take ownership of a token, so that it keeps working after its current owner is removed.
-    TakeOver(Named),
+    TakeOver(ResourceArg),
 }
 
 impl PeopleCommand {
@@ -128,47 +128,47 @@ impl PeopleCommand {
         match self {
             Self::List(output) => list::<Member>(output).await,
             Self::Invite { email, role } => {
-                let body = NewPerson { email, role: argument("role", &role)? };
-                let made: Invitation = client()?.post("people", &body).await?;
-                print::line(&made.invitation);
+                let body = NewPerson { email, role: parse_argument("role", &role)? };
+                let created: Invitation = client()?.post("people", &body).await?;
+                print::line(&created.invitation);
                 Ok(())
             }
             Self::Role { named, role } => {
                 let client = client()?;
-                let id = find::<Member>(&client, &named.named).await?;
-                let body = PersonChange { role: argument("role", &role)? };
+                let id = resolve_id::<Member>(&client, &named.named).await?;
+                let body = PersonChange { role: parse_argument("role", &role)? };
                 client.patch::<IgnoredAny>(&format!("people/{id}"), &body).await?;
                 print::line(&format!("{} has the role {role}", named.named));
                 Ok(())
             }
             Self::Access { named, output } => {
                 let client = client()?;
-                let id = find::<Member>(&client, &named.named).await?;
+                let id = resolve_id::<Member>(&client, &named.named).await?;
                 super::access::show(&client, &id, output).await
             }
-            Self::Remove(named) => act::<Member>(&named, None, "removed").await,
-            Self::ResetSecondFactor(named) => {
-                delete(&named, "second-factor", "has no second factor").await
+            Self::Remove(selector) => run_action::<Member>(&selector, None, "removed").await,
+            Self::ResetSecondFactor(selector) => {
+                delete_subresource(&selector, "second-factor", "has no second factor").await
             }
             Self::Link { named, subject } => {
                 let client = client()?;
-                let id = find::<Member>(&client, &named.named).await?;
+                let id = resolve_id::<Member>(&client, &named.named).await?;
                 let body = ProviderAccount { subject };
                 client.put::<IgnoredAny>(&format!("people/{id}/provider"), &body).await?;
                 print::line(&format!("{} is linked to {}", named.named, body.subject));
                 Ok(())
             }
-            Self::Unlink(named) => delete(&named, "provider", "has a local account").await,
+            Self::Unlink(selector) => delete_subresource(&selector, "provider", "has a local account").await,
         }
     }
 }
 
 /// Deletes one of a user's subresources, such as their second factor, and prints `message`.
-async fn delete(named: &Named, part: &str, done: &str) -> Result<()> {
+async fn delete_subresource(user: &ResourceArg, subresource: &str, message: &str) -> Result<()> {
     let client = client()?;
-    let id = find::<Member>(&client, &named.named).await?;
-    client.delete(&format!("people/{id}/{part}")).await?;
-    print::line(&format!("{} {done}", named.named));
+    let id = resolve_id::<Member>(&client, &user.named).await?;
+    client.delete(&format!("people/{id}/{subresource}")).await?;
+    print::line(&format!("{} {message}", user.named));
     Ok(())
 }
 
@@ -179,15 +179,15 @@ impl TokensCommand {
             Self::Create { name, role, expires_at } => {
                 let body = NewApiToken {
                     name,
-                    role: argument("role", &role)?,
-                    expires_at: optional_argument("expires_at", expires_at.as_deref())?,
+                    role: parse_argument("role", &role)?,
+                    expires_at: parse_optional_argument("expires_at", expires_at.as_deref())?,
                 };
-                let made: CreatedApiToken = client()?.post("api-tokens", &body).await?;
-                print::line(&made.token);
+                let created: CreatedApiToken = client()?.post("api-tokens", &body).await?;
+                print::line(&created.token);
                 Ok(())
             }
-            Self::Revoke(named) => act::<ApiToken>(&named, None, "revoked").await,
-            Self::TakeOver(named) => act::<ApiToken>(&named, Some("take-over"), "taken over").await,
+            Self::Revoke(selector) => run_action::<ApiToken>(&selector, None, "revoked").await,
+            Self::TakeOver(selector) => run_action::<ApiToken>(&selector, Some("take-over"), "taken over").await,
         }
     }
 }

@@ -1,8 +1,8 @@
 //! The `hyperverge regions` commands.
 
-use super::{Named, Resource, act, comparison, find, list};
-use crate::print::{self, optional, row};
-use crate::session::{Output, argument, client};
+use super::{ResourceArg, Resource, run_action, comparison, resolve_id, list};
+use crate::print::{self, display_or_empty, row};
+use crate::session::{Output, parse_argument, client};
 use anyhow::{Context, Result};
 use clap::Subcommand;
 use hyperverge_api_types::{
@@ -13,8 +13,8 @@ use std::io::IsTerminal;
 impl Resource for Region {
     type List = Page<Self>;
     const PATH: &str = "regions";
-    const NOUN: &str = "region";
-    const HEAD: &[&str] = &["NAME", "AGENTS", "FIRST AGENT", "PRIVATE"];
+    const TYPE_NAME: &str = "region";
+    const COLUMNS: &[&str] = &["NAME", "AGENTS", "FIRST AGENT", "PRIVATE"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -25,15 +25,15 @@ impl Resource for Region {
     }
 
     fn row(&self) -> Vec<String> {
-        row![self.name, self.agents, optional(&self.first_agent_at), self.private]
+        row![self.name, self.agents, display_or_empty(&self.first_agent_at), self.private]
     }
 }
 
 impl Resource for EnrollmentToken {
     type List = Page<Self>;
     const PATH: &str = "enrollment-tokens";
-    const NOUN: &str = "enrolment token";
-    const HEAD: &[&str] = &["ID", "REGION", "USED", "USES", "EPHEMERAL", "EXPIRES"];
+    const TYPE_NAME: &str = "enrolment token";
+    const COLUMNS: &[&str] = &["ID", "REGION", "USED", "USES", "EPHEMERAL", "EXPIRES"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -80,19 +80,19 @@ pub enum RegionsCommand {
     /// List enrolment tokens, without their secrets.
     Tokens(Output),
     /// Delete an enrolment token. Agents that have already enrolled are unaffected.
-    DeleteToken(Named),
+    DeleteToken(ResourceArg),
     /// Rename a region. Monitors that refer to it are updated, and its history is preserved.
     Rename {
         #[command(flatten)]
-        region: Named,
+        region: ResourceArg,
         new_name: String,
     },
     /// Restrict a region to monitors that list it explicitly.
-    MakePrivate(Named),
+    MakePrivate(ResourceArg),
     /// Allow a region to also run monitors that are configured for all regions.
-    MakePublic(Named),
+    MakePublic(ResourceArg),
     /// Retire a region that isn't used by any agent or monitor.
-    Retire(Named),
+    Retire(ResourceArg),
 }
 
 impl RegionsCommand {
@@ -103,59 +103,59 @@ impl RegionsCommand {
             Self::Enrol { region, expires_in, uses, ephemeral, private, line } => {
                 let body = NewEnrollmentToken {
                     region,
-                    expires_in: Some(argument("expires_in", &expires_in)?),
+                    expires_in: Some(parse_argument("expires_in", &expires_in)?),
                     uses,
                     ephemeral: ephemeral.then_some(true),
                     private: private.then_some(true),
                 };
-                let made: CreatedEnrollmentToken =
+                let created: CreatedEnrollmentToken =
                     client()?.post("enrollment-tokens", &body).await?;
-                print_token(&made, line)
+                print_token(&created, line)
             }
             Self::Tokens(output) => list::<EnrollmentToken>(output).await,
-            Self::DeleteToken(named) => act::<EnrollmentToken>(&named, None, "deleted").await,
+            Self::DeleteToken(selector) => run_action::<EnrollmentToken>(&selector, None, "deleted").await,
             Self::Rename { region, new_name } => {
-                change(&region, RegionPatch { name: Some(new_name), private: None }).await
+                update_region(&region, RegionPatch { name: Some(new_name), private: None }).await
             }
-            Self::MakePrivate(named) => {
-                change(&named, RegionPatch { name: None, private: Some(true) }).await
+            Self::MakePrivate(selector) => {
+                update_region(&selector, RegionPatch { name: None, private: Some(true) }).await
             }
-            Self::MakePublic(named) => {
-                change(&named, RegionPatch { name: None, private: Some(false) }).await
+            Self::MakePublic(selector) => {
+                update_region(&selector, RegionPatch { name: None, private: Some(false) }).await
             }
-            Self::Retire(named) => act::<Region>(&named, None, "retired").await,
+            Self::Retire(selector) => run_action::<Region>(&selector, None, "retired").await,
         }
     }
 }
 
 /// Prints an enrolment token. The install command also contains the token, so it is only printed on
 /// request or to a terminal, which keeps it out of script logs.
-fn print_token(made: &CreatedEnrollmentToken, wants_line: bool) -> Result<()> {
-    let (line, note) = (made.install_line.as_deref(), made.install_note.as_deref());
+fn print_token(created: &CreatedEnrollmentToken, command_only: bool) -> Result<()> {
+    let (install_command, note) = (created.install_line.as_deref(), created.install_note.as_deref());
     let is_terminal = std::io::stdout().is_terminal();
-    if wants_line {
-        let why = note.unwrap_or("this control plane is too old to give a line");
-        print::line(line.with_context(|| why.to_owned())?);
+    if command_only {
+        let reason = note.unwrap_or("this control plane is too old to give a line");
+        print::line(install_command.with_context(|| reason.to_owned())?);
     } else {
-        print::line(&made.token);
-        if is_terminal && let Some(line) = line {
-            let how = "To install an agent with this token, paste this line on its host:";
-            let allow = "To let it check a private network, add: --allow 10.0.0.0/8";
-            ["", how, "", line, "", allow].into_iter().for_each(print::aside);
+        print::line(&created.token);
+        if is_terminal && let Some(install_command) = install_command {
+            let instructions = "To install an agent with this token, paste this line on its host:";
+            let allow_hint = "To let it check a private network, add: --allow 10.0.0.0/8";
+            ["", instructions, "", install_command, "", allow_hint].into_iter().for_each(print::stderr_line);
         }
     }
-    if (wants_line || is_terminal)
+    if (command_only || is_terminal)
         && let Some(note) = note
     {
-        print::aside(note);
+        print::stderr_line(note);
     }
     Ok(())
 }
 
-async fn change(named: &Named, patch: RegionPatch) -> Result<()> {
+async fn update_region(selector: &ResourceArg, patch: RegionPatch) -> Result<()> {
     let client = client()?;
-    let path = format!("regions/{}", find::<Region>(&client, &named.named).await?);
+    let path = format!("regions/{}", resolve_id::<Region>(&client, &selector.named).await?);
     let region: Region = client.patch(&path, &patch).await?;
-    print::table(Region::HEAD, &[region.row()]);
+    print::table(Region::COLUMNS, &[region.row()]);
     Ok(())
 }

@@ -1,12 +1,12 @@
 //! Arguments for recurring maintenance windows.
 
-use crate::session::{argument, optional_argument};
+use crate::session::{parse_argument, parse_optional_argument};
 use anyhow::Result;
 use hyperverge_api_types::Repeats;
 
 // Used in place of `RepeatOptions` for silences, which can't recur.
 #[derive(Debug, clap::Args)]
-pub struct Once {}
+pub struct NoRepeatOptions {}
 
 #[derive(Debug, clap::Args)]
 pub struct RepeatOptions {
@@ -40,17 +40,17 @@ pub struct RepeatOptions {
 }
 
 impl RepeatOptions {
-    pub(super) fn read(self) -> Result<Option<Repeats>> {
+    pub(super) fn into_repeats(self) -> Result<Option<Repeats>> {
         let Some(time_zone) = self.time_zone else { return Ok(None) };
         Ok(Some(Repeats {
-            on: self.weekly.iter().map(|day| argument("weekly", day)).collect::<Result<_, _>>()?,
+            on: self.weekly.iter().map(|day| parse_argument("weekly", day)).collect::<Result<_, _>>()?,
             monthly: self
                 .monthly
                 .iter()
-                .map(|day| argument("monthly", day))
+                .map(|day| parse_argument("monthly", day))
                 .collect::<Result<_, _>>()?,
             time_zone,
-            until: optional_argument("repeat-until", self.repeat_until.as_deref())?,
+            until: parse_optional_argument("repeat-until", self.repeat_until.as_deref())?,
         }))
     }
 }

@@ -1,15 +1,15 @@
 //! The `hyperverge report` command.
 
-use super::Selected;
+use super::MonitorSelector;
 use crate::print;
 use crate::session::{client, with_query};
 use anyhow::Result;
 
 /// Options shared by printed and emailed reports.
 #[derive(Debug, clap::Args)]
-pub struct Contents {
+pub struct ReportContentArgs {
     #[command(flatten)]
-    pub(super) selected: Selected,
+    pub(super) selected: MonitorSelector,
     /// Time zone that defines days and months, such as Europe/Berlin. Defaults to UTC.
     #[arg(long, value_name = "ZONE", alias = "timezone")]
     pub(super) time_zone: Option<String>,
@@ -37,7 +37,7 @@ pub struct ReportOptions {
     #[arg(long, value_name = "TIME", alias = "until", requires = "from")]
     to: Option<String>,
     #[command(flatten)]
-    contents: Contents,
+    contents: ReportContentArgs,
     /// Output format: html, csv or json.
     #[arg(long, default_value = "html")]
     format: String,
@@ -48,15 +48,15 @@ pub struct ReportOptions {
 
 impl ReportOptions {
     pub(crate) async fn run(self) -> Result<()> {
-        let Contents { selected, time_zone, group_by, title, public } = self.contents;
-        let list = |items: Vec<String>| (!items.is_empty()).then(|| items.join(","));
+        let ReportContentArgs { selected, time_zone, group_by, title, public } = self.contents;
+        let join_non_empty = |items: Vec<String>| (!items.is_empty()).then(|| items.join(","));
         let parameters = [
             ("month", self.month),
             ("from", self.from),
             ("to", self.to),
             ("time_zone", time_zone),
-            ("monitor", list(selected.monitor)),
-            ("label", list(selected.label)),
+            ("monitor", join_non_empty(selected.monitor)),
+            ("label", join_non_empty(selected.label)),
             ("group_by", group_by),
             ("title", title),
             ("public", Some(public.to_string())),

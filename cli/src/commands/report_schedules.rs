@@ -1,7 +1,7 @@
 //! The `hyperverge report-schedules` commands.
 
-use super::report::Contents;
-use super::{Named, Resource, act, list};
+use super::report::ReportContentArgs;
+use super::{ResourceArg, Resource, run_action, list};
 use crate::print::{self, row};
 use crate::session::{Output, client};
 use anyhow::Result;
@@ -24,12 +24,12 @@ pub enum ReportSchedulesCommand {
         #[arg(long, default_value = "month", value_parser = CalendarUnit::parse_lenient)]
         every: CalendarUnit,
         #[command(flatten)]
-        contents: Contents,
+        contents: ReportContentArgs,
     },
     /// Send the report for the last period now.
-    Send(Named),
+    Send(ResourceArg),
     /// Delete a schedule.
-    Delete(Named),
+    Delete(ResourceArg),
 }
 
 impl ReportSchedulesCommand {
@@ -37,9 +37,9 @@ impl ReportSchedulesCommand {
         match self {
             Self::List(output) => list::<ReportSchedule>(output).await,
             Self::Create { name, to, every, contents } => {
-                let Contents { selected, time_zone, group_by, title, public } = contents;
+                let ReportContentArgs { selected, time_zone, group_by, title, public } = contents;
                 let (labels, monitors) = (selected.labels()?, selected.monitor);
-                let new = ScheduleSpec {
+                let spec = ScheduleSpec {
                     name,
                     title,
                     to,
@@ -50,18 +50,18 @@ impl ReportSchedulesCommand {
                     group_by,
                     public,
                 };
-                let made: ReportSchedule = client()?.post(ReportSchedule::PATH, &new).await?;
+                let created: ReportSchedule = client()?.post(ReportSchedule::PATH, &spec).await?;
                 print::line(&format!(
                     "{}: the first report is mailed at {}",
-                    made.name, made.state.next_at
+                    created.name, created.state.next_at
                 ));
                 Ok(())
             }
-            Self::Send(named) => {
-                let done = "queued; `report-schedules list` shows whether it was sent";
-                act::<ReportSchedule>(&named, Some("send"), done).await
+            Self::Send(selector) => {
+                let message = "queued; `report-schedules list` shows whether it was sent";
+                run_action::<ReportSchedule>(&selector, Some("send"), message).await
             }
-            Self::Delete(named) => act::<ReportSchedule>(&named, None, "deleted").await,
+            Self::Delete(selector) => run_action::<ReportSchedule>(&selector, None, "deleted").await,
         }
     }
 }
@@ -69,8 +69,8 @@ impl ReportSchedulesCommand {
 impl Resource for ReportSchedule {
     type List = Page<Self>;
     const PATH: &str = "report-schedules";
-    const NOUN: &str = "report schedule";
-    const HEAD: &[&str] = &["NAME", "EVERY", "NEXT", "TO"];
+    const TYPE_NAME: &str = "report schedule";
+    const COLUMNS: &[&str] = &["NAME", "EVERY", "NEXT", "TO"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -81,17 +81,17 @@ impl Resource for ReportSchedule {
     }
 
     fn row(&self) -> Vec<String> {
-        let recipient = |to: &String| match self.state.mails.iter().find(|it| it.recipient == *to) {
-            None => to.clone(),
-            Some(ReportMail { sent_at: Some(at), .. }) => format!("{to} (sent {at})"),
-            Some(ReportMail { failure: Some(why), .. }) => format!("{to} (failed: {why})"),
-            Some(_) => format!("{to} (queued)"),
+        let format_recipient = |address: &String| match self.state.mails.iter().find(|email| email.recipient == *address) {
+            None => address.clone(),
+            Some(ReportMail { sent_at: Some(time), .. }) => format!("{address} (sent {time})"),
+            Some(ReportMail { failure: Some(error), .. }) => format!("{address} (failed: {error})"),
+            Some(_) => format!("{address} (queued)"),
         };
         row![
             self.name,
             self.every,
             self.state.next_at,
-            Vec::from_iter(self.to.iter().map(recipient)).join(", ")
+            Vec::from_iter(self.to.iter().map(format_recipient)).join(", ")
         ]
     }
 }

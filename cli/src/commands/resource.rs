@@ -1,8 +1,8 @@
 //! Generic listing and lookup of API resources. To support a new resource, implement [`Resource`]
 //! for its response type.
 
-use super::Named;
-use crate::client::{Client, Page, Pages};
+use super::ResourceArg;
+use crate::client::{Client, Page, Paginator};
 use crate::print;
 use crate::session::{Output, client, not_found};
 use anyhow::{Result, bail};
@@ -10,7 +10,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::json;
 
 /// Minimum length of an ID prefix used to select a resource.
-const ID_CHARS: usize = 4;
+const MIN_ID_PREFIX_LEN: usize = 4;
 
 /// An API resource that the CLI can list and look up.
 pub(crate) trait Resource: DeserializeOwned {
@@ -19,9 +19,9 @@ pub(crate) trait Resource: DeserializeOwned {
     /// Path of the list endpoint, relative to `/api/v1`.
     const PATH: &str;
     /// Name of the resource type, as used in error messages.
-    const NOUN: &str;
+    const TYPE_NAME: &str;
     /// Column headings for the cells returned by [`Self::row`].
-    const HEAD: &[&str];
+    const COLUMNS: &[&str];
 
     fn id(&self) -> String;
 
@@ -37,8 +37,8 @@ pub(crate) trait Resource: DeserializeOwned {
     }
 }
 
-pub(super) async fn all<R: Resource>(client: &Client) -> Result<Vec<R>> {
-    Ok(Pages::of(client, R::PATH).all::<R::List, R>().await?)
+pub(super) async fn fetch_all<R: Resource>(client: &Client) -> Result<Vec<R>> {
+    Ok(Paginator::new(client, R::PATH).fetch_all::<R::List, R>().await?)
 }
 
 /// Prints all resources of type `R` in the selected output format.
@@ -49,32 +49,32 @@ pub(super) async fn list<R: Resource>(output: Output) -> Result<()> {
 /// Prints the resources listed at `path`, which may include query filters.
 pub(super) async fn list_at<R: Resource>(path: &str, output: Output) -> Result<()> {
     let client = client()?;
-    let pages = Pages::of(&client, path);
+    let pages = Paginator::new(&client, path);
     if output.is_table() {
-        let rows: Vec<_> = pages.all::<R::List, R>().await?.iter().map(R::row).collect();
-        print::table(R::HEAD, &rows);
+        let rows: Vec<_> = pages.fetch_all::<R::List, R>().await?.iter().map(R::row).collect();
+        print::table(R::COLUMNS, &rows);
     } else {
-        output.printed(&json!({ "items": pages.raw().await? }));
+        output.print_if_structured(&json!({ "items": pages.fetch_all_json().await? }));
     }
     Ok(())
 }
 
 /// Resolves a name, ID or ID prefix to the ID of a single resource.
-pub(super) async fn find<R: Resource>(client: &Client, named: &str) -> Result<String> {
-    let items = all::<R>(client).await?;
-    match &meant(&items, named)[..] {
-        [one] => Ok(one.clone()),
-        [] => Err(not_found(&format!("there is no {} called {named}", R::NOUN)).into()),
-        several => {
-            let meant = items.iter().filter(|item| several.contains(&item.id()));
-            let lines: Vec<String> = meant.map(candidate).collect();
-            bail!("{named} can mean several; give the id of one:\n{}", lines.join("\n"))
+pub(super) async fn resolve_id<R: Resource>(client: &Client, query: &str) -> Result<String> {
+    let items = fetch_all::<R>(client).await?;
+    match &matching_ids(&items, query)[..] {
+        [id] => Ok(id.clone()),
+        [] => Err(not_found(&format!("there is no {} called {query}", R::TYPE_NAME)).into()),
+        ids => {
+            let candidates = items.iter().filter(|item| ids.contains(&item.id()));
+            let lines: Vec<String> = candidates.map(format_candidate).collect();
+            bail!("{query} can mean several; give the id of one:\n{}", lines.join("\n"))
         }
     }
 }
 
 /// Formats one match of an ambiguous name, with its ID and the details that distinguish it.
-fn candidate<R: Resource>(item: &R) -> String {
+fn format_candidate<R: Resource>(item: &R) -> String {
     let id = item.id();
     let cells: Vec<String> = item.row().into_iter().filter(|cell| *cell != id).collect();
     format!("  {id}  {}", cells.join("  "))
@@ -82,28 +82,28 @@ fn candidate<R: Resource>(item: &R) -> String {
 
 /// Returns the IDs of the resources that match `query`. Resources that have ended only match by
 /// name if no active resource does.
-fn meant<R: Resource>(items: &[R], named: &str) -> Vec<String> {
-    let has_id = |item: &&R| item.id() == named;
-    let has_name = |item: &&R| item.name().eq_ignore_ascii_case(named);
-    let begins = |item: &&R| named.len() >= ID_CHARS && item.id().starts_with(named);
-    let ways: [&dyn Fn(&&R) -> bool; 4] =
-        [&has_id, &|item| has_name(item) && !item.has_ended(), &has_name, &begins];
-    let found = ways.iter().map(|way| items.iter().filter(way).map(R::id).collect::<Vec<_>>());
-    found.into_iter().find(|found| !found.is_empty()).unwrap_or_default()
+fn matching_ids<R: Resource>(items: &[R], query: &str) -> Vec<String> {
+    let has_id = |item: &&R| item.id() == query;
+    let has_name = |item: &&R| item.name().eq_ignore_ascii_case(query);
+    let has_id_prefix = |item: &&R| query.len() >= MIN_ID_PREFIX_LEN && item.id().starts_with(query);
+    let matchers: [&dyn Fn(&&R) -> bool; 4] =
+        [&has_id, &|item| has_name(item) && !item.has_ended(), &has_name, &has_id_prefix];
+    let matches = matchers.iter().map(|matcher| items.iter().filter(matcher).map(R::id).collect::<Vec<_>>());
+    matches.into_iter().find(|ids| !ids.is_empty()).unwrap_or_default()
 }
 
 /// Sends `POST` to the resource's `verb` endpoint, or `DELETE` if `verb` is `None`, then prints
 /// `success_message`.
-pub(super) async fn act<R: Resource>(named: &Named, verb: Option<&str>, done: &str) -> Result<()> {
+pub(super) async fn run_action<R: Resource>(selector: &ResourceArg, verb: Option<&str>, success_message: &str) -> Result<()> {
     let client = client()?;
-    let path = format!("{}/{}", R::PATH, find::<R>(&client, &named.named).await?);
+    let path = format!("{}/{}", R::PATH, resolve_id::<R>(&client, &selector.named).await?);
     match verb {
         Some(verb) => {
             client.post::<IgnoredAny>(&format!("{path}/{verb}"), &json!({})).await?;
         }
         None => client.delete(&path).await?,
     }
-    print::line(&format!("{}: {done}", named.named));
+    print::line(&format!("{}: {success_message}", selector.named));
     Ok(())
 }
 
@@ -111,85 +111,85 @@ pub(super) async fn act<R: Resource>(named: &Named, verb: Option<&str>, done: &s
 mod tests {
     use super::*;
     use crate::client::{Agent, Monitor};
-    use crate::session::typed;
+    use crate::session::decode_response;
     use hyperverge_api_types::{ApiToken, MaintenanceWindow, Member, Silence, StatusPost};
     use serde_json::Value;
 
     const ID: &str = "0198c0de-0000-7000-8000-000000000001";
-    const AT: &str = "2026-01-31T12:00:00.000Z";
+    const TIMESTAMP: &str = "2026-01-31T12:00:00.000Z";
 
     fn agent(id: &str, host_name: &str, state: &str) -> Agent {
-        let answer = json!({
+        let response = json!({
             "id": id, "host_name": host_name, "state": state,
-            "region": "eu", "version": "1", "capabilities": [], "enrolled_at": AT,
+            "region": "eu", "version": "1", "capabilities": [], "enrolled_at": TIMESTAMP,
         });
-        typed(&answer).unwrap()
+        decode_response(&response).unwrap()
     }
 
     #[test]
-    fn a_name_means_what_is_not_revoked() {
+    fn name_lookup_prefers_active_agents() {
         let items = [
             agent("aaaa1", "web", "revoked"),
             agent("aaaa2", "web", "enrolled"),
             agent("bbbb3", "db", "enrolled"),
             agent("bbbb4", "db", "enrolled"),
         ];
-        let meant = |named| meant(&items, named);
-        assert_eq!(meant("WEB"), ["aaaa2"]);
-        assert_eq!(meant("aaaa1"), ["aaaa1"]);
-        assert_eq!(meant("db"), ["bbbb3", "bbbb4"], "the person decides");
-        assert_eq!(meant("bbbb"), ["bbbb3", "bbbb4"]);
-        assert!(meant("aaa").is_empty(), "too short for an id");
+        let lookup = |query| matching_ids(&items, query);
+        assert_eq!(lookup("WEB"), ["aaaa2"]);
+        assert_eq!(lookup("aaaa1"), ["aaaa1"]);
+        assert_eq!(lookup("db"), ["bbbb3", "bbbb4"], "the person decides");
+        assert_eq!(lookup("bbbb"), ["bbbb3", "bbbb4"]);
+        assert!(lookup("aaa").is_empty(), "too short for an id");
     }
 
     #[test]
-    fn name_means_the_silence_window_or_post_that_has_not_ended() {
-        const LATER: &str = "0198c0de-0000-7000-8000-000000000002";
-        fn pair<R: Resource>(answer: impl Fn(&str, &str) -> Value, states: [&str; 2]) -> [R; 2] {
-            [(ID, states[0]), (LATER, states[1])].map(|(id, it)| typed(&answer(id, it)).unwrap())
+    fn name_lookup_prefers_active_silences_windows_and_posts() {
+        const ACTIVE_ID: &str = "0198c0de-0000-7000-8000-000000000002";
+        fn pair<R: Resource>(to_json: impl Fn(&str, &str) -> Value, states: [&str; 2]) -> [R; 2] {
+            [(ID, states[0]), (ACTIVE_ID, states[1])].map(|(id, state)| decode_response(&to_json(id, state)).unwrap())
         }
         let suppression = |id: &str, state: &str| {
             json!({
                 "id": id, "name": "deploy", "comment": "deploy", "state": state, "matchers": {},
-                "starts_at": AT, "ends_at": AT, "created_by": ID, "created_at": AT,
-                "updated_at": AT, "revision": 1,
+                "starts_at": TIMESTAMP, "ends_at": TIMESTAMP, "created_by": ID, "created_at": TIMESTAMP,
+                "updated_at": TIMESTAMP, "revision": 1,
             })
         };
         let post = |id: &str, state: &str| {
             json!({
                 "id": id, "page": "shop", "kind": "incident", "title": "deploy", "parts": [],
-                "starts_at": AT, "updates": [{ "at": AT, "state": state, "text": "" }],
-                "revision": 1, "created_at": AT, "updated_at": AT,
+                "starts_at": TIMESTAMP, "updates": [{ "at": TIMESTAMP, "state": state, "text": "" }],
+                "revision": 1, "created_at": TIMESTAMP, "updated_at": TIMESTAMP,
             })
         };
         let states = ["expired", "active"];
-        assert_eq!(meant::<Silence>(&pair(suppression, states), "deploy"), [LATER]);
-        assert_eq!(meant::<MaintenanceWindow>(&pair(suppression, states), "deploy"), [LATER]);
-        assert_eq!(meant::<StatusPost>(&pair(post, ["over", "looking"]), "deploy"), [LATER]);
+        assert_eq!(matching_ids::<Silence>(&pair(suppression, states), "deploy"), [ACTIVE_ID]);
+        assert_eq!(matching_ids::<MaintenanceWindow>(&pair(suppression, states), "deploy"), [ACTIVE_ID]);
+        assert_eq!(matching_ids::<StatusPost>(&pair(post, ["over", "looking"]), "deploy"), [ACTIVE_ID]);
     }
 
     #[test]
-    fn row_shows_words_of_newer_control_plane() {
-        let answer = json!({
+    fn row_shows_unknown_enum_values() {
+        let response = json!({
             "id": ID, "name": "shop", "kind": "gopher", "target": "shop.example",
-            "gopher": { "selector": "/" }, "revision": 1, "created_at": AT, "updated_at": AT,
-            "state": { "verdict": "flapping", "scope": "continental", "since": AT },
+            "gopher": { "selector": "/" }, "revision": 1, "created_at": TIMESTAMP, "updated_at": TIMESTAMP,
+            "state": { "verdict": "flapping", "scope": "continental", "since": TIMESTAMP },
         });
-        let row = typed::<Monitor>(&answer).unwrap().row();
+        let row = decode_response::<Monitor>(&response).unwrap().row();
         assert_eq!(row, ["shop", "flapping", "continental", "gopher", "shop.example"]);
     }
 
     #[test]
-    fn row_accepts_answer_of_released_control_plane() {
-        let person = json!({
+    fn row_tolerates_missing_fields_from_older_server() {
+        let member = json!({
             "id": ID, "email": "a@example.com", "role": "owner", "second_factor": false,
-            "created_at": AT, "seen_at": null,
+            "created_at": TIMESTAMP, "seen_at": null,
         });
-        let row = typed::<Member>(&person).unwrap().row();
+        let row = decode_response::<Member>(&member).unwrap().row();
         assert_eq!(row, ["a@example.com", "owner", "false", "", ""]);
         let token =
-            json!({ "id": ID, "name": "ci", "role": "editor", "prefix": "hv_1", "created_at": AT });
-        let row = typed::<ApiToken>(&token).unwrap().row();
+            json!({ "id": ID, "name": "ci", "role": "editor", "prefix": "hv_1", "created_at": TIMESTAMP });
+        let row = decode_response::<ApiToken>(&token).unwrap().row();
         assert_eq!(row, ["ci", "hv_1", "editor", "", "false", "", ""]);
     }
 }

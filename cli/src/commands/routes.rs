@@ -1,9 +1,9 @@
 //! The `hyperverge routes` commands.
 
 use super::new_route::NewRouteOptions;
-use super::{Named, Resource, act, labels, list};
-use crate::print::{self, optional, row};
-use crate::session::{Output, client, optional_argument};
+use super::{ResourceArg, Resource, run_action, parse_labels, list};
+use crate::print::{self, display_or_empty, row};
+use crate::session::{Output, client, parse_optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{Page, Route, RouteTest, RouteTestResult};
@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 impl Resource for Route {
     type List = Page<Self>;
     const PATH: &str = "routes";
-    const NOUN: &str = "route";
-    const HEAD: &[&str] = &["NAME", "MATCHES", "CHANNELS", "ESCALATES", "HOURS"];
+    const TYPE_NAME: &str = "route";
+    const COLUMNS: &[&str] = &["NAME", "MATCHES", "CHANNELS", "ESCALATES", "HOURS"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -24,28 +24,28 @@ impl Resource for Route {
     }
 
     fn row(&self) -> Vec<String> {
-        let (steps, hours) = (items(&json!(self.escalate)), items(&json!(self.hours)));
-        let matches = Some(fields(&json!(self.matches))).filter(|text| !text.is_empty());
+        let (steps, hours) = (format_list(&json!(self.escalate)), format_list(&json!(self.hours)));
+        let matches = Some(format_fields(&json!(self.matches))).filter(|text| !text.is_empty());
         let matches = matches.unwrap_or_else(|| "every monitor".to_owned());
         row![self.name, matches, self.channels.join(", "), steps, hours]
     }
 }
 
 /// Formats an object's non-empty fields as `name: value`, including fields unknown to this version.
-fn fields(object: &Value) -> String {
-    let fields = object.as_object().into_iter().flatten().map(|(name, value)| (name, words(value)));
-    let set = fields.filter(|(_, value)| !value.is_empty());
-    set.map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>().join(", ")
+fn format_fields(object: &Value) -> String {
+    let fields = object.as_object().into_iter().flatten().map(|(name, value)| (name, format_value(value)));
+    let non_empty = fields.filter(|(_, value)| !value.is_empty());
+    non_empty.map(|(name, value)| format!("{name}: {value}")).collect::<Vec<_>>().join(", ")
 }
 
 /// Formats a value without JSON punctuation, for example as `critical warning` or `team=payments`.
-fn words(value: &Value) -> String {
+fn format_value(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::String(text) => text.clone(),
-        Value::Array(items) => items.iter().map(words).collect::<Vec<_>>().join(" "),
+        Value::Array(items) => items.iter().map(format_value).collect::<Vec<_>>().join(" "),
         Value::Object(pairs) => {
-            let pairs = pairs.iter().map(|(name, value)| format!("{name}={}", words(value)));
+            let pairs = pairs.iter().map(|(name, value)| format!("{name}={}", format_value(value)));
             pairs.collect::<Vec<_>>().join(" ")
         }
         Value::Bool(_) | Value::Number(_) => value.to_string(),
@@ -53,8 +53,8 @@ fn words(value: &Value) -> String {
 }
 
 /// Formats each object in a list with [`format_fields`].
-fn items(list: &Value) -> String {
-    list.as_array().into_iter().flatten().map(fields).collect::<Vec<_>>().join("; ")
+fn format_list(list: &Value) -> String {
+    list.as_array().into_iter().flatten().map(format_fields).collect::<Vec<_>>().join("; ")
 }
 
 /// Commands for routes.
@@ -90,7 +90,7 @@ pub enum RoutesCommand {
         output: Output,
     },
     /// Delete a route.
-    Delete(Named),
+    Delete(ResourceArg),
 }
 
 impl RoutesCommand {
@@ -98,32 +98,32 @@ impl RoutesCommand {
         match self {
             Self::List(output) => list::<Route>(output).await,
             Self::Create { route, output } => {
-                let body = route.body()?;
-                let answer = client()?.post(Route::PATH, &body).await?;
-                output.print(&answer, |route: &Route| print::table(Route::HEAD, &[route.row()]))
+                let body = route.into_body()?;
+                let response = client()?.post(Route::PATH, &body).await?;
+                output.print(&response, |route: &Route| print::table(Route::COLUMNS, &[route.row()]))
             }
             Self::Test { monitor, label, severity, subject, at, output } => {
                 let test = RouteTest {
                     monitor,
-                    labels: Some(labels(&label)?).filter(|labels| !labels.is_empty()),
-                    severity: optional_argument("severity", severity.as_deref())?,
+                    labels: Some(parse_labels(&label)?).filter(|labels| !labels.is_empty()),
+                    severity: parse_optional_argument("severity", severity.as_deref())?,
                     verdict: None,
                     scope: None,
-                    subject: optional_argument("subject", subject.as_deref())?,
-                    at: optional_argument("at", at.as_deref())?,
+                    subject: parse_optional_argument("subject", subject.as_deref())?,
+                    at: parse_optional_argument("at", at.as_deref())?,
                 };
-                let answer = client()?.post("routes/test", &test).await?;
-                output.print(&answer, |result| print::line(&notified(result)))
+                let response = client()?.post("routes/test", &test).await?;
+                output.print(&response, |result| print::line(&describe_recipients(result)))
             }
-            Self::Delete(named) => act::<Route>(&named, None, "deleted").await,
+            Self::Delete(selector) => run_action::<Route>(&selector, None, "deleted").await,
         }
     }
 }
 
 /// Lists the channels that would be notified, or explains why there are none.
-fn notified(result: &RouteTestResult) -> String {
+fn describe_recipients(result: &RouteTestResult) -> String {
     match result.channels.is_empty() {
-        true => format!("Nobody would be notified: {}", optional(&result.why)),
+        true => format!("Nobody would be notified: {}", display_or_empty(&result.why)),
         false => result.channels.join(", "),
     }
 }
@@ -133,9 +133,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn match_shows_only_its_set_fields() {
+    fn formatted_match_omits_empty_fields() {
         let matches =
             json!({ "labels": { "team": "pay" }, "scope": [], "severity": ["critical", "info"] });
-        assert_eq!(fields(&matches), "labels: team=pay, severity: critical info");
+        assert_eq!(format_fields(&matches), "labels: team=pay, severity: critical info");
     }
 }

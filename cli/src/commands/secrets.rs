@@ -1,7 +1,7 @@
 //! The `hyperverge secrets` commands.
 
-use super::{Named, Resource, act, find, list};
-use crate::print::{self, optional, row};
+use super::{ResourceArg, Resource, run_action, resolve_id, list};
+use crate::print::{self, display_or_empty, row};
 use crate::session::{Output, client};
 use anyhow::{Context, Result};
 use clap::Subcommand;
@@ -13,8 +13,8 @@ use std::io::{IsTerminal, Read};
 impl Resource for Secret {
     type List = Page<Self>;
     const PATH: &str = "secrets";
-    const NOUN: &str = "secret";
-    const HEAD: &[&str] = &["NAME", "HOSTS", "SOURCE", "USES", "CHANGED", "FAILURE"];
+    const TYPE_NAME: &str = "secret";
+    const COLUMNS: &[&str] = &["NAME", "HOSTS", "SOURCE", "USES", "CHANGED", "FAILURE"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -25,7 +25,7 @@ impl Resource for Secret {
     }
 
     fn row(&self) -> Vec<String> {
-        let (source, failure) = (optional(&self.source), optional(&self.failure));
+        let (source, failure) = (display_or_empty(&self.source), display_or_empty(&self.failure));
         row![self.name, self.hosts.join(","), source, self.uses, self.value_changed_at, failure]
     }
 }
@@ -39,7 +39,7 @@ pub enum SecretsCommand {
     /// Show a secret, and the monitors and channels that use it.
     Show {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         #[command(flatten)]
         output: Output,
     },
@@ -60,12 +60,12 @@ pub enum SecretsCommand {
         source: Option<String>,
     },
     /// Replace a secret's value with one read from standard input.
-    Rotate(Named),
+    Rotate(ResourceArg),
     /// Change the hosts or the source of a secret.
     #[command(group(clap::ArgGroup::new("change").required(true).multiple(true)))]
     Set {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         /// The complete list of hosts and origins that the secret may be sent to.
         #[arg(
             long = "host",
@@ -83,7 +83,7 @@ pub enum SecretsCommand {
         no_source: bool,
     },
     /// Delete an unused secret.
-    Delete(Named),
+    Delete(ResourceArg),
 }
 
 /// The body of `PATCH /secrets/{id}`.
@@ -103,8 +103,8 @@ impl SecretsCommand {
             Self::List(output) => list::<Secret>(output).await,
             Self::Show { named, output } => {
                 let client = client()?;
-                let id = find::<Secret>(&client, &named.named).await?;
-                output.print(&client.get(&format!("secrets/{id}")).await?, show)
+                let id = resolve_id::<Secret>(&client, &named.named).await?;
+                output.print(&client.get(&format!("secrets/{id}")).await?, print_secret)
             }
             Self::Create { name, hosts, source } => {
                 let value = source.is_none().then(read_value).transpose()?;
@@ -113,31 +113,31 @@ impl SecretsCommand {
                 print::line(&format!("Created. Use it as {{{{secret.{name}}}}}."));
                 Ok(())
             }
-            Self::Rotate(named) => {
-                change(&named, SecretChange { value: Some(read_value()?), ..Default::default() })
+            Self::Rotate(selector) => {
+                update_secret(&selector, SecretChange { value: Some(read_value()?), ..Default::default() })
                     .await
             }
             Self::Set { named, hosts, source, no_source } => {
                 let source = (no_source || source.is_some()).then_some(source);
-                change(&named, SecretChange { hosts, source, value: None }).await
+                update_secret(&named, SecretChange { hosts, source, value: None }).await
             }
-            Self::Delete(named) => act::<Secret>(&named, None, "deleted").await,
+            Self::Delete(selector) => run_action::<Secret>(&selector, None, "deleted").await,
         }
     }
 }
 
-async fn change(named: &Named, change: SecretChange) -> Result<()> {
+async fn update_secret(selector: &ResourceArg, change: SecretChange) -> Result<()> {
     let client = client()?;
-    let id = find::<Secret>(&client, &named.named).await?;
+    let id = resolve_id::<Secret>(&client, &selector.named).await?;
     let Secret { name, uses, .. } = client.patch(&format!("secrets/{id}"), &change).await?;
     print::line(&format!("{name}: changed. Monitors and channels that use it: {uses}"));
     Ok(())
 }
 
-fn show(secret: &Secret) {
-    print::table(Secret::HEAD, &[secret.row()]);
+fn print_secret(secret: &Secret) {
+    print::table(Secret::COLUMNS, &[secret.row()]);
     if !secret.used_by.is_empty() {
-        let rows: Vec<_> = secret.used_by.iter().map(|it| row![it.name, it.kind]).collect();
+        let rows: Vec<_> = secret.used_by.iter().map(|usage| row![usage.name, usage.kind]).collect();
         print::line("");
         print::table(&["USED BY", "KIND"], &rows);
     }
@@ -146,7 +146,7 @@ fn show(secret: &Secret) {
 fn read_value() -> Result<String> {
     let stdin = std::io::stdin();
     if stdin.is_terminal() {
-        return crate::login::ask("Value: ");
+        return crate::login::prompt_hidden("Value: ");
     }
     // Read beyond the limit, so that the control plane rejects an oversized value.
     std::io::read_to_string(stdin.take(2 * MAX_VALUE_BYTES as u64)).context("reading the value")

@@ -2,9 +2,9 @@
 
 use super::page_export::{ExportOptions, export};
 use super::page_options::PageOptions;
-use super::{Named, Resource, act, find, list};
+use super::{ResourceArg, Resource, run_action, resolve_id, list};
 use crate::print::{self, row};
-use crate::session::{Output, argument, client, optional_argument};
+use crate::session::{Output, parse_argument, client, parse_optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
@@ -16,8 +16,8 @@ use serde::de::IgnoredAny;
 impl Resource for StatusPage {
     type List = Page<Self>;
     const PATH: &str = "status-pages";
-    const NOUN: &str = "status page";
-    const HEAD: &[&str] = &["NAME", "TITLE", "PUBLISHED", "LOST MONITORS"];
+    const TYPE_NAME: &str = "status page";
+    const COLUMNS: &[&str] = &["NAME", "TITLE", "PUBLISHED", "LOST MONITORS"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -35,8 +35,8 @@ impl Resource for StatusPage {
 impl Resource for StatusPost {
     type List = Page<Self>;
     const PATH: &str = "status-posts";
-    const NOUN: &str = "post";
-    const HEAD: &[&str] = &["ID", "PAGE", "KIND", "TITLE", "STARTS"];
+    const TYPE_NAME: &str = "post";
+    const COLUMNS: &[&str] = &["ID", "PAGE", "KIND", "TITLE", "STARTS"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -58,8 +58,8 @@ impl Resource for StatusPost {
 impl Resource for StatusSubscriber {
     type List = Page<Self>;
     const PATH: &str = "status-subscribers";
-    const NOUN: &str = "subscriber";
-    const HEAD: &[&str] = &["PAGE", "KIND", "ADDRESS", "SINCE"];
+    const TYPE_NAME: &str = "subscriber";
+    const COLUMNS: &[&str] = &["PAGE", "KIND", "ADDRESS", "SINCE"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -82,7 +82,7 @@ pub enum StatusPagesCommand {
     /// Edit a status page. Pass an empty value to clear the logo, the colour or a list.
     Edit {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         #[command(flatten)]
         options: Box<PageOptions>,
     },
@@ -91,7 +91,7 @@ pub enum StatusPagesCommand {
     /// List the subscribers of all status pages.
     Subscribers(Output),
     /// Remove a subscriber.
-    Unsubscribe(Named),
+    Unsubscribe(ResourceArg),
     /// Publish a post about an incident or scheduled maintenance.
     Post {
         /// Name of the status page.
@@ -115,7 +115,7 @@ pub enum StatusPagesCommand {
     /// Add an update to a post.
     Update {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         text: String,
         /// New state: looking, found, watching, under_way or over.
         #[arg(long)]
@@ -124,7 +124,7 @@ pub enum StatusPagesCommand {
     /// Cancel scheduled maintenance and notify subscribers.
     Cancel {
         #[command(flatten)]
-        named: Named,
+        named: ResourceArg,
         #[arg(default_value = "This work will not take place.")]
         text: String,
     },
@@ -132,7 +132,7 @@ pub enum StatusPagesCommand {
     /// plane is down.
     Export(ExportOptions),
     /// Delete a status page and its posts.
-    Delete(Named),
+    Delete(ResourceArg),
 }
 
 impl StatusPagesCommand {
@@ -140,15 +140,15 @@ impl StatusPagesCommand {
         match self {
             Self::List(output) => list::<StatusPage>(output).await,
             Self::Edit { named, options } => {
-                let (change, client) = (options.change()?, client()?);
-                let id = find::<StatusPage>(&client, &named.named).await?;
+                let (change, client) = (options.into_patch()?, client()?);
+                let id = resolve_id::<StatusPage>(&client, &named.named).await?;
                 client.patch::<IgnoredAny>(&format!("{}/{id}", StatusPage::PATH), &change).await?;
                 print::line(&format!("{}: changed", named.named));
                 Ok(())
             }
             Self::Posts(output) => list::<StatusPost>(output).await,
             Self::Subscribers(output) => list::<StatusSubscriber>(output).await,
-            Self::Unsubscribe(named) => act::<StatusSubscriber>(&named, None, "unsubscribed").await,
+            Self::Unsubscribe(selector) => run_action::<StatusSubscriber>(&selector, None, "unsubscribed").await,
             Self::Post { page, title, text, part, incident, from, until } => {
                 let (kind, state) = match from {
                     Some(_) => (PostKind::Maintenance, PostState::Scheduled),
@@ -159,17 +159,17 @@ impl StatusPagesCommand {
                     kind,
                     title,
                     parts: part,
-                    incident_id: optional_argument("incident", incident.as_deref())?,
-                    starts_at: optional_argument("starts_at", from.as_deref())?,
-                    ends_at: optional_argument("ends_at", until.as_deref())?,
+                    incident_id: parse_optional_argument("incident", incident.as_deref())?,
+                    starts_at: parse_optional_argument("starts_at", from.as_deref())?,
+                    ends_at: parse_optional_argument("ends_at", until.as_deref())?,
                     updates: vec![NewStatusUpdate { at: None, state, cancelled: false, text }],
                 };
-                let made: StatusPost = client()?.post(StatusPost::PATH, &body).await?;
-                print::line(&made.id.to_string());
+                let created: StatusPost = client()?.post(StatusPost::PATH, &body).await?;
+                print::line(&created.id.to_string());
                 Ok(())
             }
             Self::Update { named, text, state } => {
-                let state = argument("state", &state)?;
+                let state = parse_argument("state", &state)?;
                 add_update(&named, NewStatusUpdate { at: None, state, cancelled: false, text })
                     .await
             }
@@ -178,16 +178,16 @@ impl StatusPagesCommand {
                 add_update(&named, NewStatusUpdate { at: None, state, cancelled: true, text }).await
             }
             Self::Export(options) => export(options).await,
-            Self::Delete(named) => act::<StatusPage>(&named, None, "deleted").await,
+            Self::Delete(selector) => run_action::<StatusPage>(&selector, None, "deleted").await,
         }
     }
 }
 
-async fn add_update(named: &Named, body: NewStatusUpdate) -> Result<()> {
+async fn add_update(post: &ResourceArg, body: NewStatusUpdate) -> Result<()> {
     let client = client()?;
-    let id = find::<StatusPost>(&client, &named.named).await?;
+    let id = resolve_id::<StatusPost>(&client, &post.named).await?;
     client.post::<IgnoredAny>(&format!("{}/{id}/updates", StatusPost::PATH), &body).await?;
-    let done = if body.cancelled { "cancelled" } else { "update added" };
-    print::line(&format!("{}: {done}", named.named));
+    let message = if body.cancelled { "cancelled" } else { "update added" };
+    print::line(&format!("{}: {message}", post.named));
     Ok(())
 }

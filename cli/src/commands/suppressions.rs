@@ -1,9 +1,9 @@
 //! The `hyperverge silences` and `hyperverge maintenance` commands.
 
-use super::{Named, Once, RepeatOptions, Resource, act, labels, list};
+use super::{ResourceArg, NoRepeatOptions, RepeatOptions, Resource, run_action, parse_labels, list};
 use crate::clock;
 use crate::print::{self, row};
-use crate::session::{Output, argument, client, optional_argument};
+use crate::session::{Output, parse_argument, client, parse_optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
@@ -16,8 +16,8 @@ use serde::Serialize;
 impl Resource for Silence {
     type List = Page<Self>;
     const PATH: &str = "silences";
-    const NOUN: &str = "silence";
-    const HEAD: &[&str] = &["ID", "COMMENT", "STATE", "ENDS"];
+    const TYPE_NAME: &str = "silence";
+    const COLUMNS: &[&str] = &["ID", "COMMENT", "STATE", "ENDS"];
 
     fn id(&self) -> String {
         self.shared.id.to_string()
@@ -39,8 +39,8 @@ impl Resource for Silence {
 impl Resource for MaintenanceWindow {
     type List = Page<Self>;
     const PATH: &str = "maintenance-windows";
-    const NOUN: &str = "maintenance window";
-    const HEAD: &[&str] = &["ID", "NAME", "STATE", "STARTS", "ENDS"];
+    const TYPE_NAME: &str = "maintenance window";
+    const COLUMNS: &[&str] = &["ID", "NAME", "STATE", "STARTS", "ENDS"];
 
     fn id(&self) -> String {
         self.shared.id.to_string()
@@ -93,31 +93,31 @@ pub enum SuppressionsCommand<O: clap::Args> {
         repeats: O,
     },
     /// End a silence or maintenance window now.
-    End(Named),
+    End(ResourceArg),
 }
 
 /// Runs `hyperverge silences …`.
-pub(crate) async fn silences(command: SuppressionsCommand<Once>) -> Result<()> {
-    let request = |new, _| Ok(new);
-    run(command, request, |created: Silence| created.shared).await
+pub(crate) async fn run_silences(command: SuppressionsCommand<NoRepeatOptions>) -> Result<()> {
+    let to_request = |silence, _| Ok(silence);
+    run(command, to_request, |created: Silence| created.shared).await
 }
 
 /// Runs `hyperverge maintenance …`.
-pub(crate) async fn maintenance(command: SuppressionsCommand<RepeatOptions>) -> Result<()> {
-    let request = |new, repeats: RepeatOptions| {
-        let NewSilence { comment, matchers, starts_at, ends_at, .. } = new;
+pub(crate) async fn run_maintenance(command: SuppressionsCommand<RepeatOptions>) -> Result<()> {
+    let to_request = |silence, repeats: RepeatOptions| {
+        let NewSilence { comment, matchers, starts_at, ends_at, .. } = silence;
         Ok(NewMaintenanceWindow {
             name: comment,
             matchers,
             starts_at,
             ends_at,
-            repeats: repeats.read()?,
+            repeats: repeats.into_repeats()?,
         })
     };
-    run(command, request, |created: MaintenanceWindow| created.shared).await
+    run(command, to_request, |created: MaintenanceWindow| created.shared).await
 }
 
-fn after(start: Timestamp, span: Span) -> Timestamp {
+fn add_span(start: Timestamp, span: Span) -> Timestamp {
     Timestamp(start.0.saturating_add_unsigned(span.as_millis()))
 }
 
@@ -125,34 +125,34 @@ fn after(start: Timestamp, span: Span) -> Timestamp {
 /// request for `R`.
 async fn run<R: Resource, N: Serialize, O: clap::Args>(
     command: SuppressionsCommand<O>,
-    request: fn(NewSilence, O) -> Result<N>,
-    shared: fn(R) -> Suppression,
+    to_request: fn(NewSilence, O) -> Result<N>,
+    common_fields: fn(R) -> Suppression,
 ) -> Result<()> {
     match command {
         SuppressionsCommand::List(output) => list::<R>(output).await,
         SuppressionsCommand::Create { text, monitor, label, from, until, duration, repeats } => {
-            let starts_at = optional_argument("starts_at", from.as_deref())?;
+            let starts_at = parse_optional_argument("starts_at", from.as_deref())?;
             let ends_at = match duration {
-                Some(span) => after(starts_at.unwrap_or_else(clock::now), span),
-                None => argument("ends_at", &until.unwrap_or_default())?,
+                Some(span) => add_span(starts_at.unwrap_or_else(clock::now), span),
+                None => parse_argument("ends_at", &until.unwrap_or_default())?,
             };
 
-            let new = NewSilence {
+            let silence = NewSilence {
                 comment: text,
-                matchers: Matchers { monitors: monitor, labels: labels(&label)? },
+                matchers: Matchers { monitors: monitor, labels: parse_labels(&label)? },
                 incident_id: None,
                 starts_at,
                 ends_at,
             };
-            let new = request(new, repeats)?;
+            let body = to_request(silence, repeats)?;
 
-            let created = shared(client()?.post(R::PATH, &new).await?);
+            let created = common_fields(client()?.post(R::PATH, &body).await?);
             print::line(&format!("{} until {}", created.id, created.ends_at));
             for name in created.unknown_monitors {
                 print::line(&format!("No monitor is called {name}"));
             }
             Ok(())
         }
-        SuppressionsCommand::End(named) => act::<R>(&named, None, "ended").await,
+        SuppressionsCommand::End(selector) => run_action::<R>(&selector, None, "ended").await,
     }
 }

@@ -1,14 +1,14 @@
 //! Stores received notifications in order of arrival.
 
-use super::screen::note;
+use super::screen::print_event;
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Maximum number of notifications to store. A long-running demo drops the oldest.
-const KEPT: usize = 1_000;
+const MAX_NOTIFICATIONS: usize = 1_000;
 
 /// The channel on which a notification arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Via {
+pub(super) enum DemoChannel {
     /// The on-call webhook.
     Webhook,
     /// The on-call email address.
@@ -19,7 +19,7 @@ pub(super) enum Via {
     OtherEmail,
 }
 
-impl std::fmt::Display for Via {
+impl std::fmt::Display for DemoChannel {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.pad(match self {
             Self::Webhook => "webhook",
@@ -31,8 +31,8 @@ impl std::fmt::Display for Via {
 
 /// A notification received by the demo's webhook or SMTP server.
 #[derive(Debug, Clone)]
-pub(super) struct Notice {
-    pub(super) via: Via,
+pub(super) struct ReceivedNotification {
+    pub(super) channel: DemoChannel,
     /// The notification kind: `opened`, `widened` or `resolved`.
     pub(super) kind: String,
     /// The subject or summary line shown to the recipient.
@@ -41,22 +41,22 @@ pub(super) struct Notice {
 
 /// Collects notifications. Clones share one list.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Inbox(Arc<Mutex<Vec<Notice>>>);
+pub(super) struct Inbox(Arc<Mutex<Vec<ReceivedNotification>>>);
 
 impl Inbox {
     /// Stores and prints a notification.
-    pub(super) fn take(&self, notice: Notice) {
-        note(&format!("{:7} {}", notice.via, notice.headline));
+    pub(super) fn record(&self, notice: ReceivedNotification) {
+        print_event(&format!("{:7} {}", notice.channel, notice.headline));
         let mut notices = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if notices.len() == KEPT {
+        if notices.len() == MAX_NOTIFICATIONS {
             notices.remove(0);
         }
         notices.push(notice);
     }
 
     /// Returns the kinds of the notifications received on `channel`, oldest first.
-    pub(super) fn kinds(&self, via: Via) -> Vec<String> {
+    pub(super) fn kinds(&self, channel: DemoChannel) -> Vec<String> {
         let notices = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        notices.iter().filter(|n| n.via == via).map(|n| n.kind.clone()).collect()
+        notices.iter().filter(|notice| notice.channel == channel).map(|notice| notice.kind.clone()).collect()
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! It implements only the subset of SMTP (RFC 5321) that the control plane uses.
 
-use super::inbox::{Inbox, Notice, Via};
+use super::inbox::{Inbox, ReceivedNotification, DemoChannel};
 use anyhow::{Context, Result};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -14,45 +14,45 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
 /// Maximum number of bytes read in one SMTP session.
-const SESSION_BYTES: u64 = 1024 * 1024;
+const MAX_SESSION_BYTES: u64 = 1024 * 1024;
 const SESSION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The recipient of the `on-call-mail` channel in `shop.yaml`.
-const ON_CALL: &str = "on-call@example.com";
+const ON_CALL_ADDRESS: &str = "on-call@example.com";
 
 /// Saves received messages to disk and to the inbox.
 #[derive(Debug)]
 struct Mailbox {
     inbox: Inbox,
-    folder: PathBuf,
-    arrived: AtomicU32,
+    dir: PathBuf,
+    message_count: AtomicU32,
 }
 
 /// Starts the SMTP server on an ephemeral port of 127.0.0.1, and returns its `host:port`. The
 /// server saves messages in `dir` and runs until the process exits.
-pub(super) async fn start(inbox: Inbox, folder: &Path) -> Result<String> {
-    std::fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
+pub(super) async fn start(inbox: Inbox, dir: &Path) -> Result<String> {
+    std::fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;
     let listener =
         TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.context("opening the mail server")?;
     let address = listener.local_addr()?.to_string();
     let mailbox =
-        Arc::new(Mailbox { inbox, folder: folder.to_owned(), arrived: AtomicU32::default() });
+        Arc::new(Mailbox { inbox, dir: dir.to_owned(), message_count: AtomicU32::default() });
 
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             let mailbox = Arc::clone(&mailbox);
             // Ignore session errors, because the sender retries.
             tokio::spawn(async move {
-                tokio::time::timeout(SESSION_TIMEOUT, converse(stream, &mailbox)).await.ok();
+                tokio::time::timeout(SESSION_TIMEOUT, handle_session(stream, &mailbox)).await.ok();
             });
         }
     });
     Ok(address)
 }
 
-async fn converse(stream: TcpStream, mailbox: &Mailbox) -> std::io::Result<()> {
+async fn handle_session(stream: TcpStream, mailbox: &Mailbox) -> std::io::Result<()> {
     let (reader, mut writer) = stream.into_split();
-    let mut reader = BufReader::new(reader.take(SESSION_BYTES));
+    let mut reader = BufReader::new(reader.take(MAX_SESSION_BYTES));
     writer.write_all(b"220 demo.localhost ESMTP\r\n").await?;
 
     let (mut line, mut recipient) = (String::new(), String::new());
@@ -73,7 +73,7 @@ async fn converse(stream: TcpStream, mailbox: &Mailbox) -> std::io::Result<()> {
             "DATA" => {
                 writer.write_all(b"354 go ahead\r\n").await?;
                 let Some(message) = read_message(&mut reader).await? else { return Ok(()) };
-                mailbox.keep(&recipient, &message)?;
+                mailbox.save(&recipient, &message)?;
                 "250 kept"
             }
             "QUIT" => {
@@ -106,22 +106,22 @@ async fn read_message(
 }
 
 impl Mailbox {
-    fn keep(&self, recipient: &str, message: &[u8]) -> std::io::Result<()> {
-        let number = self.arrived.fetch_add(1, Ordering::Relaxed) + 1;
-        std::fs::write(self.folder.join(format!("{number}.eml")), message)?;
-        let subject = subject(message);
-        let kind = kind(&subject);
-        let (via, headline) = match recipient {
-            ON_CALL => (Via::Email, subject),
-            other => (Via::OtherEmail, format!("to {other}: {subject}")),
+    fn save(&self, recipient: &str, message: &[u8]) -> std::io::Result<()> {
+        let number = self.message_count.fetch_add(1, Ordering::Relaxed) + 1;
+        std::fs::write(self.dir.join(format!("{number}.eml")), message)?;
+        let subject = parse_subject(message);
+        let kind = kind_from_subject(&subject);
+        let (channel, headline) = match recipient {
+            ON_CALL_ADDRESS => (DemoChannel::Email, subject),
+            other => (DemoChannel::OtherEmail, format!("to {other}: {subject}")),
         };
-        self.inbox.take(Notice { via, kind, headline });
+        self.inbox.record(ReceivedNotification { channel, kind, headline });
         Ok(())
     }
 }
 
 /// Extracts the `Subject` header, unfolded into a single line.
-fn subject(message: &[u8]) -> String {
+fn parse_subject(message: &[u8]) -> String {
     let text = String::from_utf8_lossy(message);
     let mut lines = text.lines().take_while(|line| !line.is_empty());
     let first = lines.find_map(|line| line.strip_prefix("Subject:")).unwrap_or_default();
@@ -130,7 +130,7 @@ fn subject(message: &[u8]) -> String {
 }
 
 /// Infers the notification kind from keywords in the subject.
-fn kind(subject: &str) -> String {
+fn kind_from_subject(subject: &str) -> String {
     let subject = subject.to_ascii_lowercase();
     let word = ["resolved", "widened"].into_iter().find(|word| subject.contains(word));
     word.unwrap_or("opened").to_owned()
@@ -141,10 +141,10 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_message_is_kept_as_it_was_sent() {
-        let folder = tempfile::tempdir().expect("a folder");
+    async fn received_message_is_saved_verbatim() {
+        let dir = tempfile::tempdir().expect("a folder");
         let inbox = Inbox::default();
-        let address = start(inbox.clone(), folder.path()).await.expect("started");
+        let address = start(inbox.clone(), dir.path()).await.expect("started");
         let mut stream = TcpStream::connect(address).await.expect("connected");
         let session = "EHLO me\r\nMAIL FROM:<a@localhost>\r\nRCPT TO:<on-call@example.com>\r\n\
             DATA\r\nFrom: a@localhost\r\nSubject: shop is\r\n down\r\n\r\n\
@@ -154,9 +154,9 @@ mod tests {
         stream.read_to_string(&mut replies).await.expect("answered");
 
         assert!(replies.ends_with("354 go ahead\r\n250 kept\r\n221 bye\r\n"), "{replies}");
-        let kept = std::fs::read_to_string(folder.path().join("1.eml")).expect("kept");
-        assert!(kept.ends_with("\r\n\r\nhello\r\n.dot\r\n"), "{kept}");
-        assert_eq!(subject(kept.as_bytes()), "shop is down");
-        assert_eq!(inbox.kinds(Via::Email), ["opened"]);
+        let saved = std::fs::read_to_string(dir.path().join("1.eml")).expect("kept");
+        assert!(saved.ends_with("\r\n\r\nhello\r\n.dot\r\n"), "{saved}");
+        assert_eq!(parse_subject(saved.as_bytes()), "shop is down");
+        assert_eq!(inbox.kinds(DemoChannel::Email), ["opened"]);
     }
 }

@@ -1,65 +1,65 @@
 //! The interactive demo, with a menu for breaking, slowing down and repairing the target.
 
-use super::scene::Scene;
-use super::screen::{ask, heading, say};
+use super::scene::DemoContext;
+use super::screen::{print_prompt, print_heading, print_line};
 use super::services::REGIONS;
-use super::target::Switch;
+use super::target::TargetMode;
 use super::timeline;
 use anyhow::Result;
 use tokio::sync::mpsc;
 
 /// Maximum number of input lines to buffer.
-const TYPED_AHEAD: usize = 16;
+const INPUT_BUFFER_LINES: usize = 16;
 
 /// Runs the menu until the user enters `q` or input ends.
-pub(super) async fn play(scene: &Scene) -> Result<()> {
-    heading("Your turn");
-    say("Break the target, and watch the console or press `s` here. If one region fails, an");
-    say("incident opens and nobody is notified. If most regions fail, two channels are notified,");
-    say(
+pub(super) async fn run(demo: &DemoContext) -> Result<()> {
+    print_heading("Your turn");
+    print_line("Break the target, and watch the console or press `s` here. If one region fails, an");
+    print_line("incident opens and nobody is notified. If most regions fail, two channels are notified,");
+    print_line(
         "and the team lead a minute later. A slow region reaches the team's chat in half a minute.",
     );
     tokio::select! {
-        () = read_keys(scene) => Ok(()),
-        never = timeline::follow(scene) => match never {},
+        () = handle_input(demo) => Ok(()),
+        never = timeline::follow(demo) => match never {},
     }
 }
 
-async fn read_keys(scene: &Scene) {
-    let [broken, _, slow] = REGIONS;
-    let mut typed = typed_lines();
+async fn handle_input(demo: &DemoContext) {
+    let [broken_region, _, slow_region] = REGIONS;
+    let mut input = spawn_stdin_reader();
     loop {
-        say("");
-        say(&format!(
-            "  1 break for {broken}   2 break for all   3 repair   4 slow for {slow}   s status   q quit"
+        print_line("");
+        print_line(&format!(
+            "  1 break for {broken_region}   2 break for all   3 repair   4 slow for {slow_region}   s status   q quit"
         ));
-        ask("> ");
-        let Some(line) = typed.recv().await else { return };
+        print_prompt("> ");
+        let Some(line) = input.recv().await else { return };
         match line.trim() {
-            "1" => throw(scene, Switch::BrokenFor(broken.to_owned())),
-            "2" => throw(scene, Switch::BrokenForAll),
-            "3" => throw(scene, Switch::Good),
-            "4" => throw(scene, Switch::SlowFor(slow.to_owned())),
+            "1" => set_target_mode(demo, TargetMode::BrokenFor(broken_region.to_owned())),
+            "2" => set_target_mode(demo, TargetMode::BrokenForAll),
+            "3" => set_target_mode(demo, TargetMode::Healthy),
+            "4" => set_target_mode(demo, TargetMode::SlowFor(slow_region.to_owned())),
             "q" => return,
             "" | "s" => {
-                if let Err(error) = scene.show().await {
-                    say(&format!("   {error}"));
+                if let Err(error) = demo.print_status().await {
+                    print_line(&format!("   {error}"));
                 }
             }
-            other => say(&format!("   `{other}` is not on the menu")),
+            other => print_line(&format!("   `{other}` is not on the menu")),
         }
     }
 }
 
-fn throw(scene: &Scene, position: Switch) {
-    say(&format!("   the target is {position}"));
-    scene.target.set(position);
+fn set_target_mode(demo: &DemoContext, mode: TargetMode) {
+    print_line(&format!("   the target is {mode}"));
+    demo.target.set_mode(mode);
 }
 
 /// Reads lines from standard input on a dedicated thread, because a runtime thread blocked on input
 /// would prevent the process from exiting.
-fn typed_lines() -> mpsc::Receiver<String> {
-    let (sender, receiver) = mpsc::channel(TYPED_AHEAD);
+fn spawn_stdin_reader() -> mpsc::Receiver<String> {
+    let (sender, receiver) = mpsc::channel(INPUT_BUFFER_LINES);
     std::thread::spawn(move || {
         for line in std::io::stdin().lines() {
             let Ok(line) = line else { return };

@@ -35,8 +35,8 @@ mod webhook;
 
 use crate::fleet::Binaries;
 use anyhow::{Context, Result, bail};
-use screen::say;
-use stage::{Cast, Stage};
+use screen::print_line;
+use stage::{DemoProcesses, DemoSetup};
 use std::io::IsTerminal;
 use std::path::PathBuf;
 use tokio::signal::unix::{SignalKind, signal};
@@ -59,48 +59,48 @@ pub struct Options {
 /// Runs the demo, and always stops the processes that it started.
 pub async fn run(options: Options) -> Result<()> {
     let binaries = match &options.programs {
-        Some(folder) => Binaries::in_folder(folder)?,
-        None => Binaries::beside_this_program()?,
+        Some(dir) => Binaries::in_dir(dir)?,
+        None => Binaries::next_to_current_exe()?,
     };
     let scripted = options.script || !std::io::stdin().is_terminal();
-    let scratch = tempfile::Builder::new()
+    let temp_dir = tempfile::Builder::new()
         .prefix("hyperverge-demo-")
         .tempdir()
         .context("creating a temporary folder")?;
 
-    let mut cast = Cast::default();
+    let mut processes = DemoProcesses::default();
     let outcome = tokio::select! {
         biased;
-        () = interrupted()? => {
-            say("");
-            say("Interrupted.");
+        () = shutdown_signal()? => {
+            print_line("");
+            print_line("Interrupted.");
             if scripted { Err(anyhow::anyhow!("interrupted before the last step")) } else { Ok(()) }
         }
-        outcome = perform(&mut cast, binaries, scratch.path().to_owned(), scripted) => outcome,
+        outcome = start_and_run(&mut processes, binaries, temp_dir.path().to_owned(), scripted) => outcome,
     };
 
-    say("Stopping the agents and the control plane.");
-    cast.leave().await;
+    print_line("Stopping the agents and the control plane.");
+    processes.shutdown().await;
     if options.keep || outcome.is_err() {
-        say(&format!("The database, logs and mails are in {}", scratch.keep().display()));
+        print_line(&format!("The database, logs and mails are in {}", temp_dir.keep().display()));
     }
     outcome
 }
 
-async fn perform(cast: &mut Cast, binaries: Binaries, dir: PathBuf, scripted: bool) -> Result<()> {
-    let scene = Stage::new(binaries, dir).raise(cast).await?;
+async fn start_and_run(processes: &mut DemoProcesses, binaries: Binaries, dir: PathBuf, scripted: bool) -> Result<()> {
+    let demo = DemoSetup::new(binaries, dir).start(processes).await?;
     tokio::select! {
-        outcome = play(&scene, scripted) => outcome,
-        lost = cast.missing() => bail!(lost),
+        outcome = run_script_or_menu(&demo, scripted) => outcome,
+        error = processes.wait_for_unexpected_exit() => bail!(error),
     }
 }
 
-async fn play(scene: &scene::Scene, scripted: bool) -> Result<()> {
-    if scripted { story::play(scene).await } else { menu::play(scene).await }
+async fn run_script_or_menu(demo: &scene::DemoContext, scripted: bool) -> Result<()> {
+    if scripted { story::run(demo).await } else { menu::run(demo).await }
 }
 
 /// Waits for SIGINT, SIGTERM or SIGHUP.
-fn interrupted() -> Result<impl Future<Output = ()>> {
+fn shutdown_signal() -> Result<impl Future<Output = ()>> {
     let mut int = signal(SignalKind::interrupt())?;
     let mut term = signal(SignalKind::terminate())?;
     let mut hangup = signal(SignalKind::hangup())?;

@@ -17,10 +17,10 @@ pub(super) const STATUS_PAGE: &str = "shop";
 const MINUTE_MS: i64 = 60_000;
 const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
 
-pub(super) async fn write(editor: &Client) -> Result<()> {
+pub(super) async fn seed(editor: &Client) -> Result<()> {
     for incident in editor.incidents().await? {
         if let Some(resolved_at) = incident.resolved_at {
-            describe(editor, &incident, resolved_at).await?;
+            annotate_incident(editor, &incident, resolved_at).await?;
         }
     }
 
@@ -46,10 +46,10 @@ pub(super) async fn write(editor: &Client) -> Result<()> {
     Ok(())
 }
 
-async fn describe(editor: &Client, incident: &Incident, resolved_at: Timestamp) -> Result<()> {
+async fn annotate_incident(editor: &Client, incident: &Incident, resolved_at: Timestamp) -> Result<()> {
     let text = "This outage is generated. In a real one, the team keeps its notes here.".to_owned();
-    let comments = format!("incidents/{}/comments", incident.id);
-    editor.post::<IgnoredAny>(&comments, &NewComment { text }).await?;
+    let comments_path = format!("incidents/{}/comments", incident.id);
+    editor.post::<IgnoredAny>(&comments_path, &NewComment { text }).await?;
 
     let update = |at, state, text: &str| NewStatusUpdate {
         at: Some(at),

@@ -7,15 +7,15 @@ use anyhow::{Context, Result, ensure};
 use hyperverge_api_types::{ApplyRequest, ApplyResult};
 use serde::Serialize;
 
-const SHOP: &str = include_str!("shop.yaml");
+const SHOP_YAML: &str = include_str!("shop.yaml");
 
 /// Applies `shop.yaml`, pointing its webhooks at `webhook_url`.
-pub(super) async fn apply_shop(client: &Client, target: &Target, webhooks: &str) -> Result<()> {
-    let text = SHOP
+pub(super) async fn apply_shop(client: &Client, target: &Target, webhook_url: &str) -> Result<()> {
+    let text = SHOP_YAML
         .replace("${TARGET}", target.url().trim_end_matches('/'))
         .replace("${TOKEN}", target.token())
-        .replace("${WEBHOOKS}", webhooks);
-    let entries = parse::entries(&text).context("reading shop.yaml")?;
+        .replace("${WEBHOOKS}", webhook_url);
+    let entries = parse::parse_entries(&text).context("reading shop.yaml")?;
     apply(client, entries.into_iter().map(|(_, resource)| resource).collect()).await
 }
 

@@ -1,26 +1,26 @@
 //! Terminal output for the demo. Write errors are ignored, so that a closed pipe doesn't stop the
 //! demo.
 
-use crate::print::plain_lines;
+use crate::print::sanitise_multiline;
 use std::io::Write;
 
-pub(super) fn say(line: &str) {
-    writeln!(std::io::stdout(), "{}", plain_lines(line)).ok();
+pub(super) fn print_line(line: &str) {
+    writeln!(std::io::stdout(), "{}", sanitise_multiline(line)).ok();
 }
 
 /// Prints an indented event, such as a received notification.
-pub(super) fn note(line: &str) {
-    say(&format!("      >> {line}"));
+pub(super) fn print_event(line: &str) {
+    print_line(&format!("      >> {line}"));
 }
 
-pub(super) fn heading(line: &str) {
-    say("");
-    say(&format!("== {line}"));
+pub(super) fn print_heading(line: &str) {
+    print_line("");
+    print_line(&format!("== {line}"));
 }
 
 /// Prints a prompt without a trailing newline.
-pub(super) fn ask(question: &str) {
+pub(super) fn print_prompt(prompt: &str) {
     let mut out = std::io::stdout();
-    write!(out, "{question}").ok();
+    write!(out, "{prompt}").ok();
     out.flush().ok();
 }

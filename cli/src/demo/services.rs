@@ -6,21 +6,21 @@
 /// The demo's regions, each of which has one agent.
 pub(super) const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
 /// Simulated network latency for each region, in milliseconds.
-const DISTANCES_MS: [f64; 3] = [12.0, 55.0, 110.0];
+const REGION_LATENCIES_MS: [f64; 3] = [12.0, 55.0, 110.0];
 /// Extra latency in a slow region, in milliseconds. A slowdown is only detected at twice the
 /// baseline response time.
-pub(super) const SLOW_MS: f64 = 480.0;
+pub(super) const SLOWDOWN_DELAY_MS: f64 = 480.0;
 
 /// A service in the demo shop, checked by a monitor of the same name.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Service {
     pub(super) name: &'static str,
     pub(super) team: &'static str,
-    own_ms: f64,
+    processing_ms: f64,
 }
 
-const fn service(name: &'static str, team: &'static str, own_ms: f64) -> Service {
-    Service { name, team, own_ms }
+const fn service(name: &'static str, team: &'static str, processing_ms: f64) -> Service {
+    Service { name, team, processing_ms }
 }
 
 /// The service that the user can break.
@@ -42,13 +42,13 @@ pub(super) const SERVICES: [Service; 12] = [
 ];
 
 impl Service {
-    pub(super) fn named(name: &str) -> Option<Self> {
+    pub(super) fn by_name(name: &str) -> Option<Self> {
         SERVICES.into_iter().find(|service| service.name == name)
     }
 
     /// Returns the service's normal response time from `region`, in milliseconds.
-    pub(super) fn usual_ms(self, region: Option<&str>) -> f64 {
-        let place = REGIONS.iter().position(|known| Some(*known) == region);
-        self.own_ms + place.map_or(0.0, |place| DISTANCES_MS[place])
+    pub(super) fn baseline_ms(self, region: Option<&str>) -> f64 {
+        let region_index = REGIONS.iter().position(|name| Some(*name) == region);
+        self.processing_ms + region_index.map_or(0.0, |index| REGION_LATENCIES_MS[index])
     }
 }

@@ -29,28 +29,28 @@ struct Order {
 
 pub(super) fn router(token: &str) -> Router {
     Router::new()
-        .route("/api/orders", get(orders))
-        .route("/api/baskets", post(new_basket))
+        .route("/api/orders", get(get_orders))
+        .route("/api/baskets", post(create_basket))
         .route("/api/baskets/{id}", delete(async || StatusCode::NO_CONTENT))
-        .route("/api/baskets/{id}/order", post(order))
+        .route("/api/baskets/{id}/order", post(place_order))
         .route_layer(from_fn_with_state(format!("Bearer {token}"), require_token))
 }
 
-async fn require_token(State(wanted): State<String>, request: Request, next: Next) -> Response {
-    if request.headers().get(AUTHORIZATION).is_none_or(|sent| *sent != *wanted) {
+async fn require_token(State(expected): State<String>, request: Request, next: Next) -> Response {
+    if request.headers().get(AUTHORIZATION).is_none_or(|actual| *actual != *expected) {
         return (StatusCode::UNAUTHORIZED, "this API needs its token\n").into_response();
     }
     next.run(request).await
 }
 
-async fn orders() -> Json<Orders> {
+async fn get_orders() -> Json<Orders> {
     Json(Orders { waiting: clock::rng().random_range(3..20) })
 }
 
-async fn new_basket() -> (StatusCode, Json<Basket>) {
+async fn create_basket() -> (StatusCode, Json<Basket>) {
     (StatusCode::CREATED, Json(Basket { id: clock::rng().random() }))
 }
 
-async fn order(Path(basket): Path<u32>) -> Json<Order> {
+async fn place_order(Path(basket): Path<u32>) -> Json<Order> {
     Json(Order { basket, is_paid: true })
 }

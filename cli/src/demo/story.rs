@@ -4,13 +4,13 @@
 //! Each step describes the expected outcome, waits for it and prints the state. The demo fails if a
 //! step times out.
 
-use super::inbox::Via;
-use super::scene::Scene;
-use super::screen::{heading, say};
+use super::inbox::DemoChannel;
+use super::scene::DemoContext;
+use super::screen::{print_heading, print_line};
 use super::services::REGIONS;
-use super::target::Switch;
+use super::target::TargetMode;
 use crate::client::{Incident, RegionState};
-use crate::wait::{Seen, until, until_answer};
+use crate::wait::{PollStatus, poll_until, poll_api_until};
 use anyhow::{Result, ensure};
 use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
@@ -18,62 +18,62 @@ use std::time::Duration;
 
 /// Time allowed for the agents to connect, receive their assignments and report a new monitor as
 /// up.
-const HEALTHY_WITHIN: Duration = Duration::from_secs(60);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time allowed for an incident to reflect a change in the target. This covers two checks at
 /// 2-second intervals, with a margin for slow machines.
-const SEEN_WITHIN: Duration = Duration::from_secs(30);
+const DETECTION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time allowed for a notification to arrive after the target changes, including the 5-second group
 /// wait.
-const TOLD_WITHIN: Duration = Duration::from_secs(45);
+const NOTIFICATION_TIMEOUT: Duration = Duration::from_secs(45);
 /// Number of results per region to wait for when asserting that no notification is sent. At 2
 /// seconds each, they outlast the 5-second group wait.
-const QUIET_RESULTS: usize = 5;
-const CHANNELS: [Via; 2] = [Via::Webhook, Via::Email];
+const RESULTS_WITHOUT_NOTIFICATION: usize = 5;
+const ON_CALL_CHANNELS: [DemoChannel; 2] = [DemoChannel::Webhook, DemoChannel::Email];
 
 /// Runs all steps of the scripted demo.
-pub(super) async fn play(scene: &Scene) -> Result<()> {
-    healthy(scene).await?;
-    let incident = broken_for_one(scene).await?;
-    broken_for_all(scene, &incident).await?;
-    repaired(scene, &incident).await?;
-    heading("All steps succeeded: one incident, one notification of the outage, one of its end.");
+pub(super) async fn run(demo: &DemoContext) -> Result<()> {
+    wait_until_healthy(demo).await?;
+    let incident = break_one_region(demo).await?;
+    break_all_regions(demo, &incident).await?;
+    repair_target(demo, &incident).await?;
+    print_heading("All steps succeeded: one incident, one notification of the outage, one of its end.");
     Ok(())
 }
 
-async fn healthy(scene: &Scene) -> Result<()> {
-    heading("1  The target is up");
-    say("Three regions check the target. The demo waits until each one has reported.");
+async fn wait_until_healthy(demo: &DemoContext) -> Result<()> {
+    print_heading("1  The target is up");
+    print_line("Three regions check the target. The demo waits until each one has reported.");
 
-    let up =
+    let is_up =
         |region: &RegionState| region.state.is(RegionHealth::Up) && region.last_result_at.is_some();
-    let ask = async || scene.regions().await;
-    until_answer("every region is up", HEALTHY_WITHIN, ask, |regions| {
-        let all = regions.items.len() == REGIONS.len() && regions.items.iter().all(up);
-        Ok(if all && regions.verdict.is(Verdict::Up) {
-            Seen::Yes(())
+    let fetch = async || demo.regions().await;
+    poll_api_until("every region is up", STARTUP_TIMEOUT, fetch, |regions| {
+        let all_up = regions.items.len() == REGIONS.len() && regions.items.iter().all(is_up);
+        Ok(if all_up && regions.verdict.is(Verdict::Up) {
+            PollStatus::Ready(())
         } else {
-            Seen::NotYet(format!("{regions:?}"))
+            PollStatus::Pending(format!("{regions:?}"))
         })
     })
     .await?;
-    Ok(scene.show().await?)
+    Ok(demo.print_status().await?)
 }
 
-async fn broken_for_one(scene: &Scene) -> Result<Incident> {
+async fn break_one_region(demo: &DemoContext) -> Result<Incident> {
     let region = REGIONS[0];
-    heading(&format!("2  The target fails for {region} only"));
-    say("One of three regions is no majority. A `local` incident opens, and nobody is notified.");
+    print_heading(&format!("2  The target fails for {region} only"));
+    print_line("One of three regions is no majority. A `local` incident opens, and nobody is notified.");
 
-    scene.target.set(Switch::BrokenFor(region.to_owned()));
-    let incident = incident(scene, "a local incident is open", |incident| {
+    demo.target.set_mode(TargetMode::BrokenFor(region.to_owned()));
+    let incident = wait_for_incident(demo, "a local incident is open", |incident| {
         incident.state.is(IncidentState::Open) && incident.scope.is(Scope::Local)
     })
     .await?;
-    scene.show().await?;
+    demo.print_status().await?;
 
-    say("The regions check for longer than a notification would take. Nobody is notified.");
-    quiet_while_probing(scene).await?;
-    let regions = scene.regions().await?;
+    print_line("The regions check for longer than a notification would take. Nobody is notified.");
+    ensure_no_notifications(demo).await?;
+    let regions = demo.regions().await?;
     ensure!(
         regions.verdict.is(Verdict::Up),
         "the verdict is {}, although two of three regions are up",
@@ -82,85 +82,85 @@ async fn broken_for_one(scene: &Scene) -> Result<Incident> {
     Ok(incident)
 }
 
-async fn broken_for_all(scene: &Scene, first: &Incident) -> Result<()> {
-    heading("3  The target fails for all regions");
-    say("The same incident becomes `global` and `down`, and each channel gets one notification.");
+async fn break_all_regions(demo: &DemoContext, original: &Incident) -> Result<()> {
+    print_heading("3  The target fails for all regions");
+    print_line("The same incident becomes `global` and `down`, and each channel gets one notification.");
 
-    scene.target.set(Switch::BrokenForAll);
-    let incident = incident(scene, "the incident is global and down", |incident| {
+    demo.target.set_mode(TargetMode::BrokenForAll);
+    let incident = wait_for_incident(demo, "the incident is global and down", |incident| {
         incident.scope.is(Scope::Global) && incident.verdict.is(Verdict::Down)
     })
     .await?;
-    ensure!(incident.id == first.id, "a second incident was opened: {incident:?}");
-    told(scene, "each channel was notified once", &["opened"]).await?;
-    Ok(scene.show().await?)
+    ensure!(incident.id == original.id, "a second incident was opened: {incident:?}");
+    wait_for_notifications(demo, "each channel was notified once", &["opened"]).await?;
+    Ok(demo.print_status().await?)
 }
 
-async fn repaired(scene: &Scene, first: &Incident) -> Result<()> {
-    heading("4  The target is repaired");
-    say("The incident resolves, and each channel gets one notification of the end.");
+async fn repair_target(demo: &DemoContext, original: &Incident) -> Result<()> {
+    print_heading("4  The target is repaired");
+    print_line("The incident resolves, and each channel gets one notification of the end.");
 
-    scene.target.set(Switch::Good);
-    let incident = incident(scene, "the incident is resolved", |incident| {
+    demo.target.set_mode(TargetMode::Healthy);
+    let incident = wait_for_incident(demo, "the incident is resolved", |incident| {
         incident.state.is(IncidentState::Resolved)
     })
     .await?;
-    ensure!(incident.id == first.id, "another incident was resolved: {incident:?}");
-    told(scene, "each channel was notified once of the end", &["opened", "resolved"]).await?;
-    ensure!(scene.incidents().await?.len() == 1, "there is more than one incident");
-    Ok(scene.show().await?)
+    ensure!(incident.id == original.id, "another incident was resolved: {incident:?}");
+    wait_for_notifications(demo, "each channel was notified once of the end", &["opened", "resolved"]).await?;
+    ensure!(demo.incidents().await?.len() == 1, "there is more than one incident");
+    Ok(demo.print_status().await?)
 }
 
 /// Waits until the monitor's latest incident satisfies `predicate`, and returns the incident.
-async fn incident(
-    scene: &Scene,
-    what: &str,
-    wanted: impl Fn(&Incident) -> bool,
+async fn wait_for_incident(
+    demo: &DemoContext,
+    description: &str,
+    predicate: impl Fn(&Incident) -> bool,
 ) -> Result<Incident> {
-    let ask = async || scene.incidents().await;
-    until_answer(what, SEEN_WITHIN, ask, |incidents| {
+    let fetch = async || demo.incidents().await;
+    poll_api_until(description, DETECTION_TIMEOUT, fetch, |incidents| {
         Ok(match incidents.first() {
-            Some(incident) if wanted(incident) => Seen::Yes(incident.clone()),
-            Some(incident) => Seen::NotYet(format!("{incident:?}")),
-            None => Seen::NotYet("no incident".to_owned()),
+            Some(incident) if predicate(incident) => PollStatus::Ready(incident.clone()),
+            Some(incident) => PollStatus::Pending(format!("{incident:?}")),
+            None => PollStatus::Pending("no incident".to_owned()),
         })
     })
     .await
 }
 
 /// Waits for several more results from every region, and fails if a notification arrives meanwhile.
-async fn quiet_while_probing(scene: &Scene) -> Result<()> {
-    let mut newest = vec![None; REGIONS.len()];
-    let mut results = vec![0; REGIONS.len()];
-    let ask = async || scene.regions().await;
-    until_answer("every region reports more results", SEEN_WITHIN, ask, |regions| {
-        for via in CHANNELS {
-            let kinds = scene.inbox.kinds(via);
+async fn ensure_no_notifications(demo: &DemoContext) -> Result<()> {
+    let mut last_result_times = vec![None; REGIONS.len()];
+    let mut result_counts = vec![0; REGIONS.len()];
+    let fetch = async || demo.regions().await;
+    poll_api_until("every region reports more results", DETECTION_TIMEOUT, fetch, |regions| {
+        for channel in ON_CALL_CHANNELS {
+            let kinds = demo.inbox.kinds(channel);
             ensure!(kinds.is_empty(), "a channel was notified of one region alone: {kinds:?}");
         }
         for (index, region) in regions.items.into_iter().take(REGIONS.len()).enumerate() {
-            if region.last_result_at != newest[index] {
-                newest[index] = region.last_result_at;
-                results[index] += 1;
+            if region.last_result_at != last_result_times[index] {
+                last_result_times[index] = region.last_result_at;
+                result_counts[index] += 1;
             }
         }
-        let enough = results.iter().all(|count| *count > QUIET_RESULTS);
-        Ok(if enough { Seen::Yes(()) } else { Seen::NotYet(format!("results: {results:?}")) })
+        let has_enough_results = result_counts.iter().all(|count| *count > RESULTS_WITHOUT_NOTIFICATION);
+        Ok(if has_enough_results { PollStatus::Ready(()) } else { PollStatus::Pending(format!("results: {result_counts:?}")) })
     })
     .await
 }
 
 /// Waits until each channel has received exactly the given `kinds` of notification, in order.
-async fn told(scene: &Scene, what: &str, kinds: &[&str]) -> Result<()> {
-    until(what, TOLD_WITHIN, async || {
-        let told: Vec<_> = CHANNELS.iter().map(|via| scene.inbox.kinds(*via)).collect();
-        let so_far = |channel: &Vec<String>| {
+async fn wait_for_notifications(demo: &DemoContext, description: &str, kinds: &[&str]) -> Result<()> {
+    poll_until(description, NOTIFICATION_TIMEOUT, async || {
+        let received: Vec<_> = ON_CALL_CHANNELS.iter().map(|channel| demo.inbox.kinds(*channel)).collect();
+        let is_expected_prefix = |channel: &Vec<String>| {
             channel.len() <= kinds.len()
-                && channel.iter().zip(kinds).all(|(told, kind)| told == kind)
+                && channel.iter().zip(kinds).all(|(actual, kind)| actual == kind)
         };
-        ensure!(told.iter().all(so_far), "expected {kinds:?} on each channel, but got {told:?}");
-        let all = told.iter().all(|channel| channel.len() == kinds.len());
-        Ok(if all { Seen::Yes(()) } else { Seen::NotYet(format!("so far: {told:?}")) })
+        ensure!(received.iter().all(is_expected_prefix), "expected {kinds:?} on each channel, but got {received:?}");
+        let is_complete = received.iter().all(|channel| channel.len() == kinds.len());
+        Ok(if is_complete { PollStatus::Ready(()) } else { PollStatus::Pending(format!("so far: {received:?}")) })
     })
     .await
 }

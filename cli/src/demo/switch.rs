@@ -4,42 +4,42 @@ use std::sync::{Arc, PoisonError, RwLock};
 
 /// The demo target's current behaviour.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub enum Switch {
+pub enum TargetMode {
     #[default]
-    Good,
+    Healthy,
     BrokenFor(String),
     BrokenForAll,
     SlowFor(String),
 }
 
-impl Switch {
+impl TargetMode {
     /// Parses a mode from `good`, `all`, `<region>` or `slow:<region>`.
-    pub fn named(name: &str) -> Self {
+    pub fn from_name(name: &str) -> Self {
         match (name, name.strip_prefix("slow:")) {
-            ("good", _) => Self::Good,
+            ("good", _) => Self::Healthy,
             ("all", _) => Self::BrokenForAll,
             (_, Some(region)) => Self::SlowFor(region.to_owned()),
             (region, None) => Self::BrokenFor(region.to_owned()),
         }
     }
 
-    pub(super) fn fails(&self, region: Option<&str>) -> bool {
+    pub(super) fn is_broken_for(&self, region: Option<&str>) -> bool {
         match self {
-            Self::Good | Self::SlowFor(_) => false,
+            Self::Healthy | Self::SlowFor(_) => false,
             Self::BrokenFor(broken) => region == Some(broken),
             Self::BrokenForAll => true,
         }
     }
 
-    pub(super) fn slows(&self, region: Option<&str>) -> bool {
+    pub(super) fn is_slow_for(&self, region: Option<&str>) -> bool {
         matches!(self, Self::SlowFor(slow) if region == Some(slow))
     }
 }
 
-impl std::fmt::Display for Switch {
+impl std::fmt::Display for TargetMode {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Good => f.write_str("good"),
+            Self::Healthy => f.write_str("good"),
             Self::BrokenFor(region) => write!(f, "broken for {region}"),
             Self::BrokenForAll => f.write_str("broken for all"),
             Self::SlowFor(region) => write!(f, "slow for {region}"),
@@ -50,14 +50,14 @@ impl std::fmt::Display for Switch {
 /// A mode shared between clones. Lock poisoning is ignored, because the mode is only ever replaced
 /// as a whole.
 #[derive(Debug, Clone, Default)]
-pub(super) struct SharedSwitch(Arc<RwLock<Switch>>);
+pub(super) struct SharedMode(Arc<RwLock<TargetMode>>);
 
-impl SharedSwitch {
-    pub(super) fn get(&self) -> Switch {
+impl SharedMode {
+    pub(super) fn get(&self) -> TargetMode {
         self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    pub(super) fn set(&self, position: Switch) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = position;
+    pub(super) fn set(&self, mode: TargetMode) {
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = mode;
     }
 }

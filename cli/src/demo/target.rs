@@ -8,11 +8,11 @@
 //! is the shop's API. `checkout` is the only service that can be broken. In a slow region, all
 //! responses are delayed.
 
-pub use super::switch::Switch;
+pub use super::switch::TargetMode;
 
-use super::services::{CHECKOUT, SLOW_MS, Service};
+use super::services::{CHECKOUT, SLOWDOWN_DELAY_MS, Service};
 use super::shop_api;
-use super::switch::SharedSwitch;
+use super::switch::SharedMode;
 use crate::clock;
 use anyhow::{Context, Result};
 use axum::Router;
@@ -33,7 +33,7 @@ const CHECK_HEADER: &str = "x-hyperverge-check";
 #[derive(Debug)]
 pub struct Target {
     address: SocketAddr,
-    switch: SharedSwitch,
+    mode: SharedMode,
     token: String,
     server: JoinHandle<()>,
 }
@@ -48,21 +48,21 @@ impl Target {
     pub async fn start_at(ip: IpAddr) -> Result<Self> {
         let listener = TcpListener::bind((ip, 0)).await.context("opening the target")?;
         let address = listener.local_addr()?;
-        let (switch, token) = (SharedSwitch::default(), clock::password());
+        let (mode, token) = (SharedMode::default(), clock::generate_password());
         let router = Router::new()
-            .route("/", get(answer))
-            .route("/services/{name}", get(serve))
-            .route("/switch", get(show))
-            .route("/switch/{position}", post(throw))
-            .with_state(switch.clone())
+            .route("/", get(handle_root))
+            .route("/services/{name}", get(handle_service))
+            .route("/switch", get(handle_get_mode))
+            .route("/switch/{position}", post(handle_set_mode))
+            .with_state(mode.clone())
             .merge(shop_api::router(&token))
-            .layer(from_fn_with_state(switch.clone(), delay));
+            .layer(from_fn_with_state(mode.clone(), delay_slow_region));
 
         let server = tokio::spawn(async move {
             // The server runs until the task is aborted.
             axum::serve(listener, router).await.ok();
         });
-        Ok(Self { address, switch, token, server })
+        Ok(Self { address, mode, token, server })
     }
 
     /// Returns the URL for monitors to check.
@@ -76,13 +76,13 @@ impl Target {
     }
 
     /// Changes which regions see the target as failing or slow.
-    pub fn set(&self, position: Switch) {
-        self.switch.set(position);
+    pub fn set_mode(&self, mode: TargetMode) {
+        self.mode.set(mode);
     }
 
     /// Returns the current mode.
-    pub fn position(&self) -> Switch {
-        self.switch.get()
+    pub fn mode(&self) -> TargetMode {
+        self.mode.get()
     }
 }
 
@@ -92,51 +92,51 @@ impl Drop for Target {
     }
 }
 
-async fn delay(State(switch): State<SharedSwitch>, request: Request, next: Next) -> Response {
-    if switch.get().slows(region(request.headers())) {
-        tokio::time::sleep(Duration::from_secs_f64(SLOW_MS / 1e3)).await;
+async fn delay_slow_region(State(mode): State<SharedMode>, request: Request, next: Next) -> Response {
+    if mode.get().is_slow_for(request_region(request.headers())) {
+        tokio::time::sleep(Duration::from_secs_f64(SLOWDOWN_DELAY_MS / 1e3)).await;
     }
     next.run(request).await
 }
 
-async fn answer(
-    State(switch): State<SharedSwitch>,
+async fn handle_root(
+    State(mode): State<SharedMode>,
     headers: HeaderMap,
 ) -> (StatusCode, &'static str) {
-    reply(switch.get().fails(region(&headers)))
+    reply(mode.get().is_broken_for(request_region(&headers)))
 }
 
-async fn serve(
-    State(switch): State<SharedSwitch>,
+async fn handle_service(
+    State(mode): State<SharedMode>,
     Path(name): Path<String>,
     headers: HeaderMap,
 ) -> (StatusCode, &'static str) {
-    let Some(service) = Service::named(&name) else {
+    let Some(service) = Service::by_name(&name) else {
         return (StatusCode::NOT_FOUND, "no such service\n");
     };
-    let ms = service.usual_ms(region(&headers)) * latency_factor(clock::now().into(), &mut clock::rng());
-    tokio::time::sleep(Duration::from_secs_f64(ms / 1e3)).await;
-    reply(name == CHECKOUT && switch.get().fails(region(&headers)))
+    let delay_ms = service.baseline_ms(request_region(&headers)) * latency_factor(clock::now().into(), &mut clock::rng());
+    tokio::time::sleep(Duration::from_secs_f64(delay_ms / 1e3)).await;
+    reply(name == CHECKOUT && mode.get().is_broken_for(request_region(&headers)))
 }
 
-fn region(headers: &HeaderMap) -> Option<&str> {
+fn request_region(headers: &HeaderMap) -> Option<&str> {
     headers.get(CHECK_HEADER)?.to_str().ok()?.rsplit('/').nth(1)
 }
 
-fn reply(fails: bool) -> (StatusCode, &'static str) {
-    match fails {
+fn reply(is_broken: bool) -> (StatusCode, &'static str) {
+    match is_broken {
         true => (StatusCode::SERVICE_UNAVAILABLE, "broken by its switch\n"),
         false => (StatusCode::OK, "ok\n"),
     }
 }
 
-async fn show(State(switch): State<SharedSwitch>) -> String {
-    format!("{}\n", switch.get())
+async fn handle_get_mode(State(mode): State<SharedMode>) -> String {
+    format!("{}\n", mode.get())
 }
 
-async fn throw(State(switch): State<SharedSwitch>, Path(position): Path<String>) -> String {
-    switch.set(Switch::named(&position));
-    format!("{}\n", switch.get())
+async fn handle_set_mode(State(mode): State<SharedMode>, Path(name): Path<String>) -> String {
+    mode.set(TargetMode::from_name(&name));
+    format!("{}\n", mode.get())
 }
 
 #[cfg(test)]
@@ -151,38 +151,38 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_fails_whom_the_switch_says() {
+    async fn target_fails_only_for_selected_regions() {
         let target = Target::start().await.expect("started");
-        let (here, there) = ("shop/eu-west/17", "shop/us-east/17");
-        assert_eq!((status(&target, here).await, status(&target, there).await), (200, 200));
-        target.set(Switch::BrokenFor("eu-west".into()));
-        assert_eq!((status(&target, here).await, status(&target, there).await), (503, 200));
-        target.set(Switch::named("all"));
-        assert_eq!((status(&target, here).await, status(&target, there).await), (503, 503));
-        assert_eq!(target.position(), Switch::BrokenForAll);
+        let (eu_check, us_check) = ("shop/eu-west/17", "shop/us-east/17");
+        assert_eq!((status(&target, eu_check).await, status(&target, us_check).await), (200, 200));
+        target.set_mode(TargetMode::BrokenFor("eu-west".into()));
+        assert_eq!((status(&target, eu_check).await, status(&target, us_check).await), (503, 200));
+        target.set_mode(TargetMode::from_name("all"));
+        assert_eq!((status(&target, eu_check).await, status(&target, us_check).await), (503, 503));
+        assert_eq!(target.mode(), TargetMode::BrokenForAll);
     }
 
     #[tokio::test]
-    async fn api_answers_only_with_its_token() {
+    async fn api_requires_bearer_token() {
         rustls::crypto::ring::default_provider().install_default().ok();
         let target = Target::start().await.expect("started");
         let http = reqwest::Client::builder().no_proxy().build().expect("a client");
-        for (token, wanted) in [(target.token(), 200), ("another", 401)] {
+        for (token, expected) in [(target.token(), 200), ("another", 401)] {
             let request = http.get(format!("{}api/orders", target.url())).bearer_auth(token);
-            assert_eq!(request.send().await.expect("an answer").status().as_u16(), wanted);
+            assert_eq!(request.send().await.expect("an answer").status().as_u16(), expected);
         }
     }
 
     #[tokio::test]
-    async fn the_switch_can_be_thrown_over_http() {
+    async fn mode_can_be_set_over_http() {
         rustls::crypto::ring::default_provider().install_default().ok();
         let target = Target::start().await.expect("started");
         let http = reqwest::Client::builder().no_proxy().build().expect("a client");
-        let throw = http.post(format!("{}switch/us-east", target.url()));
-        let said = throw.send().await.expect("an answer").text().await.expect("text");
-        assert_eq!(said, "broken for us-east\n");
-        assert_eq!(target.position(), Switch::BrokenFor("us-east".into()));
+        let request = http.post(format!("{}switch/us-east", target.url()));
+        let body = request.send().await.expect("an answer").text().await.expect("text");
+        assert_eq!(body, "broken for us-east\n");
+        assert_eq!(target.mode(), TargetMode::BrokenFor("us-east".into()));
         http.post(format!("{}switch/slow:ap-south", target.url())).send().await.expect("an answer");
-        assert_eq!(target.position(), Switch::SlowFor("ap-south".into()));
+        assert_eq!(target.mode(), TargetMode::SlowFor("ap-south".into()));
     }
 }

@@ -7,19 +7,19 @@ use hyperverge_control_core::people::Role;
 use serde::Serialize;
 use serde::de::IgnoredAny;
 
-pub(super) const OWNER: &str = "owner@demo.example";
-const EDITOR: &str = "developer@example.com";
-const INVITED: &str = "support@example.com";
+pub(super) const OWNER_EMAIL: &str = "owner@demo.example";
+const EDITOR_EMAIL: &str = "developer@example.com";
+const INVITEE_EMAIL: &str = "support@example.com";
 
 #[derive(Serialize)]
-struct Joining<'a> {
+struct JoinRequest<'a> {
     token: &'a str,
     password: &'a str,
 }
 
 /// Creates an editor with the given password, a pending invitation and an API token. Returns a
 /// client for the editor.
-pub(super) async fn make(owner: &Client, password: &str) -> Result<Client> {
+pub(super) async fn seed(owner: &Client, password: &str) -> Result<Client> {
     // Mark the data as generated in the organisation's name, which reports show even when they omit
     // monitor labels.
     let organisation = OrganisationChange { name: "Example Shop (generated past)".to_owned() };
@@ -28,15 +28,15 @@ pub(super) async fn make(owner: &Client, password: &str) -> Result<Client> {
     let token = NewApiToken { name: "dashboard".to_owned(), role: Role::Viewer, expires_at: None };
     owner.post::<IgnoredAny>("api-tokens", &token).await?;
 
-    invite(owner, INVITED, Role::Viewer).await?;
-    let link = invite(owner, EDITOR, Role::Editor).await?;
+    invite(owner, INVITEE_EMAIL, Role::Viewer).await?;
+    let link = invite(owner, EDITOR_EMAIL, Role::Editor).await?;
     let (_, token) = link.rsplit_once('#').context("the invitation has no token")?;
-    let session: TokenPair = owner.post("auth/join", &Joining { token, password }).await?;
-    Ok(Client::with_token(owner.base(), session.access_token)?)
+    let session: TokenPair = owner.post("auth/join", &JoinRequest { token, password }).await?;
+    Ok(Client::with_token(owner.base_url(), session.access_token)?)
 }
 
 /// Invites a user and returns the invitation link.
 async fn invite(owner: &Client, email: &str, role: Role) -> Result<String> {
-    let person = NewPerson { email: email.to_owned(), role };
-    Ok(owner.post::<Invitation>("people", &person).await?.invitation)
+    let request = NewPerson { email: email.to_owned(), role };
+    Ok(owner.post::<Invitation>("people", &request).await?.invitation)
 }

@@ -1,7 +1,7 @@
 //! A webhook receiver for the demo. Signatures aren't verified, because the demo is the only
 //! sender.
 
-use super::inbox::{Inbox, Notice, Via};
+use super::inbox::{Inbox, ReceivedNotification, DemoChannel};
 use anyhow::{Context, Result};
 use axum::Router;
 use axum::body::Bytes;
@@ -17,11 +17,11 @@ use tokio::net::TcpListener;
 struct Webhook {
     #[serde(rename = "type")]
     kind: String,
-    data: Data,
+    data: WebhookData,
 }
 
 #[derive(Deserialize)]
-struct Data {
+struct WebhookData {
     /// The notification's headline, which is absent from test messages.
     #[serde(default)]
     headline: String,
@@ -35,19 +35,19 @@ pub(super) async fn start(inbox: Inbox) -> Result<String> {
         .context("opening the webhook receiver")?;
     let url = format!("http://{}", listener.local_addr()?);
     let router = Router::new()
-        .route("/on-call", post(receive).with_state((inbox.clone(), Via::Webhook)))
-        .route("/chat", post(receive).with_state((inbox, Via::Chat)));
+        .route("/on-call", post(receive).with_state((inbox.clone(), DemoChannel::Webhook)))
+        .route("/chat", post(receive).with_state((inbox, DemoChannel::Chat)));
     tokio::spawn(async move {
         axum::serve(listener, router).await.ok();
     });
     Ok(url)
 }
 
-async fn receive(State((inbox, via)): State<(Inbox, Via)>, body: Bytes) -> StatusCode {
-    let Ok(Webhook { kind, data: Data { headline } }) = serde_json::from_slice(&body) else {
+async fn receive(State((inbox, channel)): State<(Inbox, DemoChannel)>, body: Bytes) -> StatusCode {
+    let Ok(Webhook { kind, data: WebhookData { headline } }) = serde_json::from_slice(&body) else {
         return StatusCode::BAD_REQUEST;
     };
     let kind = kind.strip_prefix("incident.").unwrap_or(&kind).to_owned();
-    inbox.take(Notice { via, kind, headline });
+    inbox.record(ReceivedNotification { channel, kind, headline });
     StatusCode::NO_CONTENT
 }

@@ -10,7 +10,7 @@ use url::Url;
 /// Timeout for one request.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum size of a response or a target file.
-pub(super) const BYTES: usize = 32 * 1024 * 1024;
+pub(super) const MAX_BYTES: usize = 32 * 1024 * 1024;
 /// Maximum number of characters of the server's message to include in an error.
 const MESSAGE_CHARS: usize = 300;
 
@@ -25,7 +25,7 @@ pub(super) struct Downloader {
 /// An error for a response with a non-2xx status.
 #[derive(Debug, thiserror::Error)]
 #[error("the server answered {status}{message}")]
-pub(super) struct Refusal {
+pub(super) struct HttpStatusError {
     pub(super) status: reqwest::StatusCode,
     message: String,
 }
@@ -50,7 +50,7 @@ impl Downloader {
         let mut response = request.send().await.map_err(reqwest::Error::without_url)?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(reqwest::Error::without_url)? {
-            ensure!(body.len() + chunk.len() <= BYTES, "the answer is longer than {BYTES} bytes");
+            ensure!(body.len() + chunk.len() <= MAX_BYTES, "the answer is longer than {MAX_BYTES} bytes");
             body.extend_from_slice(&chunk);
         }
 
@@ -58,14 +58,14 @@ impl Downloader {
         if !status.is_success() {
             let message = serde_json::from_slice(&body)
                 .map(|Status { message }| format!(": {message:.MESSAGE_CHARS$}"));
-            bail!(Refusal { status, message: message.unwrap_or_default() });
+            bail!(HttpStatusError { status, message: message.unwrap_or_default() });
         }
         serde_json::from_slice(&body).context("the answer is not the expected JSON")
     }
 }
 
 /// Parses a command-line argument as an HTTP or HTTPS URL.
-pub(super) fn server_url(text: &str) -> Result<Url, &'static str> {
+pub(super) fn parse_server_url(text: &str) -> Result<Url, &'static str> {
     let url = Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
     url.ok_or("must be a URL that begins with https:// or http://")
 }

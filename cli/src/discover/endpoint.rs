@@ -12,8 +12,8 @@ pub(super) enum Scheme {
 
 impl Scheme {
     pub(super) fn parse(text: &str) -> Result<Self, String> {
-        let is_named = |scheme: &Self| scheme.as_str().eq_ignore_ascii_case(text.trim());
-        let scheme = [Self::Http, Self::Https, Self::Tcp].into_iter().find(is_named);
+        let matches_text = |scheme: &Self| scheme.as_str().eq_ignore_ascii_case(text.trim());
+        let scheme = [Self::Http, Self::Https, Self::Tcp].into_iter().find(matches_text);
         scheme.ok_or_else(|| format!("the scheme `{text}` must be http, https or tcp"))
     }
 
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn path_cannot_change_the_host() {
+    fn path_cannot_override_host() {
         for path in ["@other.test", ".other.test", "//other.test", ":1@other.test", "\\other"] {
             let endpoint = Endpoint::new(Scheme::Https, "shop.test", None, path).unwrap();
             assert_eq!(endpoint.url.host_str(), Some("shop.test"), "{path}");

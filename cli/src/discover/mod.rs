@@ -32,13 +32,13 @@ use template::Template;
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
     /// Monitor the Ingresses, HTTPRoutes and annotated Services of a cluster.
-    Kubernetes(Arguments<kubernetes::Cluster>),
+    Kubernetes(Arguments<kubernetes::ClusterArgs>),
     /// Monitor the targets in Prometheus `file_sd` files.
     #[command(alias = "file_sd")]
-    FileSd(Arguments<prometheus::Files>),
+    FileSd(Arguments<prometheus::FileSdArgs>),
     /// Monitor the targets from a Prometheus `http_sd` endpoint.
     #[command(alias = "http_sd")]
-    HttpSd(Arguments<prometheus::Server>),
+    HttpSd(Arguments<prometheus::HttpSdArgs>),
 }
 
 /// Source-specific options, combined with the options common to all sources.
@@ -54,7 +54,7 @@ pub struct Arguments<S: clap::Args> {
 struct Options {
     /// A unique name for this discovery, such as the cluster name. Its monitors belong to the
     /// source `discovery:NAME`.
-    #[arg(long, value_name = "NAME", value_parser = source_name)]
+    #[arg(long, value_name = "NAME", value_parser = parse_source_name)]
     source: String,
     /// Template file with the monitors to create for each target. Defaults to one HTTP or TCP
     /// monitor per target.
@@ -64,7 +64,7 @@ struct Options {
     #[arg(long)]
     watch: bool,
     /// How often to poll the source.
-    #[arg(long, value_name = "DURATION", default_value = "10s", requires = "watch", value_parser = watch::interval)]
+    #[arg(long, value_name = "DURATION", default_value = "10s", requires = "watch", value_parser = watch::parse_interval)]
     interval: Span,
     /// How long to keep checking a target after it disappears, so that it can still open an
     /// incident.
@@ -85,7 +85,7 @@ struct Options {
 
 /// Adds the `discovery:` prefix, which stops discovery from pausing the monitors of a repository
 /// with the same name.
-fn source_name(name: &str) -> Result<String, &'static str> {
+fn parse_source_name(name: &str) -> Result<String, &'static str> {
     match name.trim() {
         "" => Err("must not be empty"),
         name => Ok(format!("discovery:{}", name.strip_prefix("discovery:").unwrap_or(name))),
@@ -95,7 +95,7 @@ fn source_name(name: &str) -> Result<String, &'static str> {
 pub(crate) async fn run(command: Command) -> Result<ExitCode> {
     match command {
         Command::Kubernetes(Arguments { targets, options }) => {
-            let api = targets.api()?;
+            let api = targets.api_client()?;
             discover(&options, async || targets.list(&api).await).await
         }
         Command::FileSd(Arguments { targets, options }) => {
@@ -108,15 +108,15 @@ pub(crate) async fn run(command: Command) -> Result<ExitCode> {
     }
 }
 
-async fn discover(options: &Options, list: impl AsyncFn() -> Listing) -> Result<ExitCode> {
+async fn discover(options: &Options, list_targets: impl AsyncFn() -> Listing) -> Result<ExitCode> {
     let template = Template::read(options.template.as_deref())?;
     let mut synchroniser = Synchroniser::new(client()?, options);
-    let plan = async || Plan::new(list().await, &template);
+    let build_plan = async || Plan::new(list_targets().await, &template);
     if options.watch {
-        watch::run(options, synchroniser, plan).await?;
+        watch::run(options, synchroniser, build_plan).await?;
         return Ok(ExitCode::SUCCESS);
     }
-    let report = synchroniser.run(&plan().await, std::time::Duration::ZERO).await?;
+    let report = synchroniser.run(&build_plan().await, std::time::Duration::ZERO).await?;
     report.print(options.output);
     Ok(ExitCode::from(report.exit_code()))
 }

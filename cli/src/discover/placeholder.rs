@@ -3,16 +3,16 @@
 
 use super::endpoint::Endpoint;
 use super::target::{Object, Target};
-use crate::session::in_query;
+use crate::session::encode_query_value;
 
-const OPENING: &str = "{{";
-const CLOSING: &str = "}}";
-const VARIABLES: &str = "name, url, address, host, port, path, scheme, kind, namespace, object, \
+const OPEN_DELIMITER: &str = "{{";
+const CLOSE_DELIMITER: &str = "}}";
+const VARIABLE_NAMES: &str = "name, url, address, host, port, path, scheme, kind, namespace, object, \
     label.NAME and annotation.NAME";
 
 /// The kind of monitor field that a string appears in, which determines how values are escaped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum FieldContext {
     /// The monitor's name or a label, neither of which is parsed.
     Plain,
     Url,
@@ -35,63 +35,63 @@ struct Placeholder<'a> {
 }
 
 /// Validates all placeholders in `text`.
-pub(super) fn check(mut text: &str) -> Result<(), String> {
-    while let Some((_, _, rest)) = next(text)? {
+pub(super) fn validate(mut text: &str) -> Result<(), String> {
+    while let Some((_, _, rest)) = next_placeholder(text)? {
         text = rest;
     }
     Ok(())
 }
 
-pub(super) fn fill(text: &str, place: Place, target: &Target) -> Result<String, String> {
-    let (mut done, mut rest) = (String::new(), text);
-    while let Some((before, placeholder, after)) = next(rest)? {
-        let is_whole = rest.len() == text.len() && before.is_empty() && after.is_empty();
-        done.push_str(before);
+pub(super) fn expand(text: &str, context: FieldContext, target: &Target) -> Result<String, String> {
+    let (mut output, mut rest) = (String::new(), text);
+    while let Some((before, placeholder, after)) = next_placeholder(rest)? {
+        let is_entire_string = rest.len() == text.len() && before.is_empty() && after.is_empty();
+        output.push_str(before);
         let name = placeholder.name;
         let value = match (placeholder.value(target)?, placeholder.default) {
-            (Some(value), _) if place == Place::Url && placeholder.is_free_text() && !is_whole => {
-                in_query(&value)
+            (Some(value), _) if context == FieldContext::Url && placeholder.is_free_text() && !is_entire_string => {
+                encode_query_value(&value)
             }
-            (Some(value), _) if is_syntax(&done, &value, place) => {
+            (Some(value), _) if could_inject_syntax(&output, &value, context) => {
                 return Err(format!("`target.{name}` has a character that is not allowed there"));
             }
             (Some(value), _) => value,
             (None, Some(default)) => default.to_owned(),
             (None, None) => return Err(format!("it has no value for `target.{name}`")),
         };
-        done.push_str(&value);
+        output.push_str(&value);
         rest = after;
     }
-    Ok(done + rest)
+    Ok(output + rest)
 }
 
 /// Returns `true` if inserting `value` could form a secret reference or break out of a quoted
 /// string.
-fn is_syntax(before: &str, value: &str, place: Place) -> bool {
-    let joins = value.ends_with('{') || (before.ends_with('{') && value.starts_with('{'));
-    let ends_text = |c: char| matches!(c, '"' | '\'' | '\\') || c.is_control();
-    joins || value.contains(OPENING) || (place == Place::Other && value.contains(ends_text))
+fn could_inject_syntax(before: &str, value: &str, context: FieldContext) -> bool {
+    let could_form_delimiter = value.ends_with('{') || (before.ends_with('{') && value.starts_with('{'));
+    let breaks_quoting = |c: char| matches!(c, '"' | '\'' | '\\') || c.is_control();
+    could_form_delimiter || value.contains(OPEN_DELIMITER) || (context == FieldContext::Other && value.contains(breaks_quoting))
 }
 
 /// Splits `text` around its first target placeholder. Flow and secret placeholders are treated as
 /// literal text.
-fn next(text: &str) -> Result<Option<(&str, Placeholder<'_>, &str)>, String> {
-    let found = text.match_indices('{').find_map(|(at, _)| {
-        Some((at, text[at..].strip_prefix(OPENING)?.trim_start().strip_prefix("target.")?))
+fn next_placeholder(text: &str) -> Result<Option<(&str, Placeholder<'_>, &str)>, String> {
+    let opening = text.match_indices('{').find_map(|(index, _)| {
+        Some((index, text[index..].strip_prefix(OPEN_DELIMITER)?.trim_start().strip_prefix("target.")?))
     });
-    let Some((at, rest)) = found else { return Ok(None) };
+    let Some((start, rest)) = opening else { return Ok(None) };
 
-    let (inner, after) = rest.split_once(CLOSING).ok_or("`{{target.` has no `}}` after it")?;
+    let (inner, after) = rest.split_once(CLOSE_DELIMITER).ok_or("`{{target.` has no `}}` after it")?;
     let (name, default) = match inner.split_once('|') {
         Some((name, default)) => (name.trim(), Some(default.trim())),
         None => (inner.trim(), None),
     };
-    let variable = variable(name)
-        .ok_or_else(|| format!("`target.{name}` does not exist; a target has {VARIABLES}"))?;
-    Ok(Some((&text[..at], Placeholder { name, variable, default }, after)))
+    let variable = parse_variable(name)
+        .ok_or_else(|| format!("`target.{name}` does not exist; a target has {VARIABLE_NAMES}"))?;
+    Ok(Some((&text[..start], Placeholder { name, variable, default }, after)))
 }
 
-fn variable(name: &str) -> Option<Variable<'_>> {
+fn parse_variable(name: &str) -> Option<Variable<'_>> {
     Some(match name {
         "name" => Variable::Name,
         "url" => Variable::Endpoint(|endpoint| endpoint.url.to_string()),
@@ -120,10 +120,10 @@ impl Placeholder<'_> {
         let object = target.object.as_ref();
         let value = match self.variable {
             Variable::Name => Some(target.name.clone()),
-            Variable::Endpoint(part) => Some(part(target.endpoint.as_ref()?)),
-            Variable::Object(part) => object.map(|object| part(object).to_owned()),
+            Variable::Endpoint(getter) => Some(getter(target.endpoint.as_ref()?)),
+            Variable::Object(getter) => object.map(|object| getter(object).to_owned()),
             Variable::Label(key) => target.labels.get(key).cloned(),
-            Variable::Annotation(key) => object.and_then(|one| one.annotations.get(key).cloned()),
+            Variable::Annotation(key) => object.and_then(|object| object.annotations.get(key).cloned()),
         };
         Ok(value.filter(|value| !value.is_empty()))
     }

@@ -14,7 +14,7 @@ pub(super) struct Plan {
     pub(super) names: BTreeSet<String>,
     /// Whether any target's monitor name couldn't be computed, in which case any existing monitor
     /// might belong to that target.
-    pub(super) has_unnamed: bool,
+    pub(super) has_unnamed_target: bool,
     pub(super) skipped: Vec<String>,
     pub(super) notes: Vec<String>,
     pub(super) failures: Vec<String>,
@@ -33,16 +33,16 @@ impl Plan {
         let mut plan = Self { notes, failures, ..Self::default() };
         for target in &targets {
             for monitor in &template.monitors {
-                let name = monitor.name(target);
-                plan.has_unnamed |= name.is_err();
+                let name = monitor.render_name(target);
+                plan.has_unnamed_target |= name.is_err();
                 let planned = name.and_then(|name| {
                     plan.names.insert(name.clone());
-                    let resource = monitor.resource(&name, target)?;
+                    let resource = monitor.render(&name, target)?;
                     Ok(PlannedMonitor { name, origin: target.origin.clone(), resource })
                 });
                 match planned {
                     Ok(planned) => plan.monitors.push(planned),
-                    Err(why) => plan.skipped.push(format!("{}: {why}", target.origin)),
+                    Err(error) => plan.skipped.push(format!("{}: {error}", target.origin)),
                 }
             }
         }
@@ -54,7 +54,7 @@ impl Plan {
 
     /// Skips all targets whose monitor names collide, so that no target inherits another's history.
     fn remove_collisions(&mut self) {
-        let (mut positions, mut contested) = (BTreeMap::new(), BTreeSet::new());
+        let (mut positions, mut conflicting_names) = (BTreeMap::new(), BTreeSet::new());
         let mut unique: Vec<PlannedMonitor> = Vec::new();
         for monitor in std::mem::take(&mut self.monitors) {
             let first = match positions.entry(monitor.name.clone()) {
@@ -66,16 +66,16 @@ impl Plan {
                 }
             };
 
-            let (PlannedMonitor { name, origin, resource }, other) = (monitor, &first.origin);
+            let (PlannedMonitor { name, origin, resource }, first_origin) = (monitor, &first.origin);
             if resource["target"] != first.resource["target"] {
-                self.skipped.push(format!("{origin} and {other}: both have the name {name}"));
-                contested.insert(name);
+                self.skipped.push(format!("{origin} and {first_origin}: both have the name {name}"));
+                conflicting_names.insert(name);
             } else if resource != first.resource {
                 self.notes.push(format!("{origin}: {name} has the settings of its first entry"));
             }
         }
 
-        unique.retain(|monitor| !contested.contains(&monitor.name));
+        unique.retain(|monitor| !conflicting_names.contains(&monitor.name));
         self.monitors = unique;
     }
 }

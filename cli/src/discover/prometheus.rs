@@ -3,8 +3,8 @@
 
 use super::download::{self, Downloader};
 use super::endpoint::{Endpoint, Scheme};
-use super::target::{Listing, Target, Texts};
-use crate::client::connections;
+use super::target::{Listing, Target, SharedStringMap};
+use crate::client::http_client;
 use anyhow::{Context, Result, anyhow, ensure};
 use hyperverge_import::name;
 use hyperverge_import::format_yaml_error;
@@ -17,11 +17,11 @@ use std::path::{Path, PathBuf};
 use url::{Position, Url};
 
 /// Maximum number of target files in a directory.
-const FILES: usize = 10_000;
+const MAX_FILES: usize = 10_000;
 
 /// Arguments for `hyperverge discover file-sd`.
 #[derive(Debug, clap::Args)]
-pub struct Files {
+pub struct FileSdArgs {
     /// A JSON or YAML file, or a directory of such files.
     #[arg(value_name = "PATH", required = true)]
     pub(super) paths: Vec<PathBuf>,
@@ -29,9 +29,9 @@ pub struct Files {
 
 /// Arguments for `hyperverge discover http-sd`.
 #[derive(Debug, clap::Args)]
-pub struct Server {
+pub struct HttpSdArgs {
     /// URL of the target list.
-    #[arg(value_parser = download::server_url)]
+    #[arg(value_parser = download::parse_server_url)]
     url: Url,
     /// File with a bearer token for this server.
     #[arg(long, value_name = "FILE")]
@@ -42,7 +42,7 @@ pub struct Server {
 /// Unknown fields are rejected so that a typo isn't mistaken for an empty group.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Group<L> {
+struct TargetGroup<L> {
     targets: Option<Vec<String>>,
     labels: Option<BTreeMap<String, Option<L>>>,
 }
@@ -58,38 +58,38 @@ impl From<JsonLabel> for String {
     }
 }
 
-impl Files {
+impl FileSdArgs {
     pub(super) fn list(&self) -> Listing {
         let mut listing = Listing::default();
         for path in &self.paths {
-            let result = files(path).map(|files| {
+            let result = list_files(path).map(|files| {
                 for file in files {
-                    let result = read(&file).and_then(|groups| add(groups, &mut listing));
-                    listing.note_failure(&file.display().to_string(), result);
+                    let result = read_groups(&file).and_then(|groups| add_targets(groups, &mut listing));
+                    listing.record_failure(&file.display().to_string(), result);
                 }
             });
-            listing.note_failure(&path.display().to_string(), result);
+            listing.record_failure(&path.display().to_string(), result);
         }
         listing
     }
 }
 
-impl Server {
+impl HttpSdArgs {
     pub(super) fn downloader(&self) -> Result<Downloader> {
-        let http = connections(self.url.as_str(), download::TIMEOUT)?;
+        let http = http_client(self.url.as_str(), download::TIMEOUT)?;
         Ok(Downloader { http, token_file: self.token_file.clone() })
     }
 
     pub(super) async fn list(&self, downloader: &Downloader) -> Listing {
         let mut listing = Listing::default();
-        let groups = downloader.get::<Option<Vec<Group<JsonLabel>>>>(self.url.clone()).await;
-        let result = groups.and_then(|groups| add(groups.unwrap_or_default(), &mut listing));
-        listing.note_failure(&self.url[Position::BeforeHost..Position::AfterPath], result);
+        let groups = downloader.get::<Option<Vec<TargetGroup<JsonLabel>>>>(self.url.clone()).await;
+        let result = groups.and_then(|groups| add_targets(groups.unwrap_or_default(), &mut listing));
+        listing.record_failure(&self.url[Position::BeforeHost..Position::AfterPath], result);
         listing
     }
 }
 
-fn files(path: &Path) -> Result<Vec<PathBuf>> {
+fn list_files(path: &Path) -> Result<Vec<PathBuf>> {
     if !path.is_dir() {
         return Ok(vec![path.to_owned()]);
     }
@@ -99,46 +99,46 @@ fn files(path: &Path) -> Result<Vec<PathBuf>> {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().to_lowercase();
         if !name.starts_with('.')
-            && [".json", ".yaml", ".yml"].iter().any(|end| name.ends_with(end))
+            && [".json", ".yaml", ".yml"].iter().any(|extension| name.ends_with(extension))
         {
             files.push(entry.path());
         }
-        ensure!(files.len() <= FILES, "it has more than {FILES} files");
+        ensure!(files.len() <= MAX_FILES, "it has more than {MAX_FILES} files");
     }
     files.sort();
     Ok(files)
 }
 
-fn read(file: &Path) -> Result<Vec<Group<String>>> {
+fn read_groups(file: &Path) -> Result<Vec<TargetGroup<String>>> {
     let mut text = String::new();
-    std::fs::File::open(file)?.take(download::BYTES as u64 + 1).read_to_string(&mut text)?;
-    ensure!(text.len() <= download::BYTES, "it is longer than {} bytes", download::BYTES);
+    std::fs::File::open(file)?.take(download::MAX_BYTES as u64 + 1).read_to_string(&mut text)?;
+    ensure!(text.len() <= download::MAX_BYTES, "it is longer than {} bytes", download::MAX_BYTES);
     let text = text.trim_start_matches('\u{feff}');
     // Treat an empty file as an error, because another process may be partway through writing it.
     ensure!(!text.trim().is_empty(), "it is empty; write [] for no targets");
 
     let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
-    let groups: Option<Vec<Group<String>>> = serde_saphyr::from_str_with_options(text, options)
+    let groups: Option<Vec<TargetGroup<String>>> = serde_saphyr::from_str_with_options(text, options)
         .map_err(|error| anyhow!(format_yaml_error(&error)))
         .context("it must be a list of groups with `targets` and `labels`")?;
     Ok(groups.unwrap_or_default())
 }
 
-fn add<L: Into<String>>(groups: Vec<Group<L>>, listing: &mut Listing) -> Result<()> {
-    let text = |value: Option<L>| value.map(Into::<String>::into).unwrap_or_default();
-    for Group { targets, labels } in groups {
-        let labels = labels.into_iter().flatten().map(|(name, value)| (name, text(value)));
-        let labels = Texts::new(labels.collect());
-        let mut public = BTreeMap::clone(&labels);
-        public.retain(|name, _| !name.starts_with("__"));
-        let monitor_labels = Texts::new(public);
+fn add_targets<L: Into<String>>(groups: Vec<TargetGroup<L>>, listing: &mut Listing) -> Result<()> {
+    let label_value = |value: Option<L>| value.map(Into::<String>::into).unwrap_or_default();
+    for TargetGroup { targets, labels } in groups {
+        let labels = labels.into_iter().flatten().map(|(name, value)| (name, label_value(value)));
+        let labels = SharedStringMap::new(labels.collect());
+        let mut public_labels = BTreeMap::clone(&labels);
+        public_labels.retain(|name, _| !name.starts_with("__"));
+        let monitor_labels = SharedStringMap::new(public_labels);
 
-        for written in targets.iter().flatten().map(|written| written.trim()) {
-            let shown = without_secrets(written);
+        for address in targets.iter().flatten().map(|address| address.trim()) {
+            let redacted = without_secrets(address);
             listing.add(Target {
-                origin: format!("target {shown}"),
-                name: name::with_hash_suffix(&name::slugify(shown), written),
-                endpoint: endpoint(written, labels.get("__scheme__")),
+                origin: format!("target {redacted}"),
+                name: name::with_hash_suffix(&name::slugify(redacted), address),
+                endpoint: parse_endpoint(address, labels.get("__scheme__")),
                 monitor_labels: monitor_labels.clone(),
                 labels: labels.clone(),
                 object: None,
@@ -149,18 +149,18 @@ fn add<L: Into<String>>(groups: Vec<Group<L>>, listing: &mut Listing) -> Result<
 }
 
 /// Strips a target down to its host, port and path, removing any credentials or query string.
-fn without_secrets(written: &str) -> &str {
-    let rest = written.split_once("://").map_or(written, |(_, rest)| rest);
+fn without_secrets(address: &str) -> &str {
+    let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
     let rest = rest.split(['?', '#']).next().unwrap_or(rest);
     let authority = rest.split('/').next().unwrap_or(rest);
     authority.rfind('@').map_or(rest, |at| &rest[at + 1..])
 }
 
 /// Parses a target given as a URL, `host:port` or a bare host.
-fn endpoint(written: &str, scheme_label: Option<&String>) -> Result<Endpoint, String> {
-    let (scheme, rest) = match written.split_once("://") {
+fn parse_endpoint(address: &str, scheme_label: Option<&String>) -> Result<Endpoint, String> {
+    let (scheme, rest) = match address.split_once("://") {
         Some((scheme, rest)) if !scheme.contains('/') => (Some(scheme), rest),
-        _ => (scheme_label.map(String::as_str), written),
+        _ => (scheme_label.map(String::as_str), address),
     };
 
     let rest = rest.parse::<Ipv6Addr>().map_or_else(|_| rest.to_owned(), |ip| format!("[{ip}]"));

@@ -6,9 +6,9 @@ use serde::Serialize;
 use serde_json::json;
 use std::collections::BTreeSet;
 
-const FAILED: u8 = 1;
-const REFUSED: u8 = 5;
-const DIFFERENT: u8 = 7;
+const EXIT_FAILED: u8 = 1;
+const EXIT_REJECTED: u8 = 5;
+const EXIT_HAS_CHANGES: u8 = 7;
 
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Report {
@@ -43,28 +43,28 @@ impl Report {
     pub(super) fn messages(&self) -> BTreeSet<String> {
         let kinds = [("note", &self.notes), ("skipped", &self.skipped), ("failed", &self.failures)];
         let lines =
-            kinds.map(|(kind, texts)| texts.iter().map(move |text| format!("{kind}: {text}")));
+            kinds.map(|(kind, messages)| messages.iter().map(move |text| format!("{kind}: {text}")));
         lines.into_iter().flatten().collect()
     }
 
     pub(super) fn print(&self, output: Output) {
-        self.print_news(output, &BTreeSet::new());
+        self.print_new(output, &BTreeSet::new());
     }
 
     /// Prints the report, omitting messages that were already printed.
-    pub(super) fn print_news(&self, output: Output, known: &BTreeSet<String>) {
-        if output.printed(&json!(self)) {
+    pub(super) fn print_new(&self, output: Output, already_printed: &BTreeSet<String>) {
+        if output.print_if_structured(&json!(self)) {
             return;
         }
-        for message in self.messages().difference(known) {
-            print::aside(message);
+        for message in self.messages().difference(already_printed) {
+            print::stderr_line(message);
         }
 
-        let would = if self.dry_run { "would be " } else { "" };
+        let prefix = if self.dry_run { "would be " } else { "" };
         let mut counts = String::new();
         for (action, names) in self.changes().into_iter().filter(|(_, names)| !names.is_empty()) {
-            names.iter().for_each(|name| print::line(&format!("{would}{action}: {name}")));
-            counts += &format!("{} {would}{action}, ", names.len());
+            names.iter().for_each(|name| print::line(&format!("{prefix}{action}: {name}")));
+            counts += &format!("{} {prefix}{action}, ", names.len());
         }
         print::line(&format!(
             "{counts}{} unchanged, {} skipped.",
@@ -75,11 +75,11 @@ impl Report {
 
     pub(super) fn exit_code(&self) -> u8 {
         if !self.failures.is_empty() {
-            FAILED
+            EXIT_FAILED
         } else if !self.skipped.is_empty() {
-            REFUSED
+            EXIT_REJECTED
         } else if self.dry_run && self.has_changes() {
-            DIFFERENT
+            EXIT_HAS_CHANGES
         } else {
             0
         }

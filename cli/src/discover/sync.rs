@@ -3,8 +3,8 @@
 use super::Options;
 use super::plan::{Plan, PlannedMonitor};
 use super::report::Report;
-use super::vanished::Vanished;
-use crate::client::{Client, ClientError, Monitor, Page, Pages};
+use super::vanished::VanishedTargets;
+use crate::client::{Client, ClientError, Monitor, Page, Paginator};
 use hyperverge_api_types::{ApplyAction, ApplyRequest, ApplyResult};
 use reqwest::StatusCode;
 use serde::de::IgnoredAny;
@@ -13,18 +13,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Maximum number of monitors per request, which keeps the control plane's transactions short.
-const BATCH: usize = 500;
+const APPLY_BATCH_SIZE: usize = 500;
 /// Maximum number of attempts per batch. Each retry omits the monitors that were rejected.
-const ATTEMPTS: usize = 12;
-const EMPTY: &str = "the source lists no target, so its monitors stay as they are. \
+const MAX_ATTEMPTS: usize = 12;
+const EMPTY_SOURCE_MESSAGE: &str = "the source lists no target, so its monitors stay as they are. \
     If that is right, add --allow-empty";
-const UNSURE: &str = "it stays, because it may belong to a skipped target";
+const AMBIGUOUS_OWNER_MESSAGE: &str = "it stays, because it may belong to a skipped target";
 
 #[derive(Debug)]
 pub(super) struct Synchroniser<'a> {
     client: Client,
     options: &'a Options,
-    pub(super) vanished: Vanished,
+    pub(super) vanished: VanishedTargets,
 }
 
 impl<'a> Synchroniser<'a> {
@@ -32,7 +32,7 @@ impl<'a> Synchroniser<'a> {
         // The grace period only applies with `--watch`, because a single run can't wait for it to
         // expire.
         let grace = if options.watch { options.grace.0 } else { Duration::ZERO };
-        Self { client, options, vanished: Vanished::new(grace) }
+        Self { client, options, vanished: VanishedTargets::new(grace) }
     }
 
     pub(super) async fn run(&mut self, plan: &Plan, now: Duration) -> Result<Report, ClientError> {
@@ -45,35 +45,35 @@ impl<'a> Synchroniser<'a> {
             ..Report::default()
         };
 
-        let stored = Pages::of(&self.client, "monitors").all::<Page<Monitor>, Monitor>().await?;
-        let (mut missing, foreign): (Vec<_>, Vec<_>) =
+        let stored = Paginator::new(&self.client, "monitors").fetch_all::<Page<Monitor>, Monitor>().await?;
+        let (mut orphaned, unowned): (Vec<_>, Vec<_>) =
             stored.iter().partition(|monitor| monitor.source.as_ref() == Some(source));
-        let wanted = without_foreign(plan, &foreign, &mut report);
-        for batch in wanted.chunks(BATCH) {
-            self.apply(batch.to_vec(), &mut report).await?;
+        let desired = exclude_name_conflicts(plan, &unowned, &mut report);
+        for batch in desired.chunks(APPLY_BATCH_SIZE) {
+            self.apply_batch(batch.to_vec(), &mut report).await?;
         }
 
         // Don't retire anything if a new monitor was rejected, because it may be an existing
         // monitor under a new name.
         let existing: BTreeSet<_> =
-            stored.iter().map(|one| &one.spec.name).chain(&report.created).collect();
-        let is_unsure = plan.has_unnamed || wanted.iter().any(|one| !existing.contains(&one.name));
-        missing.retain(|one| !plan.names.contains(&one.spec.name) && (one.spec.enabled || *prune));
-        if plan.names.is_empty() && plan.failures.is_empty() && !missing.is_empty() && !allow_empty
+            stored.iter().map(|monitor| &monitor.spec.name).chain(&report.created).collect();
+        let is_ambiguous = plan.has_unnamed_target || desired.iter().any(|monitor| !existing.contains(&monitor.name));
+        orphaned.retain(|monitor| !plan.names.contains(&monitor.spec.name) && (monitor.spec.enabled || *prune));
+        if plan.names.is_empty() && plan.failures.is_empty() && !orphaned.is_empty() && !allow_empty
         {
-            report.failures.push(EMPTY.to_owned());
+            report.failures.push(EMPTY_SOURCE_MESSAGE.to_owned());
         }
         if !report.failures.is_empty() {
-            missing.clear();
+            orphaned.clear();
         }
-        if is_unsure {
+        if is_ambiguous {
             report
                 .notes
-                .extend(missing.drain(..).map(|one| format!("{}: {UNSURE}", one.spec.name)));
+                .extend(orphaned.drain(..).map(|monitor| format!("{}: {AMBIGUOUS_OWNER_MESSAGE}", monitor.spec.name)));
         }
 
-        self.vanished.set(missing.iter().map(|monitor| &monitor.spec.name), now);
-        for monitor in missing {
+        self.vanished.update(orphaned.iter().map(|monitor| &monitor.spec.name), now);
+        for monitor in orphaned {
             let name = &monitor.spec.name;
             match self.vanished.is_due(name, now) {
                 true => self.retire(monitor, &mut report).await?,
@@ -85,12 +85,12 @@ impl<'a> Synchroniser<'a> {
 
     /// Applies a batch. `POST /apply` is all-or-nothing, so if any monitors are rejected, the batch
     /// is retried without them.
-    async fn apply(
+    async fn apply_batch(
         &self,
         mut batch: Vec<&PlannedMonitor>,
         report: &mut Report,
     ) -> Result<(), ClientError> {
-        for _ in 0..ATTEMPTS {
+        for _ in 0..MAX_ATTEMPTS {
             let request = ApplyRequest {
                 source: self.options.source.clone(),
                 resources: batch.iter().map(|monitor| &monitor.resource).collect(),
@@ -103,16 +103,16 @@ impl<'a> Synchroniser<'a> {
             };
             let result: ApplyResult = self.client.post("apply", &request).await?;
 
-            let mut refused = BTreeSet::new();
+            let mut rejected = BTreeSet::new();
             for item in result.items.iter().filter(|item| item.action.is(ApplyAction::Refused)) {
                 let monitor = item.index.and_then(|index| batch.get(index));
                 let origin = monitor.map_or(&item.name, |monitor| &monitor.origin);
                 let errors: Vec<_> = item.errors.iter().map(ToString::to_string).collect();
                 report.skipped.push(format!("{origin}: {}", errors.join("; ")));
-                refused.extend(monitor.map(|monitor| monitor.name.clone()));
+                rejected.extend(monitor.map(|monitor| monitor.name.clone()));
             }
 
-            if result.applied || (self.options.dry_run && refused.is_empty()) {
+            if result.applied || (self.options.dry_run && rejected.is_empty()) {
                 report.unchanged += result.unchanged;
                 for item in result.items {
                     let is_new = item.action.is(ApplyAction::Created);
@@ -122,14 +122,14 @@ impl<'a> Synchroniser<'a> {
                 return Ok(());
             }
 
-            batch.retain(|monitor| !refused.contains(&monitor.name));
+            batch.retain(|monitor| !rejected.contains(&monitor.name));
             if batch.is_empty() {
                 return Ok(());
             }
         }
 
         let unsent =
-            batch.iter().map(|one| format!("{}: too many others were refused", one.origin));
+            batch.iter().map(|monitor| format!("{}: too many others were refused", monitor.origin));
         report.skipped.extend(unsent);
         Ok(())
     }
@@ -161,20 +161,20 @@ impl<'a> Synchroniser<'a> {
 
 /// Filters out planned monitors whose names are taken by monitors that this source doesn't own.
 /// `take_over: false` isn't enough, because `POST /apply` still adopts manually created monitors.
-fn without_foreign<'a>(
+fn exclude_name_conflicts<'a>(
     plan: &'a Plan,
-    foreign: &[&Monitor],
+    unowned: &[&Monitor],
     report: &mut Report,
 ) -> Vec<&'a PlannedMonitor> {
-    let owners: BTreeMap<_, _> = foreign.iter().map(|one| (&one.spec.name, &one.source)).collect();
-    let is_free = |PlannedMonitor { name, origin, .. }: &&PlannedMonitor| {
-        let why = match owners.get(name) {
+    let owners: BTreeMap<_, _> = unowned.iter().map(|monitor| (&monitor.spec.name, &monitor.source)).collect();
+    let is_name_available = |PlannedMonitor { name, origin, .. }: &&PlannedMonitor| {
+        let reason = match owners.get(name) {
             None => return true,
             Some(None) => "was made by hand".to_owned(),
             Some(Some(source)) => format!("belongs to the source {source}"),
         };
-        report.skipped.push(format!("{origin}: the monitor {name} {why}"));
+        report.skipped.push(format!("{origin}: the monitor {name} {reason}"));
         false
     };
-    plan.monitors.iter().filter(is_free).collect()
+    plan.monitors.iter().filter(is_name_available).collect()
 }

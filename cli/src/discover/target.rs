@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Maximum number of targets per source.
-const TARGETS: usize = 10_000;
+const MAX_TARGETS: usize = 10_000;
 
 /// Labels or annotations, shared between all targets of one object.
-pub(super) type Texts = Arc<BTreeMap<String, String>>;
+pub(super) type SharedStringMap = Arc<BTreeMap<String, String>>;
 
 #[derive(Debug, Clone)]
 pub(super) struct Target {
@@ -20,8 +20,8 @@ pub(super) struct Target {
     /// treated as having disappeared.
     pub(super) endpoint: Result<Endpoint, String>,
     /// Labels to add to the target's monitors.
-    pub(super) monitor_labels: Texts,
-    pub(super) labels: Texts,
+    pub(super) monitor_labels: SharedStringMap,
+    pub(super) labels: SharedStringMap,
     /// The Kubernetes object behind the target, or `None` for a Prometheus target.
     pub(super) object: Option<Object>,
 }
@@ -32,7 +32,7 @@ pub(super) struct Object {
     pub(super) kind: &'static str,
     pub(super) namespace: String,
     pub(super) name: String,
-    pub(super) annotations: Texts,
+    pub(super) annotations: SharedStringMap,
 }
 
 /// The result of reading a source once.
@@ -48,12 +48,12 @@ pub(super) struct Listing {
 
 impl Listing {
     pub(super) fn add(&mut self, target: Target) -> anyhow::Result<()> {
-        anyhow::ensure!(self.targets.len() < TARGETS, "there are more than {TARGETS} targets");
+        anyhow::ensure!(self.targets.len() < MAX_TARGETS, "there are more than {MAX_TARGETS} targets");
         self.targets.push(target);
         Ok(())
     }
 
-    pub(super) fn note_failure(&mut self, part: &str, result: anyhow::Result<()>) {
-        self.failures.extend(result.err().map(|error| format!("{part}: {error:#}")));
+    pub(super) fn record_failure(&mut self, context: &str, result: anyhow::Result<()>) {
+        self.failures.extend(result.err().map(|error| format!("{context}: {error:#}")));
     }
 }

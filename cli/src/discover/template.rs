@@ -1,7 +1,7 @@
 //! Templates for the monitors created for each discovered target.
 
 use super::endpoint::Scheme;
-use super::placeholder::{self, Place};
+use super::placeholder::{self, FieldContext};
 use super::target::Target;
 use crate::code::read;
 use anyhow::{Context, Result, anyhow, ensure};
@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 use std::path::Path;
 
 /// Maximum number of monitors per target.
-const MONITORS: usize = 10;
+const MAX_MONITORS_PER_TARGET: usize = 10;
 
 #[derive(Debug)]
 pub(super) struct Template {
@@ -34,20 +34,20 @@ impl Template {
         };
 
         let mut monitors: Vec<MonitorTemplate> = Vec::new();
-        let resources = read::all(&[file.to_owned()])
+        let resources = read::load_resources(&[file.to_owned()])
             .context("reading the template, in which a value that begins with `{{` needs quotes")?;
-        for read::Resource { place, fields } in resources {
+        for read::Resource { location, fields } in resources {
             let fields = fields.as_object().cloned().unwrap_or_default();
-            let monitor = MonitorTemplate::new(fields).map_err(|why| anyhow!("{place}: {why}"))?;
-            let is_new = monitors.iter().all(|other| other.name != monitor.name);
-            ensure!(is_new, "{place}: needs its own `name`, such as \"{{{{target.name}}}}-tls\"");
+            let monitor = MonitorTemplate::new(fields).map_err(|error| anyhow!("{location}: {error}"))?;
+            let has_unique_name = monitors.iter().all(|other| other.name != monitor.name);
+            ensure!(has_unique_name, "{location}: needs its own `name`, such as \"{{{{target.name}}}}-tls\"");
             monitors.push(monitor);
         }
 
         let count = monitors.len();
         ensure!(
-            (1..=MONITORS).contains(&count),
-            "{} must have 1 to {MONITORS} monitors",
+            (1..=MAX_MONITORS_PER_TARGET).contains(&count),
+            "{} must have 1 to {MAX_MONITORS_PER_TARGET} monitors",
             file.display()
         );
         Ok(Self { monitors })
@@ -64,7 +64,7 @@ impl MonitorTemplate {
         if let Some(url) = fields.remove("url") {
             fields.entry("target").or_insert(url);
         }
-        fields.values().try_for_each(check)?;
+        fields.values().try_for_each(validate_placeholders)?;
 
         let name = match fields.remove("name") {
             None => "{{target.name}}".to_owned(),
@@ -78,38 +78,38 @@ impl MonitorTemplate {
         Ok(Self { name, fields })
     }
 
-    pub(super) fn name(&self, target: &Target) -> Result<String, String> {
-        let text = placeholder::fill(&self.name, Place::Plain, target)?;
+    pub(super) fn render_name(&self, target: &Target) -> Result<String, String> {
+        let text = placeholder::expand(&self.name, FieldContext::Plain, target)?;
         let slug = name::slugify(&text);
         Ok(if text.len() <= name::MAX_NAME_LEN { slug } else { name::with_hash_suffix(&slug, &text) })
     }
 
     /// Renders the monitor for `target` as a resource for `POST /apply`.
-    pub(super) fn resource(&self, name: &str, target: &Target) -> Result<Value, String> {
+    pub(super) fn render(&self, name: &str, target: &Target) -> Result<Value, String> {
         let endpoint = target.endpoint.as_ref()?;
         let mut fields = Map::new();
         for (field, value) in &self.fields {
-            let place = match field.as_str() {
-                "labels" => Place::Plain,
-                "target" | "runbook" | "trace_url" => Place::Url,
-                _ => Place::Other,
+            let context = match field.as_str() {
+                "labels" => FieldContext::Plain,
+                "target" | "runbook" | "trace_url" => FieldContext::Url,
+                _ => FieldContext::Other,
             };
-            fields.extend(fill(value, place, target)?.map(|value| (field.clone(), value)));
+            fields.extend(expand_value(value, context, target)?.map(|value| (field.clone(), value)));
         }
 
         fields.insert("name".to_owned(), name.into());
         if !fields.contains_key("target") {
-            let usual = if endpoint.scheme == Scheme::Tcp { "tcp" } else { "http" };
-            let kind = fields.entry("type").or_insert(usual.into()).as_str().unwrap_or(usual);
-            let checked = match kind.to_lowercase().as_str() {
+            let default_kind = if endpoint.scheme == Scheme::Tcp { "tcp" } else { "http" };
+            let kind = fields.entry("type").or_insert(default_kind.into()).as_str().unwrap_or(default_kind);
+            let address = match kind.to_lowercase().as_str() {
                 "http" | "flow" => endpoint.url.to_string(),
                 "icmp" | "dns" | "domain" => endpoint.host_name(),
                 _ => endpoint.address(),
             };
-            if checked.contains("{{") {
+            if address.contains("{{") {
                 return Err("its URL must not contain `{{`".to_owned());
             }
-            fields.insert("target".to_owned(), checked.into());
+            fields.insert("target".to_owned(), address.into());
         }
 
         if let Value::Object(labels) = fields.entry("labels").or_insert(Map::new().into()) {
@@ -121,45 +121,45 @@ impl MonitorTemplate {
 
 /// Copies the target's labels, skipping any that aren't valid on a monitor.
 fn add_labels(labels: &mut Map<String, Value>, target: &Target) {
-    let fits = |text: &str| {
+    let is_valid = |text: &str| {
         (1..=MAX_NAME_BYTES).contains(&text.len())
             && !text.contains(char::is_control)
             && !text.contains("{{")
     };
     for (name, value) in target.monitor_labels.iter() {
-        if labels.len() < MAX_LABELS && fits(name) && fits(value) {
+        if labels.len() < MAX_LABELS && is_valid(name) && is_valid(value) {
             labels.entry(name).or_insert(value.as_str().into());
         }
     }
 }
 
-fn check(value: &Value) -> Result<(), String> {
+fn validate_placeholders(value: &Value) -> Result<(), String> {
     match value {
-        Value::String(text) => placeholder::check(text),
-        Value::Array(items) => items.iter().try_for_each(check),
-        Value::Object(fields) => fields.values().try_for_each(check),
+        Value::String(text) => placeholder::validate(text),
+        Value::Array(items) => items.iter().try_for_each(validate_placeholders),
+        Value::Object(fields) => fields.values().try_for_each(validate_placeholders),
         _ => Ok(()),
     }
 }
 
 /// Recursively expands placeholders in `value`. Returns `None` if a string expands to nothing.
-fn fill(value: &Value, place: Place, target: &Target) -> Result<Option<Value>, String> {
+fn expand_value(value: &Value, context: FieldContext, target: &Target) -> Result<Option<Value>, String> {
     Ok(match value {
-        Value::String(text) if !text.is_empty() => Some(placeholder::fill(text, place, target)?)
+        Value::String(text) if !text.is_empty() => Some(placeholder::expand(text, context, target)?)
             .filter(|text| !text.is_empty())
             .map(Value::from),
         Value::Array(items) => {
-            let items = items.iter().filter_map(|item| fill(item, place, target).transpose());
+            let items = items.iter().filter_map(|item| expand_value(item, context, target).transpose());
             Some(Value::Array(items.collect::<Result<_, _>>()?))
         }
         Value::Object(fields) => {
-            let mut filled = Map::new();
+            let mut expanded = Map::new();
             for (name, value) in fields {
                 let is_url = matches!(name.as_str(), "url" | "path" | "token_url");
-                let place = if is_url && place == Place::Other { Place::Url } else { place };
-                filled.extend(fill(value, place, target)?.map(|value| (name.clone(), value)));
+                let context = if is_url && context == FieldContext::Other { FieldContext::Url } else { context };
+                expanded.extend(expand_value(value, context, target)?.map(|value| (name.clone(), value)));
             }
-            Some(filled.into())
+            Some(expanded.into())
         }
         other => Some(other.clone()),
     })

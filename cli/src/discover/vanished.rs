@@ -6,19 +6,19 @@ use std::time::Duration;
 /// Deadlines for the monitors whose targets have disappeared. Times are relative to the start of
 /// the command.
 #[derive(Debug)]
-pub(super) struct Vanished {
+pub(super) struct VanishedTargets {
     grace: Duration,
     deadlines: BTreeMap<String, Duration>,
 }
 
-impl Vanished {
+impl VanishedTargets {
     pub(super) fn new(grace: Duration) -> Self {
         Self { grace, deadlines: BTreeMap::new() }
     }
 
     /// Replaces the set of missing monitors. A monitor that isn't in `names` gets a full grace
     /// period if it goes missing again.
-    pub(super) fn set<'a>(&mut self, names: impl Iterator<Item = &'a String>, now: Duration) {
+    pub(super) fn update<'a>(&mut self, names: impl Iterator<Item = &'a String>, now: Duration) {
         let deadline = |name| *self.deadlines.get(name).unwrap_or(&now.saturating_add(self.grace));
         self.deadlines = names.map(|name| (name.clone(), deadline(name))).collect();
     }
@@ -37,16 +37,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn grace_begins_again_after_a_return() {
-        let (at, names) = (Duration::from_secs, ["shop".to_owned()]);
-        let mut vanished = Vanished::new(at(60));
-        vanished.set(names.iter(), at(10));
-        vanished.set(names.iter(), at(20));
-        assert_eq!(vanished.next_deadline(at(20)), Some(at(70)));
-        assert!(!vanished.is_due("shop", at(69)) && vanished.is_due("shop", at(70)));
+    fn grace_period_resets_when_target_returns() {
+        let (secs, names) = (Duration::from_secs, ["shop".to_owned()]);
+        let mut vanished = VanishedTargets::new(secs(60));
+        vanished.update(names.iter(), secs(10));
+        vanished.update(names.iter(), secs(20));
+        assert_eq!(vanished.next_deadline(secs(20)), Some(secs(70)));
+        assert!(!vanished.is_due("shop", secs(69)) && vanished.is_due("shop", secs(70)));
 
-        vanished.set([].iter(), at(30));
-        vanished.set(names.iter(), at(40));
-        assert!(!vanished.is_due("shop", at(99)) && vanished.is_due("shop", at(100)));
+        vanished.update([].iter(), secs(30));
+        vanished.update(names.iter(), secs(40));
+        assert!(!vanished.is_due("shop", secs(99)) && vanished.is_due("shop", secs(100)));
     }
 }

@@ -13,59 +13,59 @@ use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::MissedTickBehavior;
 
-const SHORTEST_INTERVAL: Duration = Duration::from_secs(1);
-const LONGEST_INTERVAL: Duration = Duration::from_secs(24 * 3600);
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
+const MAX_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// How often an unchanged plan is reapplied, to revert manual edits and retry rejected monitors.
-const REPEAT_EVERY: Duration = Duration::from_secs(300);
+const RESYNC_INTERVAL: Duration = Duration::from_secs(300);
 
-pub(super) fn interval(text: &str) -> Result<Span, String> {
+pub(super) fn parse_interval(text: &str) -> Result<Span, String> {
     let span: Span = text.parse().map_err(|error: SpanError| error.to_string())?;
-    let is_allowed = (SHORTEST_INTERVAL..=LONGEST_INTERVAL).contains(&span.0);
+    let is_allowed = (MIN_INTERVAL..=MAX_INTERVAL).contains(&span.0);
     is_allowed.then_some(span).ok_or_else(|| "must be between 1s and 24h".to_owned())
 }
 
 pub(super) async fn run(
     options: &Options,
     synchroniser: Synchroniser<'_>,
-    plan: impl AsyncFn() -> Plan,
+    build_plan: impl AsyncFn() -> Plan,
 ) -> Result<()> {
     // Handle signals explicitly, because PID 1 in a container ignores signals that have no handler.
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     tokio::select! {
-        result = follow(options, synchroniser, plan) => result,
+        result = sync_loop(options, synchroniser, build_plan) => result,
         _ = terminate.recv() => Ok(()),
         _ = interrupt.recv() => Ok(()),
     }
 }
 
-async fn follow(
+async fn sync_loop(
     options: &Options,
     mut synchroniser: Synchroniser<'_>,
-    plan: impl AsyncFn() -> Plan,
+    build_plan: impl AsyncFn() -> Plan,
 ) -> Result<()> {
     let mut ticks = tokio::time::interval(options.interval.0);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let start = ticks.tick().await;
-    let (mut now, mut due) = (Duration::ZERO, Duration::ZERO);
-    let (mut applied, mut known) = (None, None::<BTreeSet<String>>);
+    let (mut now, mut next_resync) = (Duration::ZERO, Duration::ZERO);
+    let (mut applied_plan, mut printed_messages) = (None, None::<BTreeSet<String>>);
 
     loop {
-        let plan = plan().await;
-        if applied.as_ref() != Some(&plan) || now >= due {
+        let plan = build_plan().await;
+        if applied_plan.as_ref() != Some(&plan) || now >= next_resync {
             match synchroniser.run(&plan, now).await {
                 Ok(report) => {
                     let messages = Some(report.messages());
-                    if report.has_changes() || messages != known {
-                        report.print_news(options.output, &known.unwrap_or_default());
+                    if report.has_changes() || messages != printed_messages {
+                        report.print_new(options.output, &printed_messages.unwrap_or_default());
                     }
                     let deadline = synchroniser.vanished.next_deadline(now);
-                    due = deadline.unwrap_or(Duration::MAX).min(now + REPEAT_EVERY);
-                    (applied, known) = (Some(plan), messages);
+                    next_resync = deadline.unwrap_or(Duration::MAX).min(now + RESYNC_INTERVAL);
+                    (applied_plan, printed_messages) = (Some(plan), messages);
                 }
                 Err(error) if is_temporary(&error) => {
-                    print::failure(&error.into());
-                    (applied, known) = (None, None);
+                    print::report_error(&error.into());
+                    (applied_plan, printed_messages) = (None, None);
                 }
                 Err(error) => return Err(error.into()),
             }
@@ -77,8 +77,8 @@ async fn follow(
 /// Returns `true` if the error is worth retrying. Other errors, such as a revoked token, stop the
 /// command so that they get noticed.
 fn is_temporary(error: &ClientError) -> bool {
-    let passing =
+    let retryable =
         [StatusCode::TOO_MANY_REQUESTS, StatusCode::CONFLICT, StatusCode::REQUEST_TIMEOUT];
-    error.may_pass()
-        || matches!(error, ClientError::Problem { status, .. } if passing.contains(status))
+    error.is_transient()
+        || matches!(error, ClientError::Problem { status, .. } if retryable.contains(status))
 }

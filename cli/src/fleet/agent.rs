@@ -1,38 +1,38 @@
 //! Runs an agent, with its key, spool and configuration in a dedicated directory.
 
-use super::{Place, Process, toml_text};
+use super::{FleetConfig, Process, toml_string};
 use anyhow::{Context, Result, bail};
 use std::path::PathBuf;
 
 /// An agent that can be started, stopped, killed and restarted.
 #[derive(Debug)]
 pub struct Agent {
-    place: Place,
+    fleet: FleetConfig,
     name: String,
     region: String,
-    config: PathBuf,
+    config_path: PathBuf,
     process: Option<Process>,
 }
 
 impl Agent {
     /// Writes the agent's configuration and enrols it with `token`, without starting it.
-    pub async fn enrol(place: &Place, region: &str, token: &str) -> Result<Self> {
-        let agent = Self::prepare(place, region)?;
-        let mut enrolling = agent.spawn(&["enroll", token])?;
-        let status = enrolling.wait().await?;
+    pub async fn enrol(fleet: &FleetConfig, region: &str, token: &str) -> Result<Self> {
+        let agent = Self::prepare(fleet, region)?;
+        let mut enrolment = agent.spawn(&["enroll", token])?;
+        let status = enrolment.wait().await?;
         if !status.success() {
-            bail!("{} could not enrol ({status}); {}", agent.name, enrolling.last_words());
+            bail!("{} could not enrol ({status}); {}", agent.name, enrolment.log_tail());
         }
         Ok(agent)
     }
 
     /// Writes the agent's configuration, keeping any earlier enrolment in its state directory.
-    pub fn prepare(place: &Place, region: &str) -> Result<Self> {
+    pub fn prepare(fleet: &FleetConfig, region: &str) -> Result<Self> {
         let name = format!("agent-{region}");
-        let dir = place.dir.join(&name);
+        let dir = fleet.dir.join(&name);
         std::fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
 
-        let config = dir.join("agent.toml");
+        let config_path = dir.join("agent.toml");
         let text = format!(
             r#"state_dir = {state}
 
@@ -43,15 +43,15 @@ listen = "127.0.0.1:0"
 [egress]
 allow = ["127.0.0.0/8"]
 "#,
-            state = toml_text(&dir.join("state").display().to_string()),
+            state = toml_string(&dir.join("state").display().to_string()),
         );
-        std::fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
-        Ok(Self { place: place.clone(), name, region: region.to_owned(), config, process: None })
+        std::fs::write(&config_path, text).with_context(|| format!("writing {}", config_path.display()))?;
+        Ok(Self { fleet: fleet.clone(), name, region: region.to_owned(), config_path, process: None })
     }
 
     /// Sets the binary to use the next time the agent starts.
-    pub fn replace_program(&mut self, program: PathBuf) {
-        self.place.binaries.agent = program;
+    pub fn set_binary(&mut self, binary: PathBuf) {
+        self.fleet.binaries.agent = binary;
     }
 
     /// Starts the agent process.
@@ -61,15 +61,15 @@ allow = ["127.0.0.0/8"]
     }
 
     fn spawn(&self, arguments: &[&str]) -> Result<Process> {
-        let config = self.config.display().to_string();
+        let config = self.config_path.display().to_string();
         let arguments: Vec<_> =
             arguments.iter().copied().chain(["--config", config.as_str()]).collect();
         Process::start(
             &self.name,
-            &self.place.binaries.agent,
+            &self.fleet.binaries.agent,
             &arguments,
-            &self.place.agent_env,
-            &self.log(),
+            &self.fleet.agent_env,
+            &self.log_path(),
         )
     }
 
@@ -79,8 +79,8 @@ allow = ["127.0.0.0/8"]
     }
 
     /// Returns the path of the agent's log, which is appended to across restarts.
-    pub fn log(&self) -> PathBuf {
-        self.place.log(&self.name)
+    pub fn log_path(&self) -> PathBuf {
+        self.fleet.log_path(&self.name)
     }
 
     /// Returns the agent's process, if it is running.

@@ -1,48 +1,48 @@
 //! Runs a control plane, either as a single process with SQLite and all roles, or as one of several
 //! replicas.
 
-use super::{Place, Process, ReservedPort, toml_text};
-use crate::client::connections;
-use crate::wait::{Seen, until};
+use super::{FleetConfig, Process, ReservedPort, toml_string};
+use crate::client::http_client;
+use crate::wait::{PollStatus, poll_until};
 use anyhow::{Context, Result, bail};
 use std::path::PathBuf;
 use std::time::Duration;
 
 /// How long to wait after startup for `/ready` to succeed.
-const READY_WITHIN: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A control plane that can be started, stopped, killed and restarted.
 #[derive(Debug)]
 pub struct ControlPlane {
-    place: Place,
+    fleet: FleetConfig,
     name: String,
     roles: Option<String>,
-    config: PathBuf,
-    http: ReservedPort,
-    link: ReservedPort,
+    config_path: PathBuf,
+    http_port: ReservedPort,
+    link_port: ReservedPort,
     process: Option<Process>,
 }
 
 impl ControlPlane {
     /// Writes the configuration for a control plane with all roles, without starting it. `smtp` is
     /// the SMTP server's `host:port`.
-    pub fn prepare(place: &Place, smtp: &str) -> Result<Self> {
-        Self::prepare_replica(place, smtp, "control-plane", None)
+    pub fn prepare(fleet: &FleetConfig, smtp: &str) -> Result<Self> {
+        Self::prepare_replica(fleet, smtp, "control-plane", None)
     }
 
     /// Writes the configuration for a replica with the given `roles`, such as `api,notifier`, in
     /// the subdirectory `name`.
     pub fn prepare_replica(
-        place: &Place,
+        fleet: &FleetConfig,
         smtp: &str,
         name: &str,
         roles: Option<&str>,
     ) -> Result<Self> {
-        let (http, link) = (ReservedPort::reserve()?, ReservedPort::reserve()?);
-        let dir = place.dir.join(name);
+        let (http_port, link_port) = (ReservedPort::reserve()?, ReservedPort::reserve()?);
+        let dir = fleet.dir.join(name);
         std::fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
 
-        let config = dir.join("control-plane.toml");
+        let config_path = dir.join("control-plane.toml");
         let database = dir.join("control-plane.db");
         let text = format!(
             r#"[server]
@@ -67,20 +67,20 @@ from = "HyperVerge <hyperverge@localhost>"
 [egress]
 allow = ["127.0.0.0/8"]
 "#,
-            http = http.address(),
-            link = link.address(),
-            database = toml_text(&format!("sqlite://{}", database.display())),
-            keys = toml_text(&dir.join("keys").display().to_string()),
+            http = http_port.address(),
+            link = link_port.address(),
+            database = toml_string(&format!("sqlite://{}", database.display())),
+            keys = toml_string(&dir.join("keys").display().to_string()),
         );
 
-        std::fs::write(&config, text).with_context(|| format!("writing {}", config.display()))?;
-        let (place, name, roles) = (place.clone(), name.to_owned(), roles.map(str::to_owned));
-        Ok(Self { place, name, roles, config, http, link, process: None })
+        std::fs::write(&config_path, text).with_context(|| format!("writing {}", config_path.display()))?;
+        let (fleet, name, roles) = (fleet.clone(), name.to_owned(), roles.map(str::to_owned));
+        Ok(Self { fleet, name, roles, config_path, http_port, link_port, process: None })
     }
 
     /// Sets the binary to use the next time the control plane starts.
-    pub fn replace_program(&mut self, program: PathBuf) {
-        self.place.binaries.control_plane = program;
+    pub fn set_binary(&mut self, binary: PathBuf) {
+        self.fleet.binaries.control_plane = binary;
     }
 
     /// Sets the roles for the next start, such as `api,notifier`. `None` enables all roles.
@@ -89,76 +89,76 @@ allow = ["127.0.0.0/8"]
     }
 
     /// Sets an environment variable for the next start.
-    pub fn set_variable(&mut self, name: &str, value: &str) {
-        self.place.control_plane_env.push((name.to_owned(), value.to_owned()));
+    pub fn set_env(&mut self, name: &str, value: &str) {
+        self.fleet.control_plane_env.push((name.to_owned(), value.to_owned()));
     }
 
     /// Starts the control plane and waits until it is ready.
     pub async fn start(&mut self) -> Result<()> {
-        let config = self.config.display().to_string();
+        let config = self.config_path.display().to_string();
         let mut arguments = vec!["serve", "--config", &config];
         if let Some(roles) = &self.roles {
             arguments.extend(["--roles", roles]);
         }
         self.process = Some(Process::start(
             &self.name,
-            &self.place.binaries.control_plane,
+            &self.fleet.binaries.control_plane,
             &arguments,
-            &self.place.control_plane_env,
-            &self.place.log(&self.name),
+            &self.fleet.control_plane_env,
+            &self.fleet.log_path(&self.name),
         )?);
         self.wait_until_ready().await
     }
 
     /// Runs a subcommand with this control plane's configuration, and returns its output.
-    pub async fn run(&self, arguments: &[&str], env: &[(&str, &str)]) -> Result<String> {
+    pub async fn run_command(&self, arguments: &[&str], env: &[(&str, &str)]) -> Result<String> {
         let name = format!("{}-{}", self.name, arguments.first().copied().unwrap_or_default());
-        let config = self.config.display().to_string();
+        let config = self.config_path.display().to_string();
         let arguments: Vec<&str> = arguments.iter().copied().chain(["--config", &config]).collect();
 
-        let mut all = self.place.control_plane_env.clone();
-        all.extend(env.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
-        let (program, log) = (&self.place.binaries.control_plane, self.place.log(&name));
-        let status = Process::start(&name, program, &arguments, &all, &log)?.wait().await?;
+        let mut merged_env = self.fleet.control_plane_env.clone();
+        merged_env.extend(env.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+        let (binary, log) = (&self.fleet.binaries.control_plane, self.fleet.log_path(&name));
+        let status = Process::start(&name, binary, &arguments, &merged_env, &log)?.wait().await?;
 
-        let said = std::fs::read_to_string(&log).context("reading its output")?;
+        let output = std::fs::read_to_string(&log).context("reading its output")?;
         if !status.success() {
-            bail!("{name} ended with {status}: {said}");
+            bail!("{name} ended with {status}: {output}");
         }
-        Ok(said)
+        Ok(output)
     }
 
     async fn wait_until_ready(&mut self) -> Result<()> {
         let url = format!("{}/ready", self.url());
-        let http = connections(&url, READY_WITHIN)?;
+        let http = http_client(&url, READY_TIMEOUT)?;
         let process = self.process.as_mut().context("not started")?;
-        until("the control plane is ready", READY_WITHIN, async || {
-            if let Some(status) = process.ended()? {
-                bail!("the control plane ended with {status}; {}", process.last_words());
+        poll_until("the control plane is ready", READY_TIMEOUT, async || {
+            if let Some(status) = process.try_wait()? {
+                bail!("the control plane ended with {status}; {}", process.log_tail());
             }
             Ok(match http.get(&url).send().await {
-                Ok(answer) if answer.status().is_success() => Seen::Yes(()),
-                Ok(answer) => Seen::NotYet(format!("{url} answers {}", answer.status())),
-                Err(_) => Seen::NotYet(format!("nobody listens on {url}")),
+                Ok(response) if response.status().is_success() => PollStatus::Ready(()),
+                Ok(response) => PollStatus::Pending(format!("{url} answers {}", response.status())),
+                Err(_) => PollStatus::Pending(format!("nobody listens on {url}")),
             })
         })
         .await
-        .with_context(|| process.last_words())
+        .with_context(|| process.log_tail())
     }
 
     /// Returns the base URL of the API and the console.
     pub fn url(&self) -> String {
-        format!("http://{}", self.http.address())
+        format!("http://{}", self.http_port.address())
     }
 
     /// Returns the `host:port` that agents connect to.
-    pub fn link(&self) -> String {
-        self.link.address()
+    pub fn link_address(&self) -> String {
+        self.link_port.address()
     }
 
     /// Returns the path of the SQLite database.
-    pub fn database(&self) -> PathBuf {
-        self.place.dir.join(&self.name).join("control-plane.db")
+    pub fn database_path(&self) -> PathBuf {
+        self.fleet.dir.join(&self.name).join("control-plane.db")
     }
 
     /// Returns the control plane's process, if it is running.

@@ -18,7 +18,7 @@ use std::path::PathBuf;
 
 /// The binaries, working directory and settings shared by a fleet's processes.
 #[derive(Debug, Clone)]
-pub struct Place {
+pub struct FleetConfig {
     pub binaries: Binaries,
     /// Directory for configuration files, databases, keys, spools and logs.
     pub dir: PathBuf,
@@ -28,18 +28,18 @@ pub struct Place {
     pub agent_env: Vec<(String, String)>,
 }
 
-impl Place {
+impl FleetConfig {
     /// Creates a configuration with default settings, rooted at `dir`.
     pub fn new(binaries: Binaries, dir: PathBuf) -> Self {
         Self { binaries, dir, control_plane_env: Vec::new(), agent_env: Vec::new() }
     }
 
-    fn log(&self, name: &str) -> PathBuf {
+    fn log_path(&self, name: &str) -> PathBuf {
         self.dir.join("logs").join(format!("{name}.log"))
     }
 }
 
 /// Quotes and escapes `text` as a TOML string.
-fn toml_text(text: &str) -> String {
+fn toml_string(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }

@@ -9,9 +9,9 @@ use std::time::Duration;
 use tokio::process::{Child, Command};
 
 /// How long to wait after SIGTERM before killing a process.
-const STOP_WITHIN: Duration = Duration::from_secs(15);
+const TERMINATE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Environment variables that aren't inherited, because they would override the child's settings.
-const OWN_VARIABLES: [&str; 7] = [
+const EXCLUDED_ENV_VARS: [&str; 7] = [
     "DATABASE_URL",
     "JWT_SECRET",
     "LOG_LEVEL",
@@ -21,13 +21,13 @@ const OWN_VARIABLES: [&str; 7] = [
     "NOTIFIER_PORT",
 ];
 /// Number of log lines to include in an error message.
-const QUOTED_LINES: usize = 15;
+const LOG_TAIL_LINES: usize = 15;
 
 /// A child process, which is killed on drop.
 #[derive(Debug)]
 pub struct Process {
     name: String,
-    log: PathBuf,
+    log_path: PathBuf,
     child: Child,
 }
 
@@ -38,14 +38,14 @@ impl Process {
     /// settings. The variables in `env` are then added.
     pub fn start(
         name: &str,
-        program: &Path,
+        binary: &Path,
         arguments: &[&str],
         env: &[(String, String)],
         log: &Path,
     ) -> Result<Self> {
-        if let Some(folder) = log.parent() {
-            std::fs::create_dir_all(folder)
-                .with_context(|| format!("making {}", folder.display()))?;
+        if let Some(dir) = log.parent() {
+            std::fs::create_dir_all(dir)
+                .with_context(|| format!("making {}", dir.display()))?;
         }
         let output = OpenOptions::new()
             .create(true)
@@ -53,10 +53,10 @@ impl Process {
             .open(log)
             .with_context(|| format!("opening {}", log.display()))?;
 
-        let mut command = Command::new(program);
+        let mut command = Command::new(binary);
         for (variable, _) in std::env::vars_os() {
             let text = variable.to_string_lossy();
-            if text.starts_with("HYPERVERGE_") || OWN_VARIABLES.contains(&text.as_ref()) {
+            if text.starts_with("HYPERVERGE_") || EXCLUDED_ENV_VARS.contains(&text.as_ref()) {
                 command.env_remove(&variable);
             }
         }
@@ -69,8 +69,8 @@ impl Process {
             .stdout(output)
             .kill_on_drop(true)
             .spawn()
-            .with_context(|| format!("starting {}", program.display()))?;
-        Ok(Self { name: name.to_owned(), log: log.to_owned(), child })
+            .with_context(|| format!("starting {}", binary.display()))?;
+        Ok(Self { name: name.to_owned(), log_path: log.to_owned(), child })
     }
 
     /// Returns the process ID, or `None` once [`Self::wait`] or [`Self::try_wait`] has observed the
@@ -79,8 +79,8 @@ impl Process {
         self.child.id()
     }
 
-    pub fn log(&self) -> &Path {
-        &self.log
+    pub fn log_path(&self) -> &Path {
+        &self.log_path
     }
 
     /// Sends a signal to the process, if it is still running.
@@ -99,7 +99,7 @@ impl Process {
     }
 
     /// Returns the exit status if the process has exited, without blocking.
-    pub fn ended(&mut self) -> Result<Option<ExitStatus>> {
+    pub fn try_wait(&mut self) -> Result<Option<ExitStatus>> {
         self.child.try_wait().with_context(|| format!("checking whether {} runs", self.name))
     }
 
@@ -107,7 +107,7 @@ impl Process {
     /// it had to be killed.
     pub async fn terminate(mut self) -> Result<bool> {
         self.signal(Signal::TERM)?;
-        match tokio::time::timeout(STOP_WITHIN, self.child.wait()).await {
+        match tokio::time::timeout(TERMINATE_TIMEOUT, self.child.wait()).await {
             Ok(_) => Ok(true),
             Err(_) => self.kill().await.map(|()| false),
         }
@@ -119,12 +119,12 @@ impl Process {
     }
 
     /// Returns the last lines of the log, for use in an error message.
-    pub fn last_words(&self) -> String {
-        let text = std::fs::read(&self.log).unwrap_or_default();
+    pub fn log_tail(&self) -> String {
+        let text = std::fs::read(&self.log_path).unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
         let lines: Vec<_> = text.lines().collect();
-        let tail = lines.len().saturating_sub(QUOTED_LINES);
-        format!("the end of {}:\n{}", self.log.display(), lines[tail..].join("\n"))
+        let tail_start = lines.len().saturating_sub(LOG_TAIL_LINES);
+        format!("the end of {}:\n{}", self.log_path.display(), lines[tail_start..].join("\n"))
     }
 }
 
@@ -132,24 +132,24 @@ impl Process {
 mod tests {
     use super::*;
 
-    fn shell(script: &str, folder: &Path) -> Process {
-        let log = folder.join("logs/shell.log");
+    fn spawn_shell(script: &str, dir: &Path) -> Process {
+        let log = dir.join("logs/shell.log");
         Process::start("shell", Path::new("/bin/sh"), &["-c", script], &[], &log).expect("started")
     }
 
     #[tokio::test]
-    async fn its_words_are_in_its_log() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let mut process = shell("echo one; echo two >&2; exit 3", folder.path());
+    async fn stdout_and_stderr_are_written_to_log() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let mut process = spawn_shell("echo one; echo two >&2; exit 3", dir.path());
         assert_eq!(process.wait().await.expect("ended").code(), Some(3));
-        assert!(process.last_words().ends_with("one\ntwo"), "{}", process.last_words());
+        assert!(process.log_tail().ends_with("one\ntwo"), "{}", process.log_tail());
     }
 
     #[tokio::test]
-    async fn it_can_be_told_to_stop_and_can_be_killed() {
-        let folder = tempfile::tempdir().expect("a folder");
-        assert!(shell("exec tail -f /dev/null", folder.path()).terminate().await.expect("ended"));
-        let process = shell("exec tail -f /dev/null", folder.path());
+    async fn terminate_and_kill_stop_process() {
+        let dir = tempfile::tempdir().expect("a folder");
+        assert!(spawn_shell("exec tail -f /dev/null", dir.path()).terminate().await.expect("ended"));
+        let process = spawn_shell("exec tail -f /dev/null", dir.path());
         let id = process.id().expect("runs");
         process.kill().await.expect("killed");
         assert!(!Path::new(&format!("/proc/{id}")).exists(), "gone and waited for");

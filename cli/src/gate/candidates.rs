@@ -4,7 +4,7 @@ use crate::client::{Client, Monitor};
 use crate::code::kind::{Kind, rename_field};
 use crate::code::read::Resource;
 use crate::monitors::LabelFilter;
-use crate::session::{not_found, typed};
+use crate::session::{not_found, decode_response};
 use anyhow::{Result, anyhow, bail};
 use hyperverge_api_types::NewNamedSecret;
 use hyperverge_protocol::json::{Document, Draft};
@@ -16,75 +16,75 @@ use std::collections::BTreeSet;
 pub(super) struct Candidate {
     pub(super) name: String,
     /// Where the monitor is defined, as `file:line`. Empty for a stored monitor.
-    pub(super) place: String,
+    pub(super) location: String,
     /// The monitor's fields, in the API's format.
     pub(super) spec: Value,
 }
 
-pub(super) async fn stored(client: &Client, labels: &LabelFilter) -> Result<Vec<Candidate>> {
+pub(super) async fn fetch_stored(client: &Client, labels: &LabelFilter) -> Result<Vec<Candidate>> {
     let candidate = |spec: Value| {
-        Ok(Candidate { name: typed::<Monitor>(&spec)?.spec.name, place: String::new(), spec })
+        Ok(Candidate { name: decode_response::<Monitor>(&spec)?.spec.name, location: String::new(), spec })
     };
-    labels.monitors(client).await?.into_iter().map(candidate).collect()
+    labels.fetch_matching(client).await?.into_iter().map(candidate).collect()
 }
 
 /// Extracts the monitors and secrets from `resources`.
-pub(super) fn among(resources: Vec<Resource>) -> Result<(Vec<Candidate>, Vec<NewNamedSecret>)> {
+pub(super) fn from_resources(resources: Vec<Resource>) -> Result<(Vec<Candidate>, Vec<NewNamedSecret>)> {
     let (secrets, others): (Vec<_>, Vec<_>) =
-        resources.into_iter().partition(|it| Kind::of(&it.fields) == Some(Kind::Secret));
-    let secret = |Resource { place, mut fields }: Resource| {
+        resources.into_iter().partition(|resource| Kind::from_resource(&resource.fields) == Some(Kind::Secret));
+    let parse_secret = |Resource { location, mut fields }: Resource| {
         if let Some(fields) = fields.as_object_mut() {
             fields.retain(|name, _| ["name", "hosts", "value", "source"].contains(&name.as_str()));
         }
-        let problems = || {
-            anyhow!("{place}: a secret needs `name`, a list of `hosts`, and a `value` in quotes")
+        let invalid_secret = || {
+            anyhow!("{location}: a secret needs `name`, a list of `hosts`, and a `value` in quotes")
         };
         let draft =
-            Document::parse(fields.to_string().as_bytes()).ok().and_then(|it| it.draft().ok());
-        draft.and_then(|it: Draft<NewNamedSecret>| it.into_result(Vec::new()).ok()).ok_or_else(problems)
+            Document::parse(fields.to_string().as_bytes()).ok().and_then(|document| document.draft().ok());
+        draft.and_then(|draft: Draft<NewNamedSecret>| draft.into_result(Vec::new()).ok()).ok_or_else(invalid_secret)
     };
 
-    let monitors = others.into_iter().filter_map(|resource| monitor(resource).transpose());
-    Ok((monitors.collect::<Result<_>>()?, secrets.into_iter().map(secret).collect::<Result<_>>()?))
+    let monitors = others.into_iter().filter_map(|resource| to_candidate(resource).transpose());
+    Ok((monitors.collect::<Result<_>>()?, secrets.into_iter().map(parse_secret).collect::<Result<_>>()?))
 }
 
 /// Selects the monitors that match one of `names` or all of `labels`. If both are empty, all
 /// monitors are selected.
-pub(super) fn choose(
-    mut all: Vec<Candidate>,
+pub(super) fn select(
+    mut candidates: Vec<Candidate>,
     names: &[String],
     labels: &LabelFilter,
 ) -> Result<Vec<Candidate>> {
-    let keys = |one: &Candidate| {
-        let id = one.spec["id"].as_str().map(str::to_owned);
-        id.into_iter().chain([Kind::Monitor.stored_name(&one.name)])
+    let keys = |candidate: &Candidate| {
+        let id = candidate.spec["id"].as_str().map(str::to_owned);
+        id.into_iter().chain([Kind::Monitor.normalise_name(&candidate.name)])
     };
 
-    let known: BTreeSet<_> = all.iter().flat_map(keys).collect();
-    let wanted: BTreeSet<_> = names.iter().map(|name| Kind::Monitor.stored_name(name)).collect();
-    if let Some(name) = wanted.difference(&known).next() {
+    let available: BTreeSet<_> = candidates.iter().flat_map(keys).collect();
+    let requested: BTreeSet<_> = names.iter().map(|name| Kind::Monitor.normalise_name(name)).collect();
+    if let Some(name) = requested.difference(&available).next() {
         return Err(not_found(&format!("there is no monitor called {name}")).into());
     }
-    if !labels.is_empty() && !all.iter().any(|one| labels.matches(&one.spec)) {
+    if !labels.is_empty() && !candidates.iter().any(|candidate| labels.matches(&candidate.spec)) {
         return Err(not_found(&format!("no monitor has the labels {labels}")).into());
     }
-    if all.is_empty() {
+    if candidates.is_empty() {
         return Err(not_found("the files have no monitor").into());
     }
 
     let uses_labels = names.is_empty() || !labels.is_empty();
-    all.retain(|one| {
-        (uses_labels && labels.matches(&one.spec)) || keys(one).any(|key| wanted.contains(&key))
+    candidates.retain(|candidate| {
+        (uses_labels && labels.matches(&candidate.spec)) || keys(candidate).any(|key| requested.contains(&key))
     });
-    Ok(all)
+    Ok(candidates)
 }
 
-fn monitor(Resource { place, fields: mut spec, .. }: Resource) -> Result<Option<Candidate>> {
-    match Kind::of(&spec) {
+fn to_candidate(Resource { location, fields: mut spec, .. }: Resource) -> Result<Option<Candidate>> {
+    match Kind::from_resource(&spec) {
         Some(Kind::Monitor) => {}
         Some(_) => return Ok(None),
         // An unknown kind may be a misspelt `Monitor`, and the gate must not pass by skipping it.
-        None => bail!("{place}: kind {}", Kind::rule()),
+        None => bail!("{location}: kind {}", Kind::unknown_kind_message()),
     }
 
     if let Some(fields) = spec.as_object_mut() {
@@ -97,7 +97,7 @@ fn monitor(Resource { place, fields: mut spec, .. }: Resource) -> Result<Option<
     }
 
     let name = spec.get("name").and_then(Value::as_str).unwrap_or_default().to_owned();
-    Ok(Some(Candidate { name, place, spec }))
+    Ok(Some(Candidate { name, location, spec }))
 }
 
 #[cfg(test)]
@@ -105,36 +105,36 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    const FILE: &str = "
+    const RESOURCES_YAML: &str = "
 - { kind: Channel, name: hook }
 - { kind: monitor, name: db, type: tcp, renamed_from: old, labels: { tier: 1 } }
 - { kind: Monitor, name: shop }
 ";
 
-    fn chosen(text: &str, names: &[&str], labels: &[&str]) -> Result<Vec<Value>> {
-        let owned = |texts: &[&str]| texts.iter().map(ToString::to_string).collect::<Vec<_>>();
-        let folder = tempfile::tempdir()?;
-        std::fs::write(folder.path().join("all.yaml"), text)?;
-        let (all, _) = among(crate::code::read::all(&[folder.path().to_owned()])?)?;
-        let found = choose(all, &owned(names), &LabelFilter::parse(&owned(labels))?)?;
-        Ok(found.into_iter().map(|one| one.spec).collect())
+    fn select_specs(text: &str, names: &[&str], labels: &[&str]) -> Result<Vec<Value>> {
+        let to_strings = |values: &[&str]| values.iter().map(ToString::to_string).collect::<Vec<_>>();
+        let dir = tempfile::tempdir()?;
+        std::fs::write(dir.path().join("all.yaml"), text)?;
+        let (candidates, _) = from_resources(crate::code::read::load_resources(&[dir.path().to_owned()])?)?;
+        let selected = select(candidates, &to_strings(names), &LabelFilter::parse(&to_strings(labels))?)?;
+        Ok(selected.into_iter().map(|candidate| candidate.spec).collect())
     }
 
     #[test]
-    fn names_and_labels_choose_among_the_files() {
+    fn monitors_are_selected_by_name_or_label() {
         let db = json!({ "name": "db", "kind": "tcp", "labels": { "tier": "1" } });
         let both = [db, json!({ "name": "shop" })];
-        assert_eq!(chosen(FILE, &[], &[]).unwrap(), both);
-        assert_eq!(chosen(FILE, &["shop"], &["tier=1"]).unwrap(), both);
-        assert_eq!(chosen(FILE, &[], &["tier=1"]).unwrap(), both[..1]);
-        assert_eq!(chosen(FILE, &["shop"], &[]).unwrap(), both[1..]);
+        assert_eq!(select_specs(RESOURCES_YAML, &[], &[]).unwrap(), both);
+        assert_eq!(select_specs(RESOURCES_YAML, &["shop"], &["tier=1"]).unwrap(), both);
+        assert_eq!(select_specs(RESOURCES_YAML, &[], &["tier=1"]).unwrap(), both[..1]);
+        assert_eq!(select_specs(RESOURCES_YAML, &["shop"], &[]).unwrap(), both[1..]);
     }
 
     #[test]
-    fn missing_or_mistyped_monitor_is_an_error() {
-        assert!(chosen(FILE, &["shop", "hook"], &[]).is_err());
-        assert!(chosen(FILE, &["shop"], &["tier=2"]).is_err());
-        assert!(chosen("kind: Channel", &[], &[]).is_err());
-        assert!(chosen(&format!("{FILE}- {{ kind: Monitr, name: api }}"), &[], &[]).is_err());
+    fn missing_monitor_or_misspelt_kind_fails() {
+        assert!(select_specs(RESOURCES_YAML, &["shop", "hook"], &[]).is_err());
+        assert!(select_specs(RESOURCES_YAML, &["shop"], &["tier=2"]).is_err());
+        assert!(select_specs("kind: Channel", &[], &[]).is_err());
+        assert!(select_specs(&format!("{RESOURCES_YAML}- {{ kind: Monitr, name: api }}"), &[], &[]).is_err());
     }
 }

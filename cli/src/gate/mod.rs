@@ -17,7 +17,7 @@ use hyperverge_api_types::TestedMonitor;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_protocol::duration::Span;
 use progress::Progress;
-use report::{Report, State};
+use report::{Report, TestStatus};
 use selection::Selection;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -26,9 +26,9 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 /// Minimum value of `--for` and `--every`.
-const SHORTEST: Span = Span::from_secs(1);
+const MIN_DURATION: Span = Span::from_secs(1);
 /// Maximum value of `--for` and `--every`.
-const LONGEST: Span = Span::from_secs(24 * 3_600);
+const MAX_DURATION: Span = Span::from_secs(24 * 3_600);
 
 /// Arguments for `hyperverge test`.
 #[derive(Debug, clap::Args)]
@@ -39,10 +39,10 @@ pub struct Options {
     #[arg(long, value_name = "URL")]
     base_url: Option<String>,
     /// Repeat the checks for this long, such as 5m. The test stops at the first failure.
-    #[arg(long = "for", value_name = "TIME", value_parser = duration)]
+    #[arg(long = "for", value_name = "TIME", value_parser = parse_duration)]
     duration: Option<Duration>,
     /// Delay between rounds when using --for.
-    #[arg(long, value_name = "TIME", value_parser = duration, default_value = "10s", requires = "duration")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "10s", requires = "duration")]
     every: Duration,
     /// Write the results to this file, as JUnit XML.
     #[arg(long, value_name = "FILE")]
@@ -51,10 +51,10 @@ pub struct Options {
     output: Output,
 }
 
-fn duration(text: &str) -> Result<Duration, String> {
+fn parse_duration(text: &str) -> Result<Duration, String> {
     match text.parse::<Span>() {
-        Ok(span) if (SHORTEST..=LONGEST).contains(&span) => Ok(span.0),
-        Ok(_) => Err(format!("must be {SHORTEST} to {LONGEST}")),
+        Ok(span) if (MIN_DURATION..=MAX_DURATION).contains(&span) => Ok(span.0),
+        Ok(_) => Err(format!("must be {MIN_DURATION} to {MAX_DURATION}")),
         Err(error) => Err(error.to_string()),
     }
 }
@@ -67,55 +67,55 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
         junit::write(file, &report, Some("the test has not ended"))?;
     }
 
-    let ended = test(&options, &mut report).await;
+    let result = run_test(&options, &mut report).await;
     if let Some(file) = &options.junit {
-        let error = ended.as_ref().err().map(|error| format!("{error:#}"));
+        let error = result.as_ref().err().map(|error| format!("{error:#}"));
         junit::write(file, &report, error.as_deref())?;
     }
 
-    ended?;
-    options.output.printed(&json!(report));
+    result?;
+    options.output.print_if_structured(&json!(report));
     Ok(exit_code(report.passed))
 }
 
 /// Runs the monitors in `resources` once, and returns the reason for each failure, keyed by monitor
 /// name.
-pub(crate) async fn failures(
+pub(crate) async fn find_failing_monitors(
     client: &Client,
     resources: Vec<Resource>,
 ) -> Result<BTreeMap<String, String>> {
-    let (monitors, secrets) = candidates::among(resources)?;
+    let (monitors, secrets) = candidates::from_resources(resources)?;
     let mut items = Vec::new();
-    for request in &Selection::written(monitors, &secrets).requests {
+    for request in &Selection::from_specs(monitors, &secrets).requests {
         round::send(client, request, |item| items.push(item)).await?;
     }
 
-    let why = |item: &TestedMonitor| {
-        report::reasons(item).into_iter().next().unwrap_or_else(|| report::word(item))
+    let first_reason = |item: &TestedMonitor| {
+        report::reasons(item).into_iter().next().unwrap_or_else(|| report::status_label(item))
     };
     let is_unknown = |item: &&TestedMonitor| {
-        item.check.as_ref().is_some_and(|it| it.verdict.is(Verdict::Unknown))
+        item.check.as_ref().is_some_and(|check| check.verdict.is(Verdict::Unknown))
     };
     if let Some(first) = items.first()
         && items.iter().all(|item| is_unknown(&item))
     {
-        bail!("no agent could check the monitors: {}", why(first));
+        bail!("no agent could check the monitors: {}", first_reason(first));
     }
 
-    items.retain(|item| State::of(item) == State::Failed);
-    Ok(items.iter().map(|item| (item.name.clone(), why(item))).collect())
+    items.retain(|item| TestStatus::from_result(item) == TestStatus::Failed);
+    Ok(items.iter().map(|item| (item.name.clone(), first_reason(item))).collect())
 }
 
-async fn test(options: &Options, report: &mut Report) -> Result<()> {
+async fn run_test(options: &Options, report: &mut Report) -> Result<()> {
     let client = client()?;
-    let selection = Selection::of(&client, &options.selection, options.base_url.as_deref()).await?;
+    let selection = Selection::resolve(&client, &options.selection, options.base_url.as_deref()).await?;
     let progress = Progress { output: options.output };
-    let round = async || next_round(&client, &selection, progress, report).await;
-    repeat(options.duration, options.every, round).await
+    let round = async || run_round(&client, &selection, progress, report).await;
+    repeat_rounds(options.duration, options.every, round).await
 }
 
 /// Runs each selected monitor once, and returns `true` if none failed.
-async fn next_round(
+async fn run_round(
     client: &Client,
     selection: &Selection,
     progress: Progress,
@@ -124,8 +124,8 @@ async fn next_round(
     *report = Report { rounds: report.rounds + 1, ..Report::default() };
     for request in &selection.requests {
         round::send(client, request, |mut item| {
-            selection.locate(&mut item);
-            progress.monitor(report, selection.count, &item);
+            selection.add_error_locations(&mut item);
+            progress.print_result(report, selection.count, &item);
             report.items.push(item);
         })
         .await?;
@@ -136,20 +136,20 @@ async fn next_round(
         return Err(not_found("no monitor to check: each one was skipped").into());
     }
     report.passed = counts.failed == 0;
-    progress.round(report);
+    progress.print_round_summary(report);
     Ok(report.passed)
 }
 
 /// Runs rounds until one fails or `duration` elapses. A final round starts when `duration` elapses.
-async fn repeat(
+async fn repeat_rounds(
     duration: Option<Duration>,
-    pause: Duration,
+    delay: Duration,
     mut round: impl AsyncFnMut() -> Result<bool>,
 ) -> Result<()> {
-    let mut end = std::pin::pin!(tokio::time::sleep(duration.unwrap_or_default()));
+    let mut deadline = std::pin::pin!(tokio::time::sleep(duration.unwrap_or_default()));
     let mut is_last = duration.is_none();
     while round().await? && !is_last {
-        is_last = tokio::time::timeout(pause, &mut end).await.is_ok();
+        is_last = tokio::time::timeout(delay, &mut deadline).await.is_ok();
     }
     Ok(())
 }
@@ -159,14 +159,14 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn rounds_cover_the_duration_and_stop_at_a_failure() {
-        for (seconds, failing, expected) in [(None, 0, 1), (Some(25), 0, 4), (Some(25), 2, 2)] {
+    async fn rounds_repeat_until_deadline_or_failure() {
+        for (seconds, failing_round, expected) in [(None, 0, 1), (Some(25), 0, 4), (Some(25), 2, 2)] {
             let mut rounds = 0;
             let round = async || {
                 rounds += 1;
-                Ok(rounds != failing)
+                Ok(rounds != failing_round)
             };
-            repeat(seconds.map(Duration::from_secs), Duration::from_secs(10), round).await.unwrap();
+            repeat_rounds(seconds.map(Duration::from_secs), Duration::from_secs(10), round).await.unwrap();
             assert_eq!(rounds, expected);
         }
     }

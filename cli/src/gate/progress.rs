@@ -1,6 +1,6 @@
 //! Prints each result as it arrives.
 
-use super::report::{Counts, Report, State, reasons, word};
+use super::report::{Counts, Report, TestStatus, reasons, status_label};
 use crate::print;
 use crate::session::Output;
 use hyperverge_api_types::TestedMonitor;
@@ -13,30 +13,30 @@ pub(super) struct Progress {
 impl Progress {
     /// Prints a result that is about to be added to `report`. After the first round, only failures
     /// are printed.
-    pub(super) fn monitor(self, report: &Report, total: usize, item: &TestedMonitor) {
-        if report.rounds > 1 && State::of(item) != State::Failed {
+    pub(super) fn print_result(self, report: &Report, total: usize, item: &TestedMonitor) {
+        if report.rounds > 1 && TestStatus::from_result(item) != TestStatus::Failed {
             return;
         }
         let (number, width) = (report.items.len() + 1, total.to_string().len());
         let TestedMonitor { name, target, .. } = item;
-        self.line(
-            format!("[{number:width$}/{total}] {:8}  {name}  {target}", word(item)).trim_end(),
+        self.print_line(
+            format!("[{number:width$}/{total}] {:8}  {name}  {target}", status_label(item)).trim_end(),
         );
         for reason in reasons(item) {
-            self.line(&format!("    {reason}"));
+            self.print_line(&format!("    {reason}"));
         }
     }
 
-    pub(super) fn round(self, report: &Report) {
+    pub(super) fn print_round_summary(self, report: &Report) {
         let Counts { up, failed, skipped } = report.counts();
         let result = if report.passed { "passed" } else { "failed" };
         let round = report.rounds;
-        self.line(&format!("Round {round} {result}: {up} up, {failed} not up, {skipped} skipped"));
+        self.print_line(&format!("Round {round} {result}: {up} up, {failed} not up, {skipped} skipped"));
     }
 
     /// Prints a progress line. With JSON or YAML output it goes to standard error, leaving standard
     /// output for the report.
-    fn line(self, text: &str) {
-        if self.output.is_table() { print::line(text) } else { print::aside(text) }
+    fn print_line(self, text: &str) {
+        if self.output.is_table() { print::line(text) } else { print::stderr_line(text) }
     }
 }

@@ -23,25 +23,25 @@ pub(super) struct Counts {
 
 impl Report {
     pub(super) fn counts(&self) -> Counts {
-        let count = |state| self.items.iter().filter(|item| State::of(item) == state).count();
+        let count = |state| self.items.iter().filter(|item| TestStatus::from_result(item) == state).count();
         Counts {
-            up: count(State::Up),
-            failed: count(State::Failed),
-            skipped: count(State::Skipped),
+            up: count(TestStatus::Up),
+            failed: count(TestStatus::Failed),
+            skipped: count(TestStatus::Skipped),
         }
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum State {
+pub(super) enum TestStatus {
     Up,
     Failed,
     Skipped,
 }
 
-impl State {
+impl TestStatus {
     /// Classifies a result. Results that this version doesn't recognise count as failures.
-    pub(super) fn of(item: &TestedMonitor) -> Self {
+    pub(super) fn from_result(item: &TestedMonitor) -> Self {
         match &item.check {
             _ if !item.errors.is_empty() => Self::Failed,
             Some(check) if check.verdict.is(Verdict::Up) => Self::Up,
@@ -52,9 +52,9 @@ impl State {
 }
 
 /// Returns a one-word label for the result.
-pub(super) fn word(item: &TestedMonitor) -> String {
-    match (&item.check, State::of(item)) {
-        (_, State::Skipped) => "skipped".to_owned(),
+pub(super) fn status_label(item: &TestedMonitor) -> String {
+    match (&item.check, TestStatus::from_result(item)) {
+        (_, TestStatus::Skipped) => "skipped".to_owned(),
         (Some(check), _) if item.errors.is_empty() => check.verdict.to_string(),
         _ => "refused".to_owned(),
     }
@@ -66,10 +66,10 @@ pub(super) fn reasons(item: &TestedMonitor) -> Vec<String> {
     lines.extend(item.skipped.clone());
     if let Some(Check { items, missing, .. }) = &item.check {
         for result in items.iter().filter(|result| !result.outcome.is(Outcome::Ok)) {
-            let message = crate::check::message(result);
+            let message = crate::check::format_message(result);
             lines.push(format!("{}: {} {message}", result.region, result.outcome).trim().into());
         }
-        lines.extend(missing.iter().map(crate::check::not_checked));
+        lines.extend(missing.iter().map(crate::check::describe_missing_region));
     }
     lines
 }
@@ -81,9 +81,9 @@ pub(super) mod tests {
     use hyperverge_protocol::problem::FieldProblem;
 
     /// Builds a result with the given verdict, or without a check if `verdict` is `None`.
-    pub(in crate::gate) fn tested(name: &str, verdict: Option<&str>) -> TestedMonitor {
-        let check = verdict.map(|word| Check {
-            verdict: OpenEnum::parse(word.to_owned()),
+    pub(in crate::gate) fn tested_monitor(name: &str, verdict: Option<&str>) -> TestedMonitor {
+        let check = verdict.map(|verdict| Check {
+            verdict: OpenEnum::parse(verdict.to_owned()),
             items: Vec::new(),
             missing: Vec::new(),
             preview: None,
@@ -93,14 +93,14 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn only_the_verdict_up_passes() {
+    fn only_up_verdict_passes() {
         let verdicts = ["up", "degraded", "down", "unknown", "word_of_newer_version"];
-        let mut items = Vec::from(verdicts.map(|verdict| tested("shop", Some(verdict))));
+        let mut items = Vec::from(verdicts.map(|verdict| tested_monitor("shop", Some(verdict))));
         let errors = vec![FieldProblem::new("target", "must be a URL")];
         items.extend([
-            tested("empty", None),
-            TestedMonitor { errors, ..tested("refused", Some("up")) },
-            TestedMonitor { skipped: Some("paused".to_owned()), ..tested("paused", None) },
+            tested_monitor("empty", None),
+            TestedMonitor { errors, ..tested_monitor("refused", Some("up")) },
+            TestedMonitor { skipped: Some("paused".to_owned()), ..tested_monitor("paused", None) },
         ]);
         let counts = Report { items, ..Report::default() }.counts();
         assert_eq!(counts, Counts { up: 1, failed: 6, skipped: 1 });

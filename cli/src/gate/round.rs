@@ -1,7 +1,7 @@
 //! Sends one test request and verifies that the streamed response is complete.
 
-use crate::client::{Client, ClientError, Patience};
-use crate::session::{not_found, typed};
+use crate::client::{Client, ClientError, RetryPolicy};
+use crate::session::{not_found, decode_response};
 use anyhow::Result;
 use hyperverge_api_types::{NewTest, TestResult, TestedMonitor};
 use serde_json::json;
@@ -10,28 +10,28 @@ use serde_json::json;
 pub(super) async fn send(
     client: &Client,
     request: &NewTest,
-    mut each: impl FnMut(TestedMonitor),
+    mut on_result: impl FnMut(TestedMonitor),
 ) -> Result<()> {
-    let (mut received, mut expected, mut unreadable) = (0, None, None);
-    let read = |line: &_| match typed(line) {
+    let (mut received, mut expected, mut parse_error) = (0, None, None);
+    let on_line = |line: &_| match decode_response(line) {
         Ok(TestResult { total, items }) => {
             received += items.len();
             expected = Some(total);
-            items.into_iter().for_each(&mut each);
+            items.into_iter().for_each(&mut on_result);
         }
-        Err(error) => unreadable = Some(error),
+        Err(error) => parse_error = Some(error),
     };
 
-    match client.post_lines("tests", &json!(request), Patience::GATE, read).await {
+    match client.post_streaming("tests", &json!(request), RetryPolicy::DEPLOYMENT_GATE, on_line).await {
         Err(error) if error.is_unknown_path() => {
             Err(not_found("this control plane is too old for `hyperverge test`; upgrade it"))
         }
-        answer => answer,
+        result => result,
     }?;
 
-    match unreadable {
+    match parse_error {
         Some(error) => Err(error),
-        None if received == 0 || Some(received) != expected => Err(ClientError::Incomplete.into()),
+        None if received == 0 || Some(received) != expected => Err(ClientError::IncompleteResponse.into()),
         None => Ok(()),
     }
 }
@@ -42,7 +42,7 @@ mod tests {
     use axum::{Router, routing::post};
 
     /// Returns the number of results received from a mock server that responds with `lines`.
-    async fn results(lines: String) -> Result<usize> {
+    async fn count_results(lines: String) -> Result<usize> {
         rustls::crypto::ring::default_provider().install_default().ok();
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
         let client = Client::with_token(&format!("http://{}", listener.local_addr()?), "t".into())?;
@@ -54,20 +54,20 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn answer_that_ends_early_is_an_error() {
+    async fn truncated_response_is_error() {
         let item = json!({ "name": "shop", "target": "", "errors": [], "skipped": "paused" });
-        let one = json!({ "total": 2, "items": [item] });
-        let none = json!({ "total": 2, "items": [] });
-        assert_eq!(results(format!("{none}\n{one}\n{one}\n")).await.unwrap(), 2);
+        let item_line = json!({ "total": 2, "items": [item] });
+        let empty_line = json!({ "total": 2, "items": [] });
+        assert_eq!(count_results(format!("{empty_line}\n{item_line}\n{item_line}\n")).await.unwrap(), 2);
         for lines in [
             String::new(),
-            format!("{none}\n"),
-            format!("{one}\n"),
-            format!("{one}\n{{\"total\": 2, \"it"),
-            format!("{one}\n{{}}\n{one}\n"),
+            format!("{empty_line}\n"),
+            format!("{item_line}\n"),
+            format!("{item_line}\n{{\"total\": 2, \"it"),
+            format!("{item_line}\n{{}}\n{item_line}\n"),
             json!({ "total": 0, "items": [] }).to_string(),
         ] {
-            assert!(results(lines.clone()).await.is_err(), "{lines}");
+            assert!(count_results(lines.clone()).await.is_err(), "{lines}");
         }
     }
 }

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 
 /// Maximum total size of the monitors in one request, leaving headroom below the control plane's 1
 /// MB limit.
-const REQUEST_BYTES: usize = 900_000;
+const MAX_REQUEST_BYTES: usize = 900_000;
 
 #[derive(Debug, clap::Args)]
 #[group(id = "selection", required = true, multiple = true)]
@@ -36,11 +36,11 @@ pub(super) struct Selection {
     pub(super) requests: Vec<NewTest>,
     pub(super) count: usize,
     /// Maps each monitor's name to its `file:line`.
-    places: BTreeMap<String, String>,
+    locations: BTreeMap<String, String>,
 }
 
 impl Selection {
-    pub(super) async fn of(
+    pub(super) async fn resolve(
         client: &Client,
         options: &Options,
         base_url: Option<&str>,
@@ -50,11 +50,11 @@ impl Selection {
         let mut selection = if file.is_empty() {
             let filter = if names.is_empty() { &labels } else { &LabelFilter::default() };
             let chosen =
-                candidates::choose(candidates::stored(client, filter).await?, names, &labels)?;
-            Self::stored(chosen.into_iter().map(|one| one.name).collect())
+                candidates::select(candidates::fetch_stored(client, filter).await?, names, &labels)?;
+            Self::from_names(chosen.into_iter().map(|candidate| candidate.name).collect())
         } else {
-            let (monitors, secrets) = candidates::among(read::all(file)?)?;
-            Self::written(candidates::choose(monitors, names, &labels)?, &secrets)
+            let (monitors, secrets) = candidates::from_resources(read::load_resources(file)?)?;
+            Self::from_specs(candidates::select(monitors, names, &labels)?, &secrets)
         };
 
         for request in &mut selection.requests {
@@ -63,35 +63,35 @@ impl Selection {
         Ok(selection)
     }
 
-    fn stored(names: Vec<String>) -> Self {
+    fn from_names(names: Vec<String>) -> Self {
         let request = |names: &[String]| NewTest { monitors: names.to_vec(), ..NewTest::default() };
         let requests = names.chunks(MAX_TESTED_MONITORS).map(request).collect();
-        Self { requests, count: names.len(), places: BTreeMap::new() }
+        Self { requests, count: names.len(), locations: BTreeMap::new() }
     }
 
     /// Splits monitor specs into requests, each of which includes only the `secrets` that its
     /// monitors reference.
-    pub(super) fn written(monitors: Vec<Candidate>, secrets: &[NewNamedSecret]) -> Self {
+    pub(super) fn from_specs(monitors: Vec<Candidate>, secrets: &[NewNamedSecret]) -> Self {
         let mut selection = Self { count: monitors.len(), ..Self::default() };
-        let mut bytes = 0;
-        for Candidate { name, place, spec } in monitors {
-            selection.places.insert(name, place);
+        let mut request_bytes = 0;
+        for Candidate { name, location, spec } in monitors {
+            selection.locations.insert(name, location);
             let size = spec.to_string().len();
-            bytes += size;
+            request_bytes += size;
             match selection.requests.last_mut() {
-                Some(last) if last.specs.len() < MAX_TESTED_MONITORS && bytes <= REQUEST_BYTES => {
+                Some(last) if last.specs.len() < MAX_TESTED_MONITORS && request_bytes <= MAX_REQUEST_BYTES => {
                     last.specs.push(spec);
                 }
                 _ => {
-                    bytes = size;
+                    request_bytes = size;
                     selection.requests.push(NewTest { specs: vec![spec], ..NewTest::default() });
                 }
             }
         }
 
         for request in &mut selection.requests {
-            let texts: Vec<String> = request.specs.iter().map(ToString::to_string).collect();
-            let used: BTreeSet<String> = texts.iter().flat_map(|text| named::referenced_names(text)).collect();
+            let serialised: Vec<String> = request.specs.iter().map(ToString::to_string).collect();
+            let used: BTreeSet<String> = serialised.iter().flat_map(|text| named::referenced_names(text)).collect();
             let is_used =
                 |secret: &&NewNamedSecret| used.contains(&secret.name.trim().to_ascii_lowercase());
             request.secrets = secrets.iter().filter(is_used).cloned().collect();
@@ -100,11 +100,11 @@ impl Selection {
     }
 
     /// Prefixes a monitor's errors with its file and line.
-    pub(super) fn locate(&self, item: &mut TestedMonitor) {
-        let Some(place) = self.places.get(&item.name) else { return };
+    pub(super) fn add_error_locations(&self, item: &mut TestedMonitor) {
+        let Some(location) = self.locations.get(&item.name) else { return };
         for error in &mut item.errors {
             let field = if error.field == "kind" { "type" } else { &error.field };
-            error.field = format!("{place}: {field}").trim_end().to_owned();
+            error.field = format!("{location}: {field}").trim_end().to_owned();
         }
     }
 }
@@ -117,16 +117,16 @@ mod tests {
     #[test]
     fn large_selection_is_split_by_count_and_size() {
         let sizes = |selection: Selection| -> Vec<_> {
-            selection.requests.iter().map(|one| one.monitors.len() + one.specs.len()).collect()
+            selection.requests.iter().map(|request| request.monitors.len() + request.specs.len()).collect()
         };
-        let written = |count, bytes| {
+        let with_specs = |count, bytes| {
             let spec = json!({ "http": { "body": "x".repeat(bytes) } });
             let monitor =
-                |_| Candidate { name: String::new(), place: String::new(), spec: spec.clone() };
-            Selection::written((0..count).map(monitor).collect(), &[])
+                |_| Candidate { name: String::new(), location: String::new(), spec: spec.clone() };
+            Selection::from_specs((0..count).map(monitor).collect(), &[])
         };
-        assert_eq!(sizes(Selection::stored(vec![String::new(); 2_001])), [1_000, 1_000, 1]);
-        assert_eq!(sizes(written(1_001, 1)), [1_000, 1]);
-        assert_eq!(sizes(written(5, 400_000)), [2, 2, 1]);
+        assert_eq!(sizes(Selection::from_names(vec![String::new(); 2_001])), [1_000, 1_000, 1]);
+        assert_eq!(sizes(with_specs(1_001, 1)), [1_000, 1]);
+        assert_eq!(sizes(with_specs(5, 400_000)), [2, 2, 1]);
     }
 }

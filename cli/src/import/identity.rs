@@ -4,7 +4,7 @@ use std::path::{Path, absolute};
 use url::Url;
 
 #[derive(Debug)]
-pub(super) struct Identity {
+pub(super) struct ApiIdentity {
     pub(super) format: &'static str,
     pub(super) title: String,
     /// The URL or path of the imported document.
@@ -13,7 +13,7 @@ pub(super) struct Identity {
     pub(super) prefix: Option<String>,
 }
 
-impl Identity {
+impl ApiIdentity {
     pub(super) fn new(
         format: &'static str,
         title: &str,
@@ -25,10 +25,10 @@ impl Identity {
 
     /// Normalises `source` so that it is the same in every clone of a repository. Paths become
     /// relative to `dir`.
-    pub(super) fn seen_from(self, folder: &Path) -> Self {
+    pub(super) fn relative_to(self, dir: &Path) -> Self {
         let relative = || {
-            let folder = Url::from_directory_path(absolute(folder).ok()?).ok()?;
-            folder.make_relative(&Url::from_file_path(absolute(&self.source).ok()?).ok()?)
+            let dir_url = Url::from_directory_path(absolute(dir).ok()?).ok()?;
+            dir_url.make_relative(&Url::from_file_path(absolute(&self.source).ok()?).ok()?)
         };
         let url = Url::parse(&self.source).ok().filter(Url::has_host);
         let source = url.as_ref().map(without_secrets).or_else(relative).unwrap_or_default();

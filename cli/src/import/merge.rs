@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug, Default, PartialEq)]
-pub(super) struct Merged {
+pub(super) struct MergeResult {
     pub(super) fields: Value,
     /// Fields that were updated to match the source.
     pub(super) changed: Vec<String>,
@@ -17,46 +17,46 @@ pub(super) struct Merged {
 /// Returns a short hash of each field, such as `target=0a1b2c`, which a later import uses to detect
 /// edits.
 pub(super) fn fingerprints(resource: &Value) -> String {
-    let each = leaves(resource)
+    let entries = leaf_values(resource)
         .into_iter()
-        .map(|(path, value)| format!("{}={}", name(&path), fingerprint(value)));
-    each.collect::<Vec<_>>().join(" ")
+        .map(|(path, value)| format!("{}={}", dotted_name(&path), fingerprint(value)));
+    entries.collect::<Vec<_>>().join(" ")
 }
 
 /// Merges `new` into `current`, using the previous import's [`fingerprints`] to detect edits.
 ///
 /// Without fingerprints, `new` takes precedence, and only fields added outside `http` are treated
 /// as edits.
-pub(super) fn merge(written: Option<&str>, present: &Value, new: &Value) -> Merged {
-    let base: BTreeMap<&str, &str> = written
+pub(super) fn merge(base_fingerprints: Option<&str>, current: &Value, new: &Value) -> MergeResult {
+    let base: BTreeMap<&str, &str> = base_fingerprints
         .unwrap_or_default()
         .split_whitespace()
-        .filter_map(|it| it.rsplit_once('='))
+        .filter_map(|entry| entry.rsplit_once('='))
         .collect();
-    let (present, new) = (leaves(present), leaves(new));
+    let (current, new) = (leaf_values(current), leaf_values(new));
 
-    let mut merged = Merged { fields: Map::new().into(), ..Merged::default() };
-    for path in present.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
-        let (own, wanted, name) = (present.get(path).copied(), new.get(path).copied(), name(path));
-        let is_base = |value: Option<&Value>| {
+    let mut merged = MergeResult { fields: Map::new().into(), ..MergeResult::default() };
+    for path in current.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
+        let (local, incoming, name) = (current.get(path).copied(), new.get(path).copied(), dotted_name(path));
+        let matches_base = |value: Option<&Value>| {
             value.map(fingerprint).as_deref() == base.get(name.as_str()).copied()
         };
         let is_edited =
-            if written.is_some() { !is_base(own) } else { wanted.is_none() && path[0] != "http" };
+            if base_fingerprints.is_some() { !matches_base(local) } else { incoming.is_none() && path[0] != "http" };
         match is_edited {
-            _ if own == wanted => {}
-            true if is_base(wanted) => {}
+            _ if local == incoming => {}
+            true if matches_base(incoming) => {}
             true => merged.conflicts.push(name),
             false => merged.changed.push(name),
         }
-        if let Some(value) = if is_edited { own } else { wanted } {
-            set(&mut merged.fields, path, value);
+        if let Some(value) = if is_edited { local } else { incoming } {
+            set_path(&mut merged.fields, path, value);
         }
     }
     merged
 }
 
-fn name(path: &[&str]) -> String {
+fn dotted_name(path: &[&str]) -> String {
     path.join(".").replace(char::is_whitespace, "_")
 }
 
@@ -64,12 +64,12 @@ fn fingerprint(value: &Value) -> String {
     format!("{:06x}", stable_hash(&value.to_string()))
 }
 
-fn leaves(resource: &Value) -> BTreeMap<Vec<&str>, &Value> {
-    let (mut leaves, mut open) = (BTreeMap::new(), vec![(Vec::new(), resource)]);
-    while let Some((path, value)) = open.pop() {
-        let is_whole = path.last().is_some_and(|last| *last == "auth" || FREE_FORM_FIELDS.contains(last));
+fn leaf_values(resource: &Value) -> BTreeMap<Vec<&str>, &Value> {
+    let (mut leaves, mut stack) = (BTreeMap::new(), vec![(Vec::new(), resource)]);
+    while let Some((path, value)) = stack.pop() {
+        let is_atomic = path.last().is_some_and(|last| *last == "auth" || FREE_FORM_FIELDS.contains(last));
         match value.as_object() {
-            Some(fields) if !is_whole => open.extend(
+            Some(fields) if !is_atomic => stack.extend(
                 fields.iter().map(|(key, child)| ([&path[..], &[key.as_str()]].concat(), child)),
             ),
             _ => drop(leaves.insert(path, value)),
@@ -80,15 +80,15 @@ fn leaves(resource: &Value) -> BTreeMap<Vec<&str>, &Value> {
 
 /// Sets the field at `path`, unless an edit has replaced one of its parents with a non-object such
 /// as null.
-fn set(resource: &mut Value, path: &[&str], value: &Value) {
-    let mut place = Some(resource);
+fn set_path(resource: &mut Value, path: &[&str], value: &Value) {
+    let mut node = Some(resource);
     for key in path {
-        place = place
+        node = node
             .and_then(Value::as_object_mut)
             .map(|fields| fields.entry(*key).or_insert_with(|| Map::new().into()));
     }
-    if let Some(place) = place {
-        value.clone_into(place);
+    if let Some(node) = node {
+        value.clone_into(node);
     }
 }
 
@@ -98,7 +98,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn edits_stay_and_the_rest_follows_the_source() {
+    fn merge_keeps_edits_and_updates_other_fields() {
         let old = json!({ "target": "a", "expect": { "status": 200 }, "warn": { "schema": { "a": 1 } }, "labels": { "a": "b" } });
         let edited = json!({ "target": "mine", "interval": "5s", "expect": { "status": 200 }, "labels": { "a": "b", "c": "d" } });
         let new =
@@ -108,7 +108,7 @@ mod tests {
             (vec!["expect.status".into(), "labels.a".into()], vec!["target".into()]);
         assert_eq!(
             merge(Some(&fingerprints(&old)), &edited, &new),
-            Merged { fields, changed, conflicts }
+            MergeResult { fields, changed, conflicts }
         );
     }
 }

@@ -20,17 +20,17 @@ mod trial;
 mod update;
 
 use anyhow::Result;
-use command::{Into, Repeatable};
+use command::{DestinationArgs, IncrementalArgs};
 use hyperverge_import::{ImportOutput, curl, decode_text, disk, openapi, postman, urls};
-use identity::Identity;
+use identity::ApiIdentity;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use state::State;
+use state::ImportState;
 
 pub use command::Command;
 
 pub(crate) async fn run(command: Command) -> Result<()> {
-    let (imported, into) = match command {
+    let (imported, destination) = match command {
         Command::UptimeKuma { file, into } => (disk::uptime_kuma(&file).await?, into),
         Command::Gatus { paths, into } => (disk::import_gatus(&paths)?, into),
         Command::Openstatus { file, into } => (disk::import_openstatus(&file)?, into),
@@ -39,63 +39,63 @@ pub(crate) async fn run(command: Command) -> Result<()> {
         }
         Command::Curl { options, into } => (curl::import(&options)?, into),
         Command::Urls { file, into } => {
-            (urls::convert(&decode_text(&source::bytes(&file)?), &file.to_string_lossy())?, into)
+            (urls::convert(&decode_text(&source::read_bytes(&file)?), &file.to_string_lossy())?, into)
         }
         Command::Openapi { file, options, mut into } => {
-            let (root, location) = source::document(&file).await?;
+            let (root, location) = source::load_document(&file).await?;
             into.confirm.extend(options.base_url.clone());
             let identity =
-                Identity::new("openapi", openapi::title(&root), &file, options.prefix.clone());
-            return repeat(identity, &options, into, |it| {
-                openapi::convert(&root, location.as_ref(), it)
+                ApiIdentity::new("openapi", openapi::title(&root), &file, options.prefix.clone());
+            return import_incrementally(identity, &options, into, |merged_options| {
+                openapi::convert(&root, location.as_ref(), merged_options)
             })
             .await;
         }
         Command::Postman { file, options, mut into } => {
             let root = disk::read_document(&file)?;
             into.confirm.extend(options.values.iter().map(|(_, value)| value.clone()));
-            let identity = Identity::new(
+            let identity = ApiIdentity::new(
                 "postman",
                 postman::title(&root),
                 &file.to_string_lossy(),
                 options.prefix.clone(),
             );
-            return repeat(identity, &options, into, |it| {
-                let environments = it.environments.iter().map(|file| disk::read_document(file));
-                postman::convert(&root, &environments.collect::<Result<Vec<_>>>()?, it)
+            return import_incrementally(identity, &options, into, |merged_options| {
+                let environments = merged_options.environments.iter().map(|file| disk::read_document(file));
+                postman::convert(&root, &environments.collect::<Result<Vec<_>>>()?, merged_options)
             })
             .await;
         }
     };
-    once(&imported, &into).await
+    import_once(&imported, &destination).await
 }
 
-async fn once(imported: &ImportOutput, into: &Into) -> Result<()> {
-    output::report(imported)?;
-    let mut files = output::files(imported, into.into.as_deref());
-    trial::run(&mut files, into).await?;
-    output::write(imported, &files, into.into.as_deref())
+async fn import_once(imported: &ImportOutput, destination: &DestinationArgs) -> Result<()> {
+    output::print_report(imported)?;
+    let mut files = output::build_files(imported, destination.into.as_deref());
+    trial::run(&mut files, destination).await?;
+    output::write(imported, &files, destination.into.as_deref())
 }
 
 /// Converts using the options saved by the previous import into the directory, and updates that
 /// import's files.
-async fn repeat<T: Serialize + DeserializeOwned>(
-    identity: Identity,
-    given: &T,
-    Repeatable { into, confirm }: Repeatable,
+async fn import_incrementally<T: Serialize + DeserializeOwned>(
+    identity: ApiIdentity,
+    cli_options: &T,
+    IncrementalArgs { into, confirm }: IncrementalArgs,
     convert: impl FnOnce(&T) -> Result<ImportOutput>,
 ) -> Result<()> {
-    let Some(folder) = &into.into else { return once(&convert(given)?, &into).await };
+    let Some(dir) = &into.into else { return import_once(&convert(cli_options)?, &into).await };
 
-    let identity = identity.seen_from(folder);
-    let mut state = State::read(folder, &identity)?;
-    let imported = convert(&state.choose(given)?)?;
-    output::report(&imported)?;
-    state.follow(identity, &imported, &confirm)?;
+    let identity = identity.relative_to(dir);
+    let mut state = ImportState::load(dir, &identity)?;
+    let imported = convert(&state.merge_options(cli_options)?)?;
+    output::print_report(&imported)?;
+    state.update_identity(identity, &imported, &confirm)?;
 
-    let mut files = update::files(folder, &mut state, &imported);
+    let mut files = update::plan_files(dir, &mut state, &imported);
     trial::run(&mut files, &into).await?;
-    state.note_trials(&files);
-    output::write(&imported, &files, Some(folder))?;
+    state.record_test_results(&files);
+    output::write(&imported, &files, Some(dir))?;
     state.write()
 }

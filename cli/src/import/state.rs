@@ -1,10 +1,10 @@
 //! The `.import-PREFIX.yaml` state file, which records an import's options and the monitors it
 //! generated. The file is hidden so that `apply` skips it.
 
-use super::identity::Identity;
-use super::output::{File, Standing};
+use super::identity::ApiIdentity;
+use super::output::{OutputFile, FileStatus};
 use crate::print;
-use crate::session::yaml;
+use crate::session::to_yaml;
 use anyhow::{Context, Result, bail, ensure};
 use hyperverge_import::{ImportOutput, disk, name};
 use serde::de::DeserializeOwned;
@@ -14,103 +14,107 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use url::Url;
 
-const START: &str = ".import-";
-const COMMENT: &str = "# The next `hyperverge import` into this folder reads this file. Commit it, and edit only `choices`.\n";
+const FILE_PREFIX: &str = ".import-";
+const HEADER_COMMENT: &str = "# The next `hyperverge import` into this folder reads this file. Commit it, and edit only `choices`.\n";
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct State {
+pub(super) struct ImportState {
     #[serde(skip)]
     path: PathBuf,
     #[serde(skip)]
     pub(super) prefix: String,
     /// The command-line options saved from previous imports.
-    choices: Map<String, Value>,
+    #[serde(rename = "choices")]
+saved_options: Map<String, Value>,
     format: String,
     title: String,
     source: String,
     /// The origins and token URLs that the monitors send credentials to.
     servers: BTreeSet<String>,
-    pub(super) monitors: BTreeMap<String, Written>,
+    pub(super) monitors: BTreeMap<String, GeneratedMonitor>,
 }
 
 /// A record of a monitor as the import generated it, before any manual edits.
 #[derive(Debug, Default, Clone, Serialize, Deserialize)]
 #[serde(default)]
-pub(super) struct Written {
+pub(super) struct GeneratedMonitor {
     /// The name of the corresponding operation or request in the source document.
-    pub(super) from: String,
+    #[serde(rename = "from")]
+pub(super) origin: String,
     /// Hashes of the generated fields, from [`super::merge::fingerprints`].
-    pub(super) fields: String,
+    #[serde(rename = "fields")]
+pub(super) field_hashes: String,
     /// Whether `--try` paused the monitor because its test run failed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) failed_try: bool,
+    #[serde(rename = "failed_try")]
+pub(super) failed_test_run: bool,
 }
 
-impl State {
+impl ImportState {
     /// Loads the state of the import with the same prefix, falling back to one with the same title
     /// and source.
-    pub(super) fn read(folder: &Path, api: &Identity) -> Result<Self> {
+    pub(super) fn load(dir: &Path, api: &ApiIdentity) -> Result<Self> {
         let prefix = name::prefix_from_title(api.prefix.as_ref().unwrap_or(&api.title));
-        let mut others = Vec::new();
-        for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+        let mut same_source = Vec::new();
+        for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
             let (path, file) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
-            let Some(own) = file.strip_prefix(START).and_then(|it| it.strip_suffix(".yaml")) else {
+            let Some(file_prefix) = file.strip_prefix(FILE_PREFIX).and_then(|rest| rest.strip_suffix(".yaml")) else {
                 continue;
             };
-            let read: Self = serde_json::from_value(disk::read_document(&path)?)
+            let parsed: Self = serde_json::from_value(disk::read_document(&path)?)
                 .with_context(|| format!("reading {}", path.display()))?;
-            let state = Self { path, prefix: own.to_owned(), ..read };
+            let state = Self { path, prefix: file_prefix.to_owned(), ..parsed };
             if state.prefix == prefix {
                 return Ok(state);
             }
             if api.prefix.is_none() && state.source == api.source {
-                others.push(state);
+                same_source.push(state);
             }
         }
 
-        let (same, retitled): (Vec<_>, Vec<_>) =
-            others.into_iter().partition(|it| it.title == api.title);
+        let (same_title, retitled): (Vec<_>, Vec<_>) =
+            same_source.into_iter().partition(|state| state.title == api.title);
         ensure!(
-            same.len() < 2,
+            same_title.len() < 2,
             "{} has several imports of this document. Choose one with --prefix",
-            folder.display()
+            dir.display()
         );
-        for Self { title, prefix, .. } in retitled.iter().filter(|_| same.is_empty()) {
-            print::aside(&format!(
+        for Self { title, prefix, .. } in retitled.iter().filter(|_| same_title.is_empty()) {
+            print::stderr_line(&format!(
                 "warning: the title: if this API was called \"{title}\", add --prefix {prefix} to keep its monitors"
             ));
         }
 
-        let new = || Self {
-            path: folder.join(format!("{START}{prefix}.yaml")),
+        let new_state = || Self {
+            path: dir.join(format!("{FILE_PREFIX}{prefix}.yaml")),
             prefix,
             ..Self::default()
         };
-        Ok(same.into_iter().next().unwrap_or_else(new))
+        Ok(same_title.into_iter().next().unwrap_or_else(new_state))
     }
 
     /// Merges `cli_options` into the saved options, and returns the result.
-    pub(super) fn choose<T: Serialize + DeserializeOwned>(&mut self, given: &T) -> Result<T> {
+    pub(super) fn merge_options<T: Serialize + DeserializeOwned>(&mut self, cli_options: &T) -> Result<T> {
         let is_set =
             |value: &Value| ![json!(null), json!(false), json!([]), json!({})].contains(value);
         for (name, value) in
-            json!(given).as_object().into_iter().flatten().filter(|(_, it)| is_set(it))
+            json!(cli_options).as_object().into_iter().flatten().filter(|(_, value)| is_set(value))
         {
-            match (self.choices.get_mut(name), value) {
-                (Some(Value::Object(kept)), Value::Object(more)) => kept.extend(more.clone()),
-                _ => drop(self.choices.insert(name.clone(), value.clone())),
+            match (self.saved_options.get_mut(name), value) {
+                (Some(Value::Object(saved)), Value::Object(additions)) => saved.extend(additions.clone()),
+                _ => drop(self.saved_options.insert(name.clone(), value.clone())),
             }
         }
-        T::deserialize(json!(self.choices))
+        T::deserialize(json!(self.saved_options))
             .with_context(|| format!("reading the choices in {}", self.path.display()))
     }
 
     /// Records the API's current title and servers. Fails if the document looks like a different
     /// API, or adds a server that isn't in `confirmed`.
-    pub(super) fn follow(
+    pub(super) fn update_identity(
         &mut self,
-        api: Identity,
+        api: ApiIdentity,
         imported: &ImportOutput,
         confirmed: &[String],
     ) -> Result<()> {
@@ -122,17 +126,17 @@ impl State {
                 self.format
             );
 
-            let known: BTreeSet<&String> =
-                self.monitors.iter().flat_map(|(name, it)| [name, &it.from]).collect();
-            let shared = imported
+            let known_names: BTreeSet<&String> =
+                self.monitors.iter().flat_map(|(name, monitor)| [name, &monitor.origin]).collect();
+            let shared_count = imported
                 .monitors()
-                .filter(|it| known.contains(&it.name) || known.contains(&it.origin))
+                .filter(|monitor| known_names.contains(&monitor.name) || known_names.contains(&monitor.origin))
                 .count();
-            let (is_retitled, is_moved) =
+            let (title_changed, servers_changed) =
                 (self.title != api.title, self.servers.is_disjoint(&servers));
-            let is_unlike = (is_retitled || is_moved || self.source != api.source)
-                && 2 * shared <= self.monitors.len();
-            if api.prefix.is_none() && (is_unlike || (is_retitled && is_moved)) {
+            let looks_different = (title_changed || servers_changed || self.source != api.source)
+                && 2 * shared_count <= self.monitors.len();
+            if api.prefix.is_none() && (looks_different || (title_changed && servers_changed)) {
                 let (title, prefix) = (&self.title, &self.prefix);
                 bail!(
                     "{path} belongs to \"{title}\" from {}. For another API, choose a --prefix of its own. For the same, add --prefix {prefix}",
@@ -140,15 +144,15 @@ impl State {
                 );
             }
 
-            let names = |text: &String, server: &str| {
+            let matches_server = |text: &String, server: &str| {
                 text.trim() == server
                     || Url::parse(text)
                         .is_ok_and(|url| url.origin().ascii_serialization() == server)
             };
-            let new = servers
+            let unconfirmed = servers
                 .difference(&self.servers)
-                .filter(|server| !confirmed.iter().any(|it| names(it, server)));
-            let flags: Vec<String> = new.map(|server| format!("--confirm {server}")).collect();
+                .filter(|server| !confirmed.iter().any(|url| matches_server(url, server)));
+            let flags: Vec<String> = unconfirmed.map(|server| format!("--confirm {server}")).collect();
             ensure!(
                 flags.is_empty(),
                 "nothing was written, because the monitors would send their credentials to a new server or token URL. If that is right, add {}",
@@ -161,16 +165,16 @@ impl State {
         Ok(())
     }
 
-    pub(super) fn note_trials(&mut self, files: &[File]) {
+    pub(super) fn record_test_results(&mut self, files: &[OutputFile]) {
         for file in files {
-            if let Some(written) = self.monitors.get_mut(&file.name) {
-                written.failed_try = file.standing == Standing::FailedTry;
+            if let Some(monitor) = self.monitors.get_mut(&file.name) {
+                monitor.failed_test_run = file.status == FileStatus::FailedTestRun;
             }
         }
     }
 
     pub(super) fn write(&self) -> Result<()> {
-        std::fs::write(&self.path, format!("{COMMENT}{}", yaml(&json!(self))))
+        std::fs::write(&self.path, format!("{HEADER_COMMENT}{}", to_yaml(&json!(self))))
             .with_context(|| format!("writing {}", self.path.display()))
     }
 }

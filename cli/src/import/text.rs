@@ -1,63 +1,63 @@
 //! Edits a resource's YAML while preserving comments and the formatting of unchanged sections.
 
 use crate::code::parse;
-use crate::session::yaml;
+use crate::session::to_yaml;
 use serde_json::{Value, json};
 
 /// Parses `text`, or returns `None` unless it contains exactly one resource.
-pub(super) fn resource(text: &str) -> Option<Value> {
-    let entries = parse::entries(text.trim_start_matches('\u{feff}')).ok()?;
+pub(super) fn parse_resource(text: &str) -> Option<Value> {
+    let entries = parse::parse_entries(text.trim_start_matches('\u{feff}')).ok()?;
     let [(_, fields)] = <[_; 1]>::try_from(entries).ok()?;
     fields.is_object().then_some(fields)
 }
 
 /// Updates the YAML in `old` to match `fields`. Only changed sections are rewritten, and their
 /// comments are moved above them.
-pub(super) fn rewritten(old: &str, fields: &Value) -> String {
-    let before = resource(old).unwrap_or_default();
-    if before == *fields {
+pub(super) fn rewrite(old: &str, fields: &Value) -> String {
+    let old_fields = parse_resource(old).unwrap_or_default();
+    if old_fields == *fields {
         return old.to_owned();
     }
 
-    let section = |name: &str| {
-        fields.get(name).map(|value| yaml(&json!({ name: value }))).unwrap_or_default()
+    let render_section = |name: &str| {
+        fields.get(name).map(|value| to_yaml(&json!({ name: value }))).unwrap_or_default()
     };
-    let (mut text, mut replaced) = (String::new(), None);
+    let (mut text, mut replacement) = (String::new(), None);
     for line in old.lines() {
-        if let Some((name, _)) = line.split_once(':').filter(|(name, _)| before.get(name).is_some())
+        if let Some((name, _)) = line.split_once(':').filter(|(name, _)| old_fields.get(name).is_some())
         {
-            text.extend(replaced.take());
-            replaced = (before.get(name) != fields.get(name)).then(|| section(name));
+            text.extend(replacement.take());
+            replacement = (old_fields.get(name) != fields.get(name)).then(|| render_section(name));
         } else if line.starts_with('#') {
-            text.extend(replaced.as_mut().map(std::mem::take));
+            text.extend(replacement.as_mut().map(std::mem::take));
         }
-        text.extend(if replaced.is_some() { comment(line) } else { Some(format!("{line}\n")) });
+        text.extend(if replacement.is_some() { extract_comment(line) } else { Some(format!("{line}\n")) });
     }
 
-    text.extend(replaced);
+    text.extend(replacement);
     text.extend(
         fields
             .as_object()
             .into_iter()
             .flatten()
-            .filter(|(name, _)| before.get(name).is_none())
-            .map(|(name, _)| section(name)),
+            .filter(|(name, _)| old_fields.get(name).is_none())
+            .map(|(name, _)| render_section(name)),
     );
 
-    match resource(&text) {
-        Some(read) if read == *fields => text,
-        _ => old.lines().filter_map(comment).chain([yaml(fields)]).collect(),
+    match parse_resource(&text) {
+        Some(parsed) if parsed == *fields => text,
+        _ => old.lines().filter_map(extract_comment).chain([to_yaml(fields)]).collect(),
     }
 }
 
 /// Extracts the comment from `line`, and returns it as a standalone line.
-fn comment(line: &str) -> Option<String> {
-    let is_outside_quotes = |at: &usize| {
-        ['"', '\''].iter().all(|quote| line[..*at].matches(*quote).count().is_multiple_of(2))
+fn extract_comment(line: &str) -> Option<String> {
+    let is_outside_quotes = |index: &usize| {
+        ['"', '\''].iter().all(|quote| line[..*index].matches(*quote).count().is_multiple_of(2))
     };
-    let after_value = line.match_indices(" #").map(|(at, _)| at).find(is_outside_quotes);
-    let at = if line.starts_with('#') { 0 } else { after_value? };
-    Some(format!("{}\n", line[at..].trim()))
+    let trailing_start = line.match_indices(" #").map(|(index, _)| index).find(is_outside_quotes);
+    let start = if line.starts_with('#') { 0 } else { trailing_start? };
+    Some(format!("{}\n", line[start..].trim()))
 }
 
 #[cfg(test)]
@@ -65,10 +65,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn comments_and_unchanged_sections_stay() {
+    fn rewrite_preserves_comments_and_unchanged_sections() {
         let old = "# Ours.\nlabels: { a: b } # short\nexpect:\n  # Why.\n  body: \"a #1\" # and this\n# Last.\ninterval: 5s\n";
         let fields = json!({ "labels": { "a": "b" }, "expect": { "body": "b" }, "interval": "5s", "enabled": false });
         let new = "# Ours.\nlabels: { a: b } # short\n# Why.\n# and this\nexpect:\n  body: b\n# Last.\ninterval: 5s\nenabled: false\n";
-        assert_eq!(rewritten(old, &fields), new);
+        assert_eq!(rewrite(old, &fields), new);
     }
 }

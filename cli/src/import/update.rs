@@ -2,134 +2,134 @@
 //! removed monitors.
 
 use super::merge::{fingerprints, merge};
-use super::output::{File, Standing};
-use super::state::{State, Written};
+use super::output::{OutputFile, FileStatus};
+use super::state::{ImportState, GeneratedMonitor};
 use super::text;
-use crate::print::aside;
+use crate::print::stderr_line;
 use hyperverge_import::{ImportOutput, ImportedMonitor};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 /// Returns the files to write, and records their monitors in `state`.
-pub(super) fn files(folder: &Path, state: &mut State, imported: &ImportOutput) -> Vec<File> {
-    let mut earlier = std::mem::take(&mut state.monitors);
+pub(super) fn plan_files(dir: &Path, state: &mut ImportState, imported: &ImportOutput) -> Vec<OutputFile> {
+    let mut previous = std::mem::take(&mut state.monitors);
     // If the user deleted all the files, start again from scratch.
-    if !earlier.keys().any(|name| File::path(folder, name).exists()) {
-        earlier.clear();
+    if !previous.keys().any(|name| OutputFile::path(dir, name).exists()) {
+        previous.clear();
     }
 
-    let (monitors, is_repeated) = (imported.monitors().collect::<Vec<_>>(), !earlier.is_empty());
-    let names: BTreeSet<String> = monitors.iter().map(|one| one.name.clone()).collect();
-    let lost = earlier.iter().filter(|(name, _)| !names.contains(*name));
-    let origins: BTreeSet<String> = monitors.iter().map(|one| one.origin.clone()).collect();
+    let (monitors, is_reimport) = (imported.monitors().collect::<Vec<_>>(), !previous.is_empty());
+    let names: BTreeSet<String> = monitors.iter().map(|monitor| monitor.name.clone()).collect();
+    let unmatched = previous.iter().filter(|(name, _)| !names.contains(*name));
+    let origins: BTreeSet<String> = monitors.iter().map(|monitor| monitor.origin.clone()).collect();
     // Detect renamed monitors by their origin or, failing that, by their request.
-    let key = |it: &Written| {
-        if origins.contains(&it.from) { it.from.clone() } else { request(&it.fields) }
+    let rename_key = |monitor: &GeneratedMonitor| {
+        if origins.contains(&monitor.origin) { monitor.origin.clone() } else { request_fingerprint(&monitor.field_hashes) }
     };
-    let mut former: BTreeMap<String, String> =
-        lost.map(|(name, it)| (key(it), name.clone())).collect();
+    let mut old_names: BTreeMap<String, String> =
+        unmatched.map(|(name, monitor)| (rename_key(monitor), name.clone())).collect();
 
     let mut files = Vec::new();
     for monitor in monitors {
-        let fields = fingerprints(&monitor.resource);
-        let known = earlier.remove_entry(&monitor.name).or_else(|| {
+        let field_hashes = fingerprints(&monitor.resource);
+        let previous_entry = previous.remove_entry(&monitor.name).or_else(|| {
             let name =
-                former.remove(&monitor.origin).or_else(|| former.remove(&request(&fields)))?;
-            earlier.remove_entry(&name)
+                old_names.remove(&monitor.origin).or_else(|| old_names.remove(&request_fingerprint(&field_hashes)))?;
+            previous.remove_entry(&name)
         });
-        let failed_try = known.as_ref().is_some_and(|(_, it)| it.failed_try);
-        let written = Written { from: monitor.origin.clone(), fields, failed_try };
+        let failed_test_run = previous_entry.as_ref().is_some_and(|(_, entry)| entry.failed_test_run);
+        let generated = GeneratedMonitor { origin: monitor.origin.clone(), field_hashes, failed_test_run };
         let name = monitor.name.clone();
-        match updated(folder, monitor, known.as_ref(), is_repeated) {
+        match update_file(dir, monitor, previous_entry.as_ref(), is_reimport) {
             Some(file) => {
                 files.push(file);
-                state.monitors.insert(name, written);
+                state.monitors.insert(name, generated);
             }
-            None => state.monitors.extend(known),
+            None => state.monitors.extend(previous_entry),
         }
     }
 
-    for (name, mut written) in earlier {
-        files.extend(paused(folder, &name, &mut written));
-        if File::path(folder, &name).exists() {
-            state.monitors.insert(name, written);
+    for (name, mut generated) in previous {
+        files.extend(pause_removed(dir, &name, &mut generated));
+        if OutputFile::path(dir, &name).exists() {
+            state.monitors.insert(name, generated);
         }
     }
 
-    if !is_repeated {
-        report_strangers(folder, state);
+    if !is_reimport {
+        warn_about_untracked_files(dir, state);
     }
     files
 }
 
 /// Returns the subset of [`fingerprints`] that identifies a monitor's request.
-fn request(fields: &str) -> String {
-    let is_request = |it: &&str| {
+fn request_fingerprint(field_hashes: &str) -> String {
+    let is_request_field = |entry: &&str| {
         ["target=", "http.method=", "http.body=", "http.graphql.", "flow.steps="]
             .iter()
-            .any(|name| it.starts_with(name))
+            .any(|name| entry.starts_with(name))
     };
-    fields.split(' ').filter(is_request).collect()
+    field_hashes.split(' ').filter(is_request_field).collect()
 }
 
 /// Merges an imported monitor into its file. Returns `None` if the file must be left untouched or
 /// stay deleted.
-fn updated(
-    folder: &Path,
+fn update_file(
+    dir: &Path,
     monitor: ImportedMonitor,
-    known: Option<&(String, Written)>,
-    is_repeated: bool,
-) -> Option<File> {
+    previous: Option<&(String, GeneratedMonitor)>,
+    is_reimport: bool,
+) -> Option<OutputFile> {
     let ImportedMonitor { name, origin, resource } = monitor;
-    let old_name = known.map_or(&name, |(name, _)| name).clone();
-    let path = File::path(folder, &old_name);
-    let old = match (std::fs::read(&path), known) {
+    let old_name = previous.map_or(&name, |(name, _)| name).clone();
+    let path = OutputFile::path(dir, &old_name);
+    let old = match (std::fs::read(&path), previous) {
         (Ok(old), _) => String::from_utf8_lossy(&old).into_owned(),
         (Err(_), Some(_)) => {
-            aside(&format!(
+            stderr_line(&format!(
                 "not written: {name}: its file was deleted or moved, so it does not follow the source. To get it back, remove it from `monitors` in the folder's .import file"
             ));
             return None;
         }
         (Err(_), None) => {
-            if is_repeated {
-                aside(&format!("added: {name}: {origin}"));
+            if is_reimport {
+                stderr_line(&format!("added: {name}: {origin}"));
             }
-            return Some(File::new(name, resource, Standing::New));
+            return Some(OutputFile::new(name, resource, FileStatus::New));
         }
     };
 
-    let Some(present) = text::resource(&old) else {
-        aside(&format!("not written: {}: it must be valid YAML with one resource", path.display()));
+    let Some(current) = text::parse_resource(&old) else {
+        stderr_line(&format!("not written: {}: it must be valid YAML with one resource", path.display()));
         return None;
     };
-    if known.is_none() && present["labels"]["api"] != resource["labels"]["api"] {
-        aside(&format!(
+    if previous.is_none() && current["labels"]["api"] != resource["labels"]["api"] {
+        stderr_line(&format!(
             "not written: {name}: {} belongs to something else. Choose another --prefix, or rename that file and its monitor",
             path.display()
         ));
         return None;
     }
 
-    let mut merged = merge(known.map(|(_, it)| it.fields.as_str()), &present, &resource);
-    if merged.fields["name"] != present["name"] {
-        merged.fields["renamed_from"] = present["name"].clone();
+    let mut merged = merge(previous.map(|(_, entry)| entry.field_hashes.as_str()), &current, &resource);
+    if merged.fields["name"] != current["name"] {
+        merged.fields["renamed_from"] = current["name"].clone();
         merged.changed.retain(|field| field != "name");
-        aside(&format!("renamed: {old_name} to {name}"));
-        if let Some(first) = present["renamed_from"].as_str() {
-            aside(&format!(
-                "warning: {name}: if the stored monitor is still called {first}, write `renamed_from: {first}` to keep its history"
+        stderr_line(&format!("renamed: {old_name} to {name}"));
+        if let Some(original_name) = current["renamed_from"].as_str() {
+            stderr_line(&format!(
+                "warning: {name}: if the stored monitor is still called {original_name}, write `renamed_from: {original_name}` to keep its history"
             ));
         }
     }
 
     if !merged.changed.is_empty() {
-        let word = if known.is_some() { "changed" } else { "overwritten" };
-        aside(&format!("{word}: {name}: {}", merged.changed.join(", ")));
+        let action = if previous.is_some() { "changed" } else { "overwritten" };
+        stderr_line(&format!("{action}: {name}: {}", merged.changed.join(", ")));
     }
     if !merged.conflicts.is_empty() {
-        aside(&format!(
+        stderr_line(&format!(
             "kept your edit: {name}: the source has changed {} too",
             merged.conflicts.join(", ")
         ));
@@ -137,52 +137,52 @@ fn updated(
     if let Some(target) = resource["target"].as_str()
         && merged.conflicts.iter().any(|field| field == "target")
     {
-        aside(&format!("warning: {name}: its edited target stays, but the source has {target}"));
+        stderr_line(&format!("warning: {name}: its edited target stays, but the source has {target}"));
     }
 
     let is_paused = merged.fields["enabled"] == false;
-    let standing = if is_paused && known.is_some_and(|(_, it)| it.failed_try) {
-        Standing::FailedTry
+    let status = if is_paused && previous.is_some_and(|(_, entry)| entry.failed_test_run) {
+        FileStatus::FailedTestRun
     } else {
-        Standing::Existing
+        FileStatus::Existing
     };
-    Some(File { old: Some((old_name, old)), ..File::new(name, merged.fields, standing) })
+    Some(OutputFile { previous: Some((old_name, old)), ..OutputFile::new(name, merged.fields, status) })
 }
 
 /// Pauses a monitor that the import no longer generates. This preserves its history, and doesn't
 /// require `apply --prune`.
-fn paused(folder: &Path, name: &str, written: &mut Written) -> Option<File> {
-    let old = std::fs::read_to_string(File::path(folder, name)).ok()?;
-    let mut fields = text::resource(&old).filter(|fields| fields["enabled"] != false)?;
+fn pause_removed(dir: &Path, name: &str, generated: &mut GeneratedMonitor) -> Option<OutputFile> {
+    let old = std::fs::read_to_string(OutputFile::path(dir, name)).ok()?;
+    let mut fields = text::parse_resource(&old).filter(|fields| fields["enabled"] != false)?;
     fields["enabled"] = json!(false);
     // Record the pause as generated rather than as a manual edit, so that it is undone if the
     // operation reappears.
-    written.fields += &format!(" {}", fingerprints(&json!({ "enabled": false })));
-    aside(&format!(
+    generated.field_hashes += &format!(" {}", fingerprints(&json!({ "enabled": false })));
+    stderr_line(&format!(
         "removed: {name}: {} is not imported any more. It is paused; delete its file",
-        written.from
+        generated.origin
     ));
-    let pause = Some(format!("{} is not imported any more", written.from));
-    Some(File {
-        old: Some((name.to_owned(), old)),
-        pause,
-        ..File::new(name.to_owned(), fields, Standing::Existing)
+    let pause_reason = Some(format!("{} is not imported any more", generated.origin));
+    Some(OutputFile {
+        previous: Some((name.to_owned(), old)),
+        pause_reason,
+        ..OutputFile::new(name.to_owned(), fields, FileStatus::Existing)
     })
 }
 
 /// Warns about untracked files that an import by an older version may have left behind.
-fn report_strangers(folder: &Path, state: &State) {
-    let paths = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+fn warn_about_untracked_files(dir: &Path, state: &ImportState) {
+    let paths = std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
     for path in paths.collect::<BTreeSet<_>>() {
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         if !stem.starts_with(&state.prefix) || state.monitors.contains_key(&*stem) {
             continue;
         }
-        let fields = std::fs::read_to_string(&path).ok().and_then(|text| text::resource(&text));
-        if fields.is_some_and(|it| {
-            it["labels"]["api"] == state.prefix.as_str() && it["enabled"] != false
+        let fields = std::fs::read_to_string(&path).ok().and_then(|text| text::parse_resource(&text));
+        if fields.is_some_and(|resource| {
+            resource["labels"]["api"] == state.prefix.as_str() && resource["enabled"] != false
         }) {
-            aside(&format!(
+            stderr_line(&format!(
                 "warning: {}: it is not part of this import. Delete it if its operation is gone",
                 path.display()
             ));

@@ -1,17 +1,17 @@
 //! The `hyperverge incidents ack` and `unack` commands.
 
-use super::{One, show};
+use super::{IncidentArgs, show};
 use anyhow::Result;
 use serde_json::json;
 
-pub(super) async fn run(one: One) -> Result<()> {
-    let (client, incident) = one.incident.find().await?;
-    let path = format!("{incident}/acknowledge");
-    one.output.print(&client.post(&path, &json!({})).await?, show::show)
+pub(super) async fn run(args: IncidentArgs) -> Result<()> {
+    let (client, incident_path) = args.incident.resolve().await?;
+    let path = format!("{incident_path}/acknowledge");
+    args.output.print(&client.post(&path, &json!({})).await?, show::print_incident)
 }
 
-pub(super) async fn undo(one: One) -> Result<()> {
-    let (client, incident) = one.incident.find().await?;
-    client.delete(&format!("{incident}/acknowledge")).await?;
-    one.output.print(&client.get(&incident).await?, show::show)
+pub(super) async fn undo(args: IncidentArgs) -> Result<()> {
+    let (client, incident_path) = args.incident.resolve().await?;
+    client.delete(&format!("{incident_path}/acknowledge")).await?;
+    args.output.print(&client.get(&incident_path).await?, show::print_incident)
 }

@@ -1,6 +1,6 @@
 //! The `hyperverge incidents comment` command.
 
-use super::named::Named;
+use super::named::IncidentSelector;
 use crate::print;
 use crate::session::Output;
 use anyhow::Result;
@@ -11,7 +11,7 @@ use serde_json::Value;
 #[derive(Debug, clap::Args)]
 pub struct Options {
     #[command(flatten)]
-    incident: Named,
+    incident: IncidentSelector,
     /// The comment, as plain text of up to 4000 characters.
     text: String,
     #[command(flatten)]
@@ -19,10 +19,10 @@ pub struct Options {
 }
 
 pub(super) async fn run(options: Options) -> Result<()> {
-    let (client, incident) = options.incident.find().await?;
-    let path = format!("{incident}/comments");
-    let answer: Value = client.post(&path, &NewComment { text: options.text }).await?;
-    if !options.output.printed(&answer) {
+    let (client, incident_path) = options.incident.resolve().await?;
+    let path = format!("{incident_path}/comments");
+    let response: Value = client.post(&path, &NewComment { text: options.text }).await?;
+    if !options.output.print_if_structured(&response) {
         print::line("Comment added.");
     }
     Ok(())

@@ -1,23 +1,23 @@
 //! The `hyperverge incidents evidence` command.
 
-use super::One;
+use super::IncidentArgs;
 use crate::print::{self, row};
 use anyhow::Result;
 use hyperverge_api_types::IncidentEvidence;
 
-pub(super) async fn run(one: One) -> Result<()> {
-    let (client, incident) = one.incident.find().await?;
-    let path = format!("{incident}/evidence");
-    one.output.print(&client.get(&path).await?, show)
+pub(super) async fn run(args: IncidentArgs) -> Result<()> {
+    let (client, incident_path) = args.incident.resolve().await?;
+    let path = format!("{incident_path}/evidence");
+    args.output.print(&client.get(&path).await?, print_evidence)
 }
 
-fn show(evidence: &IncidentEvidence) {
+fn print_evidence(evidence: &IncidentEvidence) {
     let Some(evidence) = evidence.comparison() else {
         return print::line("No failed check of this incident is stored.");
     };
     let rows = evidence.facts.iter().map(|(name, [failed, healthy])| row![name, failed, healthy]);
-    let head = evidence.columns().map(str::to_uppercase);
-    print::table(&head.each_ref().map(String::as_str), &rows.collect::<Vec<_>>());
+    let header = evidence.columns().map(str::to_uppercase);
+    print::table(&header.each_ref().map(String::as_str), &rows.collect::<Vec<_>>());
 
     if !evidence.headers.is_empty() {
         print::text("\nHeaders of the failed answer:");

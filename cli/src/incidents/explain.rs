@@ -1,42 +1,42 @@
 //! The `hyperverge incidents explain` command.
 
-use super::One;
-use crate::explained::{checks, confirmation, group, notices, vote};
+use super::IncidentArgs;
+use crate::explained::{print_checks, print_confirmations, print_group, print_notifications, print_votes};
 use crate::print;
 use anyhow::Result;
 use hyperverge_api_types::{ExplainedDecision, IncidentExplanation};
 
-pub(super) async fn run(one: One) -> Result<()> {
-    let (client, incident) = one.incident.find().await?;
-    let path = format!("{incident}/explain");
-    one.output.print(&client.get(&path).await?, show)
+pub(super) async fn run(args: IncidentArgs) -> Result<()> {
+    let (client, incident_path) = args.incident.resolve().await?;
+    let path = format!("{incident_path}/explain");
+    args.output.print(&client.get(&path).await?, print_explanation)
 }
 
-fn show(answer: &IncidentExplanation) {
-    print::line(&answer.summary);
+fn print_explanation(explanation: &IncidentExplanation) {
+    print::line(&explanation.summary);
     print::line("");
     print::line("Decisions");
-    answer.decisions.iter().for_each(decided);
-    confirmation(&answer.bursts, &answer.not_asked);
-    checks(&answer.checks);
-    group(answer.group.as_ref());
-    notices(&answer.intents, &answer.deliveries, answer.group.as_ref());
-    for sentence in &answer.left_out {
-        print::line(&format!("Not shown: {sentence}"));
+    explanation.decisions.iter().for_each(print_decision);
+    print_confirmations(&explanation.bursts, &explanation.not_asked);
+    print_checks(&explanation.checks);
+    print_group(explanation.group.as_ref());
+    print_notifications(&explanation.intents, &explanation.deliveries, explanation.group.as_ref());
+    for omission in &explanation.left_out {
+        print::line(&format!("Not shown: {omission}"));
     }
 }
 
-fn decided(decision: &ExplainedDecision) {
+fn print_decision(decision: &ExplainedDecision) {
     let ExplainedDecision { number, at, kind, summary, reasons, replay, .. } = decision;
     print::line(&format!("  {number}  {at}  {kind}  {summary}"));
     for reason in reasons {
         print::line(&format!("       because {reason}"));
     }
     if let Some(count) = &decision.vote {
-        vote(count, "       ");
+        print_votes(count, "       ");
     }
     print::line(&format!("       decided again: {}", replay.result));
-    for sentence in &replay.with {
-        print::line(&format!("         {sentence}"));
+    for detail in &replay.with {
+        print::line(&format!("         {detail}"));
     }
 }

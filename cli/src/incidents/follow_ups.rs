@@ -1,20 +1,20 @@
 //! The `hyperverge incidents next` command.
 
-use super::One;
+use super::IncidentArgs;
 use crate::print;
 use anyhow::Result;
 use hyperverge_api_types::{ActiveSuppression, FollowUp, IncidentFollowUps};
 
-pub(super) async fn run(one: One) -> Result<()> {
-    let (client, incident) = one.incident.find().await?;
-    one.output.print(&client.get(&format!("{incident}/follow-ups")).await?, show)
+pub(super) async fn run(args: IncidentArgs) -> Result<()> {
+    let (client, incident_path) = args.incident.resolve().await?;
+    args.output.print(&client.get(&format!("{incident_path}/follow-ups")).await?, print_follow_ups)
 }
 
-pub(super) fn show(next: &IncidentFollowUps) {
-    if let Some(ActiveSuppression { kind, name, until, .. }) = &next.suppression {
+pub(super) fn print_follow_ups(follow_ups: &IncidentFollowUps) {
+    if let Some(ActiveSuppression { kind, name, until, .. }) = &follow_ups.suppression {
         print::line(&format!("Suppressed until {until} ({kind}: {name})"));
     }
-    for (name, follow_up) in [("Escalation", &next.escalation), ("Reminder", &next.reminder)] {
+    for (name, follow_up) in [("Escalation", &follow_ups.escalation), ("Reminder", &follow_ups.reminder)] {
         let Some(FollowUp { at, channels, disabled_channels, route, step }) = follow_up else {
             continue;
         };
@@ -27,8 +27,8 @@ pub(super) fn show(next: &IncidentFollowUps) {
         }
     }
 
-    if next.escalation.is_none() && next.reminder.is_none() {
-        print::line(match (next.unacknowledged, next.acknowledged) {
+    if follow_ups.escalation.is_none() && follow_ups.reminder.is_none() {
+        print::line(match (follow_ups.unacknowledged, follow_ups.acknowledged) {
             (0, 0) => "The incident is resolved.",
             (0, _) => "The incident is acknowledged, so no escalation or reminder follows.",
             _ => "No escalation or reminder is planned.",

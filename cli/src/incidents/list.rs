@@ -1,7 +1,7 @@
 //! The `hyperverge incidents list` command.
 
 use crate::print::{self, row};
-use crate::session::{Output, client, in_query, monitor_id};
+use crate::session::{Output, client, encode_query_value, resolve_monitor_id};
 use anyhow::Result;
 use hyperverge_api_types::{Incident, Page};
 
@@ -28,21 +28,21 @@ pub(super) async fn run(options: Options) -> Result<()> {
     let client = client()?;
     let mut path = format!("incidents?limit={}", options.limit);
     if let Some(state) = &options.state {
-        path.push_str(&format!("&state={}", in_query(state)));
+        path.push_str(&format!("&state={}", encode_query_value(state)));
     }
     if let Some(monitor) = &options.monitor {
-        path.push_str(&format!("&monitor={}", monitor_id(&client, monitor).await?));
+        path.push_str(&format!("&monitor={}", resolve_monitor_id(&client, monitor).await?));
     }
     if let Some(group) = &options.group {
-        path.push_str(&format!("&group={}", in_query(group)));
+        path.push_str(&format!("&group={}", encode_query_value(group)));
     }
-    options.output.print(&client.get(&path).await?, show)
+    options.output.print(&client.get(&path).await?, print_table)
 }
 
-fn show(page: &Page<Incident>) {
-    let cells = |one: &Incident| {
-        row![one.id, one.state, one.severity, one.scope, one.started_at, one.summary]
+fn print_table(page: &Page<Incident>) {
+    let to_row = |incident: &Incident| {
+        row![incident.id, incident.state, incident.severity, incident.scope, incident.started_at, incident.summary]
     };
-    let rows: Vec<_> = page.items.iter().map(cells).collect();
+    let rows: Vec<_> = page.items.iter().map(to_row).collect();
     print::table(&["ID", "STATE", "SEVERITY", "SCOPE", "STARTED", "SUMMARY"], &rows);
 }

@@ -24,36 +24,36 @@ pub enum Command {
     /// List the latest incidents.
     List(list::Options),
     /// Show an incident.
-    Show(One),
+    Show(IncidentArgs),
     /// List every decision about an incident, in order.
-    Timeline(One),
+    Timeline(IncidentArgs),
     /// Acknowledge an incident to show that you are working on it.
-    Ack(One),
+    Ack(IncidentArgs),
     /// Undo an acknowledgement, resuming reminders and escalation.
-    Unack(One),
+    Unack(IncidentArgs),
     /// Temporarily suppress an incident's notifications.
     Silence(silence::Options),
     /// End an incident's silence.
-    Unsilence(One),
+    Unsilence(IncidentArgs),
     /// Show the next escalation and the next reminder.
-    Next(One),
+    Next(IncidentArgs),
     /// Resolve a flapping incident now, if its monitor is up.
-    Resolve(One),
+    Resolve(IncidentArgs),
     /// Add a comment to an incident's timeline.
     Comment(comment::Options),
     /// Explain why an incident opened, who was notified, and why it resolved.
-    Explain(One),
+    Explain(IncidentArgs),
     /// Compare a failed check and its response with a check from a healthy region.
-    Evidence(One),
+    Evidence(IncidentArgs),
     /// Print a draft post-mortem in Markdown.
-    PostMortem(One),
+    PostMortem(IncidentArgs),
 }
 
 /// Arguments for commands that act on a single incident.
 #[derive(Debug, clap::Args)]
-pub struct One {
+pub struct IncidentArgs {
     #[command(flatten)]
-    incident: named::Named,
+    incident: named::IncidentSelector,
     #[command(flatten)]
     output: Output,
 }
@@ -62,17 +62,17 @@ pub struct One {
 pub async fn run(command: Command) -> Result<()> {
     match command {
         Command::List(options) => list::run(options).await,
-        Command::Show(one) => show::run(one).await,
-        Command::Timeline(one) => timeline::run(one).await,
-        Command::Ack(one) => ack::run(one).await,
-        Command::Unack(one) => ack::undo(one).await,
+        Command::Show(args) => show::run(args).await,
+        Command::Timeline(args) => timeline::run(args).await,
+        Command::Ack(args) => ack::run(args).await,
+        Command::Unack(args) => ack::undo(args).await,
         Command::Silence(options) => silence::run(options).await,
-        Command::Unsilence(one) => silence::end(one).await,
-        Command::Next(one) => follow_ups::run(one).await,
-        Command::Resolve(one) => resolve::run(one).await,
+        Command::Unsilence(args) => silence::unsilence(args).await,
+        Command::Next(args) => follow_ups::run(args).await,
+        Command::Resolve(args) => resolve::run(args).await,
         Command::Comment(options) => comment::run(options).await,
-        Command::Explain(one) => explain::run(one).await,
-        Command::Evidence(one) => evidence::run(one).await,
-        Command::PostMortem(one) => post_mortem::run(one).await,
+        Command::Explain(args) => explain::run(args).await,
+        Command::Evidence(args) => evidence::run(args).await,
+        Command::PostMortem(args) => post_mortem::run(args).await,
     }
 }

@@ -1,17 +1,17 @@
 //! The `hyperverge incidents show` command.
 
-use super::One;
-use crate::print::{self, optional};
+use super::IncidentArgs;
+use crate::print::{self, display_or_empty};
 use anyhow::Result;
 use hyperverge_api_types::{Flapping, Incident, IncidentEnd, IncidentRegion};
 
-pub(super) async fn run(one: One) -> Result<()> {
-    let (client, incident) = one.incident.find().await?;
-    one.output.print(&client.get(&incident).await?, show)
+pub(super) async fn run(args: IncidentArgs) -> Result<()> {
+    let (client, incident_path) = args.incident.resolve().await?;
+    args.output.print(&client.get(&incident_path).await?, print_incident)
 }
 
 /// Prints an incident, one field per line.
-pub(super) fn show(incident: &Incident) {
+pub(super) fn print_incident(incident: &Incident) {
     print::line(&incident.summary);
     for (name, value) in [
         ("id", incident.id.to_string()),
@@ -21,12 +21,12 @@ pub(super) fn show(incident: &Incident) {
         ("severity", incident.severity.to_string()),
         ("began", incident.started_at.to_string()),
         ("opened", incident.opened_at.to_string()),
-        ("ended", optional(&incident.recovered_at)),
-        ("end", optional(&incident.end.as_ref().map(end))),
-        ("resolved", optional(&incident.resolved_at)),
-        ("flapping", optional(&incident.flapping.as_ref().map(flapping))),
-        ("acknowledged", optional(&incident.acknowledged_at)),
-        ("group", optional(&incident.group.as_ref().map(|group| &group.summary))),
+        ("ended", display_or_empty(&incident.recovered_at)),
+        ("end", display_or_empty(&incident.end.as_ref().map(describe_resolution))),
+        ("resolved", display_or_empty(&incident.resolved_at)),
+        ("flapping", display_or_empty(&incident.flapping.as_ref().map(describe_flapping))),
+        ("acknowledged", display_or_empty(&incident.acknowledged_at)),
+        ("group", display_or_empty(&incident.group.as_ref().map(|group| &group.summary))),
     ] {
         if !value.is_empty() {
             print::line(&format!("  {name:<13}{value}"));
@@ -34,20 +34,20 @@ pub(super) fn show(incident: &Incident) {
     }
 
     for IncidentRegion { region, state, reason, .. } in &incident.regions {
-        print::line(&format!("  {region:<13}{state} {}", optional(reason)));
+        print::line(&format!("  {region:<13}{state} {}", display_or_empty(reason)));
     }
-    incident.paths.iter().for_each(crate::paths::show);
+    incident.paths.iter().for_each(crate::paths::print_path);
 }
 
 /// Describes how an incident was resolved, for example `no longer watched (disabled)`.
-fn end(IncidentEnd { kind, reason }: &IncidentEnd) -> String {
+fn describe_resolution(IncidentEnd { kind, reason }: &IncidentEnd) -> String {
     let reason = reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
     format!("{kind}{reason}").replace('_', " ")
 }
 
-fn flapping(Flapping { settle, resolves_at, .. }: &Flapping) -> String {
+fn describe_flapping(Flapping { settle, resolves_at, .. }: &Flapping) -> String {
     match resolves_at {
-        Some(at) => format!("up again; it resolves at {at} unless it fails before"),
+        Some(time) => format!("up again; it resolves at {time} unless it fails before"),
         None => format!("it resolves when the monitor has been up for {settle}"),
     }
 }

@@ -1,7 +1,7 @@
 //! The `hyperverge incidents silence` and `unsilence` commands.
 
-use super::named::Named;
-use super::{One, follow_ups};
+use super::named::IncidentSelector;
+use super::{IncidentArgs, follow_ups};
 use crate::session::Output;
 use crate::{clock, print};
 use anyhow::{Result, bail};
@@ -12,7 +12,7 @@ use hyperverge_protocol::duration::Span;
 #[derive(Debug, clap::Args)]
 pub struct Options {
     #[command(flatten)]
-    incident: Named,
+    incident: IncidentSelector,
     /// How long to silence the incident, such as 30m or 2h.
     #[arg(long = "for", value_name = "TIME", default_value = "1h")]
     duration: Span,
@@ -24,9 +24,9 @@ pub struct Options {
 }
 
 pub(super) async fn run(options: Options) -> Result<()> {
-    let (client, path) = options.incident.find().await?;
+    let (client, path) = options.incident.resolve().await?;
     let incident: Incident = client.get(&path).await?;
-    let new = NewSilence {
+    let request = NewSilence {
         comment: options
             .comment
             .unwrap_or_else(|| format!("Incident of {}", incident.subject.name)),
@@ -35,36 +35,36 @@ pub(super) async fn run(options: Options) -> Result<()> {
         starts_at: None,
         ends_at: Timestamp(clock::now().0.saturating_add_unsigned(options.duration.as_millis())),
     };
-    options.output.print(&client.post("silences", &new).await?, |Silence { shared, .. }| {
+    options.output.print(&client.post("silences", &request).await?, |Silence { shared, .. }| {
         print::line(&format!("{} until {}", shared.id, shared.ends_at));
     })
 }
 
 /// Ends the incident's silence, unless that silence also covers other incidents or monitors.
-pub(super) async fn end(one: One) -> Result<()> {
-    let (client, path) = one.incident.find().await?;
-    let (incident, next): (Incident, _) = (client.get(&path).await?, format!("{path}/follow-ups"));
-    let Some(found) = client.get::<IncidentFollowUps>(&next).await?.suppression else {
+pub(super) async fn unsilence(args: IncidentArgs) -> Result<()> {
+    let (client, path) = args.incident.resolve().await?;
+    let (incident, follow_ups_path): (Incident, _) = (client.get(&path).await?, format!("{path}/follow-ups"));
+    let Some(suppression) = client.get::<IncidentFollowUps>(&follow_ups_path).await?.suppression else {
         bail!("the incident is not silenced");
     };
 
-    let id = found.id;
-    if found.kind != "silence" {
+    let id = suppression.id;
+    if suppression.kind != "silence" {
         bail!("a maintenance window covers it; end that with `hyperverge maintenance end {id}`");
     }
 
     let silence: Silence = client.get(&format!("silences/{id}")).await?;
     let matchers = serde_json::to_value(&silence.shared.matchers)?;
-    let is_own = match silence.incident_id {
-        Some(named) => named == incident.id,
+    let covers_only_incident = match silence.incident_id {
+        Some(incident_id) => incident_id == incident.id,
         None => matchers["monitors"] == serde_json::json!([incident.subject.name]),
     };
-    if !is_own {
+    if !covers_only_incident {
         bail!(
             "its silence covers more than this incident; end it with `hyperverge silences end {id}`"
         );
     }
 
     client.delete(&format!("silences/{id}")).await?;
-    one.output.print(&client.get(&next).await?, follow_ups::show)
+    args.output.print(&client.get(&follow_ups_path).await?, follow_ups::print_follow_ups)
 }

@@ -1,8 +1,8 @@
 //! The `hyperverge monitors clone` command.
 
-use super::change::show;
+use super::change::print_saved;
 use crate::fields;
-use crate::session::{Output, client, monitor_id};
+use crate::session::{Output, client, resolve_monitor_id};
 use anyhow::Result;
 use serde_json::{Value, json};
 
@@ -22,12 +22,12 @@ pub struct Options {
 
 pub(super) async fn run(options: Options) -> Result<()> {
     let client = client()?;
-    let id = monitor_id(&client, &options.monitor).await?;
+    let id = resolve_monitor_id(&client, &options.monitor).await?;
     let mut copy: Value = client.get(&format!("monitors/{id}")).await?;
     copy["name"] = json!(options.name);
     // Clear the title, so that the copy can be distinguished from the original.
     copy["title"] = Value::Null;
-    let copy = fields::set(copy, &options.set)?;
-    let made: Value = client.post(&format!("monitors?clone_of={id}"), &copy).await?;
-    options.output.print(&made, show)
+    let copy = fields::apply_assignments(copy, &options.set)?;
+    let created: Value = client.post(&format!("monitors?clone_of={id}"), &copy).await?;
+    options.output.print(&created, print_saved)
 }

@@ -1,8 +1,8 @@
 //! The `hyperverge monitors explain` command.
 
-use crate::explained::{checks, confirmation, group, notices, vote};
+use crate::explained::{print_checks, print_confirmations, print_group, print_notifications, print_votes};
 use crate::print;
-use crate::session::{Output, client, in_query, monitor_id};
+use crate::session::{Output, client, encode_query_value, resolve_monitor_id};
 use anyhow::Result;
 use hyperverge_api_types::{ExplanationSource, MomentExplanation, MomentSuppression};
 
@@ -20,44 +20,44 @@ pub struct Options {
 
 pub(super) async fn run(options: Options) -> Result<()> {
     let client = client()?;
-    let id = monitor_id(&client, &options.monitor).await?;
-    let at = options.at.as_deref().map(|at| format!("?at={}", in_query(at)));
+    let id = resolve_monitor_id(&client, &options.monitor).await?;
+    let at = options.at.as_deref().map(|at| format!("?at={}", encode_query_value(at)));
     let path = format!("monitors/{id}/explain{}", at.unwrap_or_default());
-    options.output.print(&client.get(&path).await?, show)
+    options.output.print(&client.get(&path).await?, print_explanation)
 }
 
-fn show(answer: &MomentExplanation) {
-    print::line(&answer.summary);
+fn print_explanation(explanation: &MomentExplanation) {
+    print::line(&explanation.summary);
     print::line("");
-    let at = answer.at;
-    print::line(&match answer.source.known() {
+    let at = explanation.at;
+    print::line(&match explanation.source.known() {
         Some(ExplanationSource::Stored) => {
-            format!("State at {at}, from the decision at {}", print::optional(&answer.decided_at))
+            format!("State at {at}, from the decision at {}", print::display_or_empty(&explanation.decided_at))
         }
         Some(ExplanationSource::Rebuilt) => format!("State at {at}, rebuilt from"),
         Some(ExplanationSource::Forgotten) => format!("The results of {at} are deleted"),
         None => format!("State at {at}"),
     });
 
-    for sentence in &answer.rebuilt_from {
-        print::line(&format!("  {sentence}"));
+    for input in &explanation.rebuilt_from {
+        print::line(&format!("  {input}"));
     }
-    if let Some(count) = &answer.vote {
+    if let Some(count) = &explanation.vote {
         print::line(&count.arithmetic);
-        vote(count, "  ");
+        print_votes(count, "  ");
     }
-    if let Some(MomentSuppression { kind, name, until, .. }) = &answer.hold {
+    if let Some(MomentSuppression { kind, name, until, .. }) = &explanation.hold {
         print::line(&format!("Notifications were suppressed by the {kind} {name} until {until}"));
     }
 
-    confirmation(&answer.bursts, &answer.not_asked);
-    checks(&answer.checks);
-    group(answer.group.as_ref());
-    notices(&answer.intents, &answer.deliveries, answer.group.as_ref());
-    if let Some(sentence) = &answer.corrected {
-        print::line(sentence);
+    print_confirmations(&explanation.bursts, &explanation.not_asked);
+    print_checks(&explanation.checks);
+    print_group(explanation.group.as_ref());
+    print_notifications(&explanation.intents, &explanation.deliveries, explanation.group.as_ref());
+    if let Some(correction) = &explanation.corrected {
+        print::line(correction);
     }
-    for sentence in &answer.unknown {
-        print::line(&format!("Not known: {sentence}"));
+    for caveat in &explanation.unknown {
+        print::line(&format!("Not known: {caveat}"));
     }
 }

@@ -1,7 +1,7 @@
 //! The `--label` option, which selects monitors by label.
 
-use crate::client::{Client, Pages};
-use crate::session::in_query;
+use crate::client::{Client, Paginator};
+use crate::session::encode_query_value;
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::fmt;
@@ -12,9 +12,9 @@ pub(crate) struct LabelFilter(Vec<(String, Option<String>)>);
 
 impl LabelFilter {
     /// Parses labels written as `team=payments`, `team:payments` or `team`.
-    pub(crate) fn parse(texts: &[String]) -> Result<Self> {
+    pub(crate) fn parse(arguments: &[String]) -> Result<Self> {
         let mut labels = Vec::new();
-        for text in texts {
+        for text in arguments {
             let (name, value) = match text.split_once(['=', ':']) {
                 Some((name, value)) => (name.trim(), Some(value.trim().to_owned())),
                 None => (text.trim(), None),
@@ -30,28 +30,28 @@ impl LabelFilter {
     }
 
     pub(crate) fn matches(&self, monitor: &Value) -> bool {
-        self.0.iter().all(|(name, wanted)| {
+        self.0.iter().all(|(name, expected)| {
             let value = monitor["labels"][name].as_str();
-            value.is_some() && (wanted.is_none() || wanted.as_deref() == value)
+            value.is_some() && (expected.is_none() || expected.as_deref() == value)
         })
     }
 
     /// Fetches the matching monitors as unmodified JSON.
-    pub(crate) async fn monitors(&self, client: &Client) -> Result<Vec<Value>> {
+    pub(crate) async fn fetch_matching(&self, client: &Client) -> Result<Vec<Value>> {
         // The API separates labels with commas, so for a value that contains a comma, query by name
         // and filter locally.
-        let searched = self.0.iter().map(|(name, value)| match value {
+        let query_labels = self.0.iter().map(|(name, value)| match value {
             Some(value) if !value.is_empty() && !value.contains(',') => format!("{name}:{value}"),
             _ => name.clone(),
         });
         let path = match self.is_empty() {
             true => "monitors".to_owned(),
             false => {
-                format!("monitors?label={}", in_query(&searched.collect::<Vec<_>>().join(",")))
+                format!("monitors?label={}", encode_query_value(&query_labels.collect::<Vec<_>>().join(",")))
             }
         };
 
-        let mut monitors = Pages::of(client, &path).raw().await?;
+        let mut monitors = Paginator::new(client, &path).fetch_all_json().await?;
         monitors.retain(|monitor| self.matches(monitor));
         Ok(monitors)
     }
@@ -73,10 +73,10 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn monitor_must_have_every_label() {
+    fn filter_requires_all_labels() {
         let monitor = json!({ "labels": { "team": "a,b", "tier": "1" } });
-        let matches = |texts: [&str; 2]| {
-            LabelFilter::parse(&texts.map(str::to_owned)).unwrap().matches(&monitor)
+        let matches = |labels: [&str; 2]| {
+            LabelFilter::parse(&labels.map(str::to_owned)).unwrap().matches(&monitor)
         };
         assert!(matches(["team=a,b", "tier:1"]) && matches(["team", "tier = 1"]));
         assert!(!matches(["team=a", "tier"]) && !matches(["team", "rack"]));

@@ -3,7 +3,7 @@
 use super::LabelFilter;
 use crate::client::{Monitor, Page};
 use crate::commands::Resource;
-use crate::print::{self, optional, row};
+use crate::print::{self, display_or_empty, row};
 use crate::session::{Output, client};
 use anyhow::Result;
 use serde_json::json;
@@ -11,8 +11,8 @@ use serde_json::json;
 impl Resource for Monitor {
     type List = Page<Self>;
     const PATH: &str = "monitors";
-    const NOUN: &str = "monitor";
-    const HEAD: &[&str] = &["NAME", "VERDICT", "SCOPE", "KIND", "TARGET"];
+    const TYPE_NAME: &str = "monitor";
+    const COLUMNS: &[&str] = &["NAME", "VERDICT", "SCOPE", "KIND", "TARGET"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -25,7 +25,7 @@ impl Resource for Monitor {
     fn row(&self) -> Vec<String> {
         let (spec, state) = (&self.spec, &self.state);
         let verdict = if spec.enabled { state.verdict.to_string() } else { "paused".to_owned() };
-        row![spec.name, verdict, optional(&state.scope), spec.kind, spec.target]
+        row![spec.name, verdict, display_or_empty(&state.scope), spec.kind, spec.target]
     }
 }
 
@@ -41,34 +41,34 @@ pub struct Options {
 }
 
 pub(super) async fn run(options: Options) -> Result<()> {
-    let items = LabelFilter::parse(&options.label)?.monitors(&client()?).await?;
+    let items = LabelFilter::parse(&options.label)?.fetch_matching(&client()?).await?;
     options.output.print(&json!(Page::unpaginated(items)), |page: &Page<Monitor>| {
         // Titles can contain spaces, so put them in the last column, and omit the column if no
         // monitor has a title.
         let has_titles = page.items.iter().any(|monitor| monitor.spec.title.is_some());
-        let head: Vec<_> =
-            Monitor::HEAD.iter().copied().chain(has_titles.then_some("TITLE")).collect();
+        let header: Vec<_> =
+            Monitor::COLUMNS.iter().copied().chain(has_titles.then_some("TITLE")).collect();
         let row = |monitor: &Monitor| {
-            let title = has_titles.then(|| optional(&monitor.spec.title));
+            let title = has_titles.then(|| display_or_empty(&monitor.spec.title));
             monitor.row().into_iter().chain(title).collect()
         };
-        print::table(&head, &page.items.iter().map(row).collect::<Vec<Vec<_>>>());
+        print::table(&header, &page.items.iter().map(row).collect::<Vec<Vec<_>>>());
     })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::session::typed;
+    use crate::session::decode_response;
 
     #[test]
     fn paused_monitor_is_listed_as_paused() {
-        let at = "2026-01-31T12:00:00.000Z";
-        for (enabled, shown) in [(false, "paused"), (true, "unknown")] {
-            let answer = json!({ "id": "00000000-0000-0000-0000-000000000001", "name": "shop",
+        let timestamp = "2026-01-31T12:00:00.000Z";
+        for (enabled, expected) in [(false, "paused"), (true, "unknown")] {
+            let response = json!({ "id": "00000000-0000-0000-0000-000000000001", "name": "shop",
                 "kind": "http", "target": "https://shop.example", "enabled": enabled, "revision": 1,
-                "created_at": at, "updated_at": at, "state": { "verdict": "unknown", "scope": null } });
-            assert_eq!(typed::<Monitor>(&answer).unwrap().row()[1], shown);
+                "created_at": timestamp, "updated_at": timestamp, "state": { "verdict": "unknown", "scope": null } });
+            assert_eq!(decode_response::<Monitor>(&response).unwrap().row()[1], expected);
         }
     }
 }

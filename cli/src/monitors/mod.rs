@@ -27,11 +27,11 @@ pub enum Command {
     /// List a monitor's latest check results.
     Results(results::Options),
     /// Create a monitor.
-    Create(change::Create),
+    Create(change::CreateArgs),
     /// Copy a monitor. Secrets are copied too, as long as they are sent to the same host.
     Clone(clone::Options),
     /// Edit a monitor.
-    Edit(change::Edit),
+    Edit(change::EditArgs),
     /// Pause a monitor's checks.
     Pause { monitor: String },
     /// Resume a paused monitor.
@@ -76,8 +76,8 @@ pub async fn run(command: Command) -> Result<ExitCode> {
         Command::Create(options) => change::create(options).await,
         Command::Clone(options) => clone::run(options).await,
         Command::Edit(options) => change::edit(options).await,
-        Command::Pause { monitor } => change::enable(&monitor, false).await,
-        Command::Resume { monitor } => change::enable(&monitor, true).await,
+        Command::Pause { monitor } => change::set_enabled(&monitor, false).await,
+        Command::Resume { monitor } => change::set_enabled(&monitor, true).await,
         Command::References { monitor, output } => references::run(&monitor, output).await,
         Command::Delete { monitor } => change::delete(&monitor).await,
         Command::Check { monitor, output } => return change::check(&monitor, output).await,

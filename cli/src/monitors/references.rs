@@ -1,21 +1,21 @@
 //! The `hyperverge monitors references` command.
 
 use crate::print::{self, row};
-use crate::session::{Output, client, monitor_id};
+use crate::session::{Output, client, resolve_monitor_id};
 use anyhow::Result;
 use hyperverge_api_types::MonitorReferences;
 use serde_json::Value;
 
 pub(super) async fn run(monitor: &str, output: Output) -> Result<()> {
     let client = client()?;
-    let id = monitor_id(&client, monitor).await?;
-    let answer: Value = client.get(&format!("monitors/{id}/references")).await?;
-    output.print(&answer, show)
+    let id = resolve_monitor_id(&client, monitor).await?;
+    let response: Value = client.get(&format!("monitors/{id}/references")).await?;
+    output.print(&response, print_table)
 }
 
-fn show(references: &MonitorReferences) {
+fn print_table(references: &MonitorReferences) {
     let rows: Vec<_> =
-        references.items.iter().map(|one| row![one.kind, one.name, one.id]).collect();
+        references.items.iter().map(|reference| row![reference.kind, reference.name, reference.id]).collect();
     print::table(&["KIND", "NAME", "ID"], &rows);
     if references.truncated {
         print::line("More monitors depend on it.");

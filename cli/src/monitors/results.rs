@@ -1,9 +1,9 @@
 //! The `hyperverge monitors results` command.
 
-use crate::check::message;
-use crate::client::Pages;
+use crate::check::format_message;
+use crate::client::Paginator;
 use crate::print::{self, row};
-use crate::session::{Output, client, monitor_id, with_query};
+use crate::session::{Output, client, resolve_monitor_id, with_query};
 use anyhow::Result;
 use hyperverge_api_types::{CheckResult, Page, Phases};
 use serde_json::{Value, json};
@@ -34,42 +34,42 @@ pub struct Options {
 
 pub(super) async fn run(options: Options) -> Result<()> {
     let client = client()?;
-    let id = monitor_id(&client, &options.monitor).await?;
+    let id = resolve_monitor_id(&client, &options.monitor).await?;
     let Options { region, outcome, since, until, limit, .. } = options;
     let outcome = (!outcome.is_empty()).then(|| outcome.join(","));
     let filters = [("region", region), ("outcome", outcome), ("from", since), ("to", until)];
     let path = with_query(&format!("monitors/{id}/results"), filters);
-    let Page { items, next_cursor }: Page<Value> = Pages::of(&client, &path).first(limit).await?;
+    let Page { items, next_cursor }: Page<Value> = Paginator::new(&client, &path).fetch_up_to(limit).await?;
     options.output.print(
         &json!({ "items": items, "next_cursor": next_cursor }),
         |page: &Page<CheckResult>| {
-            let rows: Vec<_> = page.items.iter().map(cells).collect();
+            let rows: Vec<_> = page.items.iter().map(format_row).collect();
             print::table(&["TIME", "REGION", "OUTCOME", "TOOK", "MESSAGE"], &rows);
         },
     )
 }
 
-fn cells(item: &CheckResult) -> Vec<String> {
-    row![item.started_at, item.region, item.outcome, took(&item.phases), message(item)]
+fn format_row(item: &CheckResult) -> Vec<String> {
+    row![item.started_at, item.region, item.outcome, format_total_time(&item.phases), format_message(item)]
 }
 
-fn took(phases: &Phases) -> String {
+fn format_total_time(phases: &Phases) -> String {
     let Phases { resolve, connect, tls, processing, transfer } = *phases;
     // Treat missing phases as zero instead of skipping them, because summing an empty iterator
     // gives -0.0.
-    let each = [resolve, connect, tls, processing, transfer].map(Option::unwrap_or_default);
-    format!("{:.1} ms", each.iter().sum::<f64>())
+    let durations = [resolve, connect, tls, processing, transfer].map(Option::unwrap_or_default);
+    format!("{:.1} ms", durations.iter().sum::<f64>())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::session::typed;
+    use crate::session::decode_response;
     use serde_json::json;
 
     #[test]
     fn duration_sums_phases_and_is_never_negative() {
-        assert_eq!(took(&typed(&json!({ "connect": 1.5, "tls": 2.0 })).unwrap()), "3.5 ms");
-        assert_eq!(took(&typed(&json!({})).unwrap()), "0.0 ms");
+        assert_eq!(format_total_time(&decode_response(&json!({ "connect": 1.5, "tls": 2.0 })).unwrap()), "3.5 ms");
+        assert_eq!(format_total_time(&decode_response(&json!({})).unwrap()), "0.0 ms");
     }
 }

@@ -1,6 +1,6 @@
 //! Enrols the local agent, and restarts it whenever it exits.
 
-use super::send;
+use super::send_signal;
 use crate::print;
 use anyhow::Result;
 use hyperverge_protocol::settings::{AGENT_ENV_PREFIX, ENV_PREFIX};
@@ -13,67 +13,67 @@ use tokio::process::{Child, Command};
 
 /// Environment variables that the agent inherits in addition to its own settings. All others are
 /// withheld, because they may contain the control plane's secrets.
-const SHARED: [&str; 4] = ["LOG_LEVEL", "SSL_CERT_DIR", "SSL_CERT_FILE", "TZ"];
-const RESTART_AFTER: Duration = Duration::from_secs(5);
+const INHERITED_ENV_VARS: [&str; 4] = ["LOG_LEVEL", "SSL_CERT_DIR", "SSL_CERT_FILE", "TZ"];
+const RESTART_DELAY: Duration = Duration::from_secs(5);
 /// How long the agent has to stop. Containers get 10 seconds in total, and the control plane needs
 /// part of that.
-const STOP_WITHIN: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the environment variables that configure the local agent.
-fn variables() -> impl Iterator<Item = (String, String)> {
-    let all = std::env::vars_os();
-    let all = all.filter_map(|(name, text)| name.into_string().ok().zip(text.into_string().ok()));
-    all.filter(|(name, _)| name.starts_with(AGENT_ENV_PREFIX))
+fn agent_env_vars() -> impl Iterator<Item = (String, String)> {
+    let vars = std::env::vars_os();
+    let vars = vars.filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    vars.filter(|(name, _)| name.starts_with(AGENT_ENV_PREFIX))
 }
 
-pub(super) struct OwnAgent {
-    program: PathBuf,
+pub(super) struct LocalAgent {
+    binary: PathBuf,
     config: Option<PathBuf>,
-    state: PathBuf,
-    token: PathBuf,
+    state_dir: PathBuf,
+    token_path: PathBuf,
     child: Option<Child>,
 }
 
-impl OwnAgent {
-    pub(super) fn new(program: PathBuf, data: &Path, config: Option<PathBuf>) -> Self {
-        let (state, token) = (data.join("agent"), data.join("one-host/agent-token"));
-        Self { program, config, state, token, child: None }
+impl LocalAgent {
+    pub(super) fn new(binary: PathBuf, data_dir: &Path, config: Option<PathBuf>) -> Self {
+        let (state_dir, token_path) = (data_dir.join("agent"), data_dir.join("one-host/agent-token"));
+        Self { binary, config, state_dir, token_path, child: None }
     }
 
     /// Enrols or starts the agent if necessary, backing off after a failure.
-    pub(super) async fn keep_running(&mut self) {
-        if let Err(error) = self.step().await {
-            print::aside(&format!("{error:#}; trying again in {} s", RESTART_AFTER.as_secs()));
-            tokio::time::sleep(RESTART_AFTER).await;
+    pub(super) async fn supervise(&mut self) {
+        if let Err(error) = self.ensure_running().await {
+            print::stderr_line(&format!("{error:#}; trying again in {} s", RESTART_DELAY.as_secs()));
+            tokio::time::sleep(RESTART_DELAY).await;
         }
     }
 
-    async fn step(&mut self) -> Result<()> {
+    async fn ensure_running(&mut self) -> Result<()> {
         if let Some(child) = &mut self.child {
             let Some(status) = child.try_wait()? else { return Ok(()) };
             self.child = None;
             anyhow::bail!("the agent ended with {status}");
         }
 
-        if let Ok(token) = File::open(&self.token) {
+        if let Ok(token) = File::open(&self.token_path) {
             let status =
                 self.command().args(["enroll", "--once", "-"]).stdin(token).status().await?;
             anyhow::ensure!(status.success(), "the agent was not enrolled");
-            std::fs::remove_file(&self.token)?;
+            std::fs::remove_file(&self.token_path)?;
         }
 
-        if self.state.join("enrollment.json").exists() {
+        if self.state_dir.join("enrollment.json").exists() {
             self.child = Some(self.command().arg("run").stdin(Stdio::null()).spawn()?);
         }
         Ok(())
     }
 
     fn command(&self) -> Command {
-        let mut command = Command::new(&self.program);
-        let shared = SHARED.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?)));
-        let own =
-            variables().map(|(name, text)| (name.replacen(AGENT_ENV_PREFIX, ENV_PREFIX, 1), text));
-        command.env_clear().envs(shared).envs(own).env("HYPERVERGE_STATE_DIR", &self.state);
+        let mut command = Command::new(&self.binary);
+        let inherited = INHERITED_ENV_VARS.into_iter().filter_map(|name| Some((name, std::env::var_os(name)?)));
+        let settings =
+            agent_env_vars().map(|(name, value)| (name.replacen(AGENT_ENV_PREFIX, ENV_PREFIX, 1), value));
+        command.env_clear().envs(inherited).envs(settings).env("HYPERVERGE_STATE_DIR", &self.state_dir);
         command.process_group(0).kill_on_drop(true);
         if let Some(config) = &self.config {
             command.arg("--config").arg(config);
@@ -85,8 +85,8 @@ impl OwnAgent {
     /// timeout.
     pub(super) async fn stop(self) {
         if let Some(mut child) = self.child {
-            send(&child, Signal::TERM);
-            tokio::time::timeout(STOP_WITHIN, child.wait()).await.ok();
+            send_signal(&child, Signal::TERM);
+            tokio::time::timeout(STOP_TIMEOUT, child.wait()).await.ok();
         }
     }
 }

@@ -8,7 +8,7 @@ mod agent;
 
 use crate::fleet::Binaries;
 use crate::print;
-use agent::OwnAgent;
+use agent::LocalAgent;
 use anyhow::{Context, Result, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs::DirBuilder;
@@ -20,7 +20,7 @@ use tokio::process::{Child, Command};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// How often to check the `one-host` directory and the agent process.
-const LOOK: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Arguments for `hyperverge one-host`.
 #[derive(Debug, clap::Args)]
@@ -42,18 +42,18 @@ pub struct Options {
 
 /// Runs until a termination signal is received or the control plane exits.
 pub async fn run(options: Options) -> Result<()> {
-    let programs = Binaries::beside_this_program()?;
-    let data = std::path::absolute(&options.data)?;
-    let folder = data.join("one-host");
-    let made = DirBuilder::new().recursive(true).mode(0o700).create(&folder);
-    made.with_context(|| format!("making {}", folder.display()))?;
+    let binaries = Binaries::next_to_current_exe()?;
+    let data_dir = std::path::absolute(&options.data)?;
+    let setup_dir = data_dir.join("one-host");
+    let created = DirBuilder::new().recursive(true).mode(0o700).create(&setup_dir);
+    created.with_context(|| format!("making {}", setup_dir.display()))?;
 
     // Remove the stale registration URL. The control plane rewrites it once it is listening,
     // possibly on a different port.
-    std::fs::remove_file(folder.join("address")).ok();
-    let url_file = folder.join("public-url");
+    std::fs::remove_file(setup_dir.join("address")).ok();
+    let url_file = setup_dir.join("public-url");
     if let Some(url) = options.first_url
-        && !folder.join("complete").exists()
+        && !setup_dir.join("complete").exists()
     {
         std::fs::write(&url_file, url.as_str()).with_context(|| url_file.display().to_string())?;
     }
@@ -62,55 +62,55 @@ pub async fn run(options: Options) -> Result<()> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hangup = signal(SignalKind::hangup())?;
 
-    let mut control_plane = start(&programs.control_plane, &data, options.config.as_deref())?;
-    let mut agent = OwnAgent::new(programs.agent, &data, options.agent_config);
-    let mut is_printed = false;
+    let mut control_plane = spawn_control_plane(&binaries.control_plane, &data_dir, options.config.as_deref())?;
+    let mut agent = LocalAgent::new(binaries.agent, &data_dir, options.agent_config);
+    let mut url_printed = false;
     loop {
-        let looking = async {
-            is_printed = is_printed || print_address(&folder);
-            agent.keep_running().await;
-            tokio::time::sleep(LOOK).await;
+        let poll = async {
+            url_printed = url_printed || print_registration_url(&setup_dir);
+            agent.supervise().await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         };
         tokio::select! {
             _ = terminate.recv() => break,
             _ = interrupt.recv() => break,
             _ = control_plane.wait() => break,
-            _ = hangup.recv() => send(&control_plane, Signal::HUP),
-            () = looking => {}
+            _ = hangup.recv() => send_signal(&control_plane, Signal::HUP),
+            () = poll => {}
         }
     }
 
     agent.stop().await;
-    send(&control_plane, Signal::TERM);
+    send_signal(&control_plane, Signal::TERM);
     let status = control_plane.wait().await?;
     ensure!(status.success(), "the control plane ended with {status}");
     Ok(())
 }
 
-fn start(program: &Path, data: &Path, config: Option<&Path>) -> Result<Child> {
-    let mut command = Command::new(program);
+fn spawn_control_plane(binary: &Path, data_dir: &Path, config: Option<&Path>) -> Result<Child> {
+    let mut command = Command::new(binary);
     command.arg("serve").stdin(Stdio::null()).process_group(0).kill_on_drop(true);
     if let Some(config) = config {
         command.arg("--config").arg(config);
     }
     // Only override `database.url` for a custom data directory, so that by default the
     // configuration can choose the database.
-    if data != Path::new("/var/lib/hyperverge") {
-        let database = data.join("control-plane.db");
+    if data_dir != Path::new("/var/lib/hyperverge") {
+        let database = data_dir.join("control-plane.db");
         command.arg("--set").arg(format!("database.url=sqlite://{}", database.display()));
     }
-    command.spawn().with_context(|| format!("starting {}", program.display()))
+    command.spawn().with_context(|| format!("starting {}", binary.display()))
 }
 
-fn print_address(folder: &Path) -> bool {
-    let Ok(address) = std::fs::read_to_string(folder.join("address")) else { return false };
+fn print_registration_url(dir: &Path) -> bool {
+    let Ok(address) = std::fs::read_to_string(dir.join("address")) else { return false };
     let lines = ["", "HyperVerge runs. Open this address to register:", "", address.trim(), ""];
     lines.into_iter().for_each(print::line);
     true
 }
 
 /// Sends a signal to `child`, unless it has already exited.
-fn send(child: &Child, signal: Signal) {
+fn send_signal(child: &Child, signal: Signal) {
     if let Some(id) = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?)) {
         kill_process(id, signal).ok();
     }

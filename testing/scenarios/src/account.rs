@@ -4,7 +4,7 @@ use crate::Bed;
 use crate::agent_log::acknowledged;
 use crate::database::{Database, Series};
 use anyhow::{Context, Result, ensure};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub async fn every_acknowledged_result_is_stored_once(
     let mut claims = Vec::new();
     for agent in &bed.agents {
         let mut claimed = BTreeSet::new();
-        for batch in acknowledged(&agent.log())? {
+        for batch in acknowledged(&agent.log_path())? {
             ensure!(batch.refused == 0, "{} had rows refused: {batch:?}", agent.region());
             claimed.extend(batch.slots);
         }
@@ -63,7 +63,7 @@ pub async fn counters_agree_with_batches(database: &Database) -> Result<()> {
 /// Waits until there are `series_count` series, and every slot between the first and last of each
 /// has a result or is reported as missed.
 pub async fn until_no_gaps(database: &Database, series: usize, within: Duration) -> Result<()> {
-    until("no slot is unaccounted for", within, async || {
+    poll_until("no slot is unaccounted for", within, async || {
         let mut known: BTreeMap<Series, BTreeSet<i64>> = BTreeMap::new();
         let stored = database.slots().await?;
         for (name, slots) in &stored {
@@ -73,7 +73,7 @@ pub async fn until_no_gaps(database: &Database, series: usize, within: Duration)
             known.entry(name).or_default().extend(first..=last);
         }
         if known.len() != series {
-            return Ok(Seen::NotYet(format!("{} series", known.len())));
+            return Ok(PollStatus::Pending(format!("{} series", known.len())));
         }
 
         for (name, slots) in &known {
@@ -81,10 +81,10 @@ pub async fn until_no_gaps(database: &Database, series: usize, within: Duration)
             let (first, last) = first.zip(last).context("a series without slots")?;
             let gaps: Vec<_> = (*first..=*last).filter(|slot| !slots.contains(slot)).collect();
             if !gaps.is_empty() {
-                return Ok(Seen::NotYet(format!("{name:?} lacks {gaps:?}")));
+                return Ok(PollStatus::Pending(format!("{name:?} lacks {gaps:?}")));
             }
         }
-        Ok(Seen::Yes(()))
+        Ok(PollStatus::Ready(()))
     })
     .await
 }

@@ -10,7 +10,7 @@ use crate::receiver::Receiver;
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::{Client, Login};
 use hyperverge_cli::demo::target::Target;
-use hyperverge_cli::fleet::{Agent, Binaries, ControlPlane, Place};
+use hyperverge_cli::fleet::{Agent, Binaries, ControlPlane, FleetConfig};
 use serde_json::{Value, json};
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
@@ -128,7 +128,7 @@ impl Bed {
             // An enrolment token contains its issuer's addresses, so alternating issuers spreads
             // the agents.
             let joins = twin.as_ref().filter(|_| turn % 2 == 1).unwrap_or(&bed.client);
-            let token = joins.enrollment_token(region).await?;
+            let token = joins.create_enrollment_token(region).await?;
             let mut agent = Agent::enrol(&place, region, &token).await?;
             agent.start()?;
             bed.agents.push(agent);
@@ -252,9 +252,9 @@ impl Drop for Bed {
     }
 }
 
-pub(crate) fn place(setup: &Setup, folder: &Path) -> Result<Place> {
+pub(crate) fn place(setup: &Setup, folder: &Path) -> Result<FleetConfig> {
     let binaries = setup.binaries.clone().map_or_else(environment::binaries, Ok)?;
-    let mut place = Place::new(binaries, folder.to_owned());
+    let mut place = FleetConfig::new(binaries, folder.to_owned());
     let own = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
     let logging =
         [("HYPERVERGE_LOG__LEVEL", "debug,sqlx=info"), ("HYPERVERGE_LOG__FORMAT", "json")];
@@ -272,14 +272,14 @@ pub(crate) fn client_of(control_plane: &ControlPlane) -> Result<Client> {
 
 /// Makes all replicas share one key directory. Across hosts, keys would come from a secret store
 /// through the `…_FILE` variables.
-fn share_keys(place: &mut Place) {
+fn share_keys(place: &mut FleetConfig) {
     let keys = place.dir.join("keys").display().to_string();
     place.control_plane_env.push(("HYPERVERGE_KEYS__DIR".to_owned(), keys));
 }
 
 /// Prepares two replicas that each run all roles.
 fn prepare_twins(
-    place: &mut Place,
+    place: &mut FleetConfig,
     smtp: &str,
     gateways: &mut Vec<ControlPlane>,
 ) -> Result<ControlPlane> {
@@ -291,7 +291,7 @@ fn prepare_twins(
 /// Prepares two gateway and scheduler processes, and an API process whose enrolment tokens list
 /// both gateways.
 fn prepare_split(
-    place: &mut Place,
+    place: &mut FleetConfig,
     smtp: &str,
     gateways: &mut Vec<ControlPlane>,
 ) -> Result<ControlPlane> {
@@ -300,7 +300,7 @@ fn prepare_split(
         let roles = Some("gateway,scheduler");
         gateways.push(ControlPlane::prepare_replica(place, smtp, name, roles)?);
     }
-    let addresses: Vec<_> = gateways.iter().map(ControlPlane::link).collect();
+    let addresses: Vec<_> = gateways.iter().map(ControlPlane::link_address).collect();
     let mut api = place.clone();
     api.control_plane_env.push(("HYPERVERGE_LINK__ADVERTISE".to_owned(), addresses.join(",")));
     ControlPlane::prepare_replica(&api, smtp, "api", Some("api,notifier"))

@@ -14,7 +14,7 @@ pub fn variable(name: &str) -> Result<String> {
 
 /// Returns the binaries under test.
 pub(crate) fn binaries() -> Result<Binaries> {
-    Binaries::in_folder(Path::new(&variable("HYPERVERGE_TEST_BIN_DIR")?))
+    Binaries::in_dir(Path::new(&variable("HYPERVERGE_TEST_BIN_DIR")?))
 }
 
 /// Returns the path to the Python interpreter that has the receivers' libraries.

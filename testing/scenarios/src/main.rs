@@ -66,7 +66,7 @@ async fn record(released: &Path, folder: &Path, postgres: bool, format: u8) -> R
         regions: REGIONS.to_vec(),
         control_plane_env: SETTINGS.to_vec(),
         layout: if postgres { Layout::OnPostgres } else { Layout::One },
-        binaries: Some(Binaries::in_folder(released)?),
+        binaries: Some(Binaries::in_dir(released)?),
         target_ip: Some(TARGETS),
         ..Setup::default()
     };

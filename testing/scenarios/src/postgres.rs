@@ -2,7 +2,7 @@
 
 use crate::environment::variable;
 use anyhow::{Context, Result};
-use hyperverge_cli::fleet::Place;
+use hyperverge_cli::fleet::FleetConfig;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 
@@ -15,7 +15,7 @@ pub(crate) struct ScratchDatabase {
 
 impl ScratchDatabase {
     /// Creates a database and configures the control planes in `workspace` to use it.
-    pub(crate) async fn create(place: &mut Place) -> Result<Self> {
+    pub(crate) async fn create(place: &mut FleetConfig) -> Result<Self> {
         let url = variable("HYPERVERGE_TEST_POSTGRES_URL")?;
         let server: PgConnectOptions = url.parse().context("HYPERVERGE_TEST_POSTGRES_URL")?;
         // Derive the name from the temporary directory's name, which is unique enough.

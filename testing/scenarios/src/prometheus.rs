@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::{Process, ReservedPort};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
@@ -58,14 +58,14 @@ impl Prometheus {
         expression: &str,
         wanted: impl Fn(&[Sample]) -> bool,
     ) -> Result<Vec<Sample>> {
-        until(&format!("`{expression}` has its value"), ANSWERS_WITHIN, async || {
+        poll_until(&format!("`{expression}` has its value"), ANSWERS_WITHIN, async || {
             let Some(found) = self.ask(expression).await? else {
-                return Ok(Seen::NotYet("no answer yet".to_owned()));
+                return Ok(PollStatus::Pending("no answer yet".to_owned()));
             };
-            Ok(if wanted(&found) { Seen::Yes(found) } else { Seen::NotYet(format!("{found:?}")) })
+            Ok(if wanted(&found) { PollStatus::Ready(found) } else { PollStatus::Pending(format!("{found:?}")) })
         })
         .await
-        .with_context(|| self.process.last_words())
+        .with_context(|| self.process.log_tail())
     }
 
     /// Runs a query, or returns `None` if the server is still starting.

@@ -4,7 +4,7 @@
 use crate::environment;
 use anyhow::{Context, Result, bail};
 use hyperverge_cli::fleet::Process;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -95,13 +95,13 @@ impl Receiver {
         let mut process = Process::start("receiver", &python, &[SCRIPT, &folder_text], &[], &log)?;
 
         let file = folder.join("ports.json");
-        let ports = until("the receivers listen", LISTENS_WITHIN, async || {
-            if let Some(status) = process.ended()? {
-                bail!("the receivers ended ({status}); {}", process.last_words());
+        let ports = poll_until("the receivers listen", LISTENS_WITHIN, async || {
+            if let Some(status) = process.try_wait()? {
+                bail!("the receivers ended ({status}); {}", process.log_tail());
             }
             Ok(match std::fs::read(&file) {
-                Ok(ports) => Seen::Yes(serde_json::from_slice(&ports)?),
-                Err(_) => Seen::NotYet("no ports yet".to_owned()),
+                Ok(ports) => PollStatus::Ready(serde_json::from_slice(&ports)?),
+                Err(_) => PollStatus::Pending("no ports yet".to_owned()),
             })
         })
         .await?;

@@ -4,8 +4,8 @@
 use crate::environment;
 use crate::postgres::ScratchDatabase;
 use anyhow::{Context, Result, bail, ensure};
-use hyperverge_cli::fleet::{Agent, Place, Process, ReservedPort};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::fleet::{Agent, FleetConfig, Process, ReservedPort};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use std::time::Duration;
 use tempfile::TempDir;
 
@@ -14,7 +14,7 @@ const READY_WITHIN: Duration = Duration::from_secs(30);
 /// The running services, which are killed on drop.
 #[derive(Debug)]
 pub struct Services {
-    place: Place,
+    place: FleetConfig,
     control_plane: Vec<Process>,
     agent: Option<Agent>,
     /// Each service's port, in the same order as [`SERVICES`].
@@ -38,7 +38,7 @@ impl Services {
     pub async fn start() -> Result<Self> {
         rustls::crypto::ring::default_provider().install_default().ok();
         let folder = tempfile::Builder::new().prefix("hyperverge-services-").tempdir()?;
-        let mut place = Place::new(environment::binaries()?, folder.path().to_owned());
+        let mut place = FleetConfig::new(environment::binaries()?, folder.path().to_owned());
         let database = ScratchDatabase::create(&mut place).await?;
         let ports = SERVICES.iter().map(|_| ReservedPort::reserve()).collect::<Result<Vec<_>>>()?;
         let link = ReservedPort::reserve()?;
@@ -89,14 +89,14 @@ impl Services {
         let mut process = Process::start(roles, program, &arguments, env, &log)?;
 
         let url = format!("{}/ready", self.url(place));
-        until(&format!("{roles} is ready"), READY_WITHIN, async || {
-            if let Some(status) = process.ended()? {
-                bail!("{roles} ended with {status}; {}", process.last_words());
+        poll_until(&format!("{roles} is ready"), READY_WITHIN, async || {
+            if let Some(status) = process.try_wait()? {
+                bail!("{roles} ended with {status}; {}", process.log_tail());
             }
             Ok(match reqwest::get(&url).await {
-                Ok(answer) if answer.status().is_success() => Seen::Yes(()),
-                Ok(answer) => Seen::NotYet(format!("{url} answers {}", answer.status())),
-                Err(error) => Seen::NotYet(error.to_string()),
+                Ok(answer) if answer.status().is_success() => PollStatus::Ready(()),
+                Ok(answer) => PollStatus::Pending(format!("{url} answers {}", answer.status())),
+                Err(error) => PollStatus::Pending(error.to_string()),
             })
         })
         .await?;

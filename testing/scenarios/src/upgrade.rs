@@ -5,7 +5,7 @@ use crate::installation::{self, API_ONLY, OUTAGE, REGIONS, SETTINGS, TARGETS};
 use crate::{Bed, Setup, account, answers, clock, environment, say};
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::Incident;
-use hyperverge_cli::demo::target::Switch;
+use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_cli::fleet::Binaries;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -30,7 +30,7 @@ pub async fn upgrade(released: &Path, format: u8) -> Result<()> {
     let setup = Setup {
         regions: REGIONS.to_vec(),
         control_plane_env: SETTINGS.to_vec(),
-        binaries: Some(Binaries::in_folder(released)?),
+        binaries: Some(Binaries::in_dir(released)?),
         target_ip: Some(TARGETS),
         ..Setup::default()
     };
@@ -44,7 +44,7 @@ pub async fn upgrade(released: &Path, format: u8) -> Result<()> {
     let today = environment::binaries()?;
     let incidents = replace_control_plane(&mut bed, today.control_plane).await?;
     let upgraded_at = clock::wall();
-    let database = Database::open(&bed.control_plane.database()).await?;
+    let database = Database::open(&bed.control_plane.database_path()).await?;
     check_results(&bed, &database, "released agents on today's control plane").await?;
     let missed = database.missed().await?;
     ensure!(missed.is_empty(), "agents ran all the time, but slots were missed: {missed:?}");
@@ -55,7 +55,7 @@ pub async fn upgrade(released: &Path, format: u8) -> Result<()> {
     for region in REGIONS {
         let agent = bed.agent(region)?;
         ensure!(agent.terminate().await?, "the agent in {region} had to be killed");
-        agent.replace_program(today.agent.clone());
+        agent.set_binary(today.agent.clone());
         agent.start()?;
     }
     check_results(&bed, &database, "today's agents").await?;
@@ -83,7 +83,7 @@ async fn replace_control_plane(bed: &mut Bed, program: PathBuf) -> Result<States
     let incidents = states(bed).await?;
     bed.control_plane.terminate().await?;
 
-    bed.control_plane.replace_program(program);
+    bed.control_plane.set_binary(program);
     bed.control_plane.start().await?;
     let different = answers::differences(&bed.client, &recorded).await?;
     ensure!(different.is_empty(), "today's API answers differ:\n{}", different.join("\n"));
@@ -114,12 +114,12 @@ async fn check_results(bed: &Bed, database: &Database, who: &str) -> Result<()> 
 
 async fn live_through_an_outage(bed: &Bed) -> Result<()> {
     let monitor = bed.id_of("monitors", OUTAGE).await?;
-    bed.target.set(Switch::BrokenForAll);
+    bed.target.set_mode(TargetMode::BrokenForAll);
     let open = |incident: &Incident| incident.verdict == "down" && incident.state == "open";
     let incident = bed.until_incident(&monitor, "it is down", WITHIN, open).await?;
     bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
 
-    bed.target.set(Switch::Good);
+    bed.target.set_mode(TargetMode::Healthy);
     let resolved = |incident: &Incident| incident.state == "resolved";
     bed.until_incident(&monitor, "it is resolved", WITHIN, resolved).await?;
     // Allow extra time: this may be the sixth email in five minutes, which is held for a minute and

@@ -3,7 +3,7 @@
 use crate::bed::{Bed, RECIPIENT, WEBHOOK_CHANNEL};
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::{Incident, MonitorRegions};
-use hyperverge_cli::wait::{Seen, until, until_answer};
+use hyperverge_cli::wait::{PollStatus, poll_until, poll_api_until};
 use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,9 +18,9 @@ impl Bed {
         wanted: impl Fn(&MonitorRegions) -> bool,
     ) -> Result<MonitorRegions> {
         let ask = async || self.client.monitor_regions(monitor).await;
-        until_answer(what, within, ask, |regions| {
+        poll_api_until(what, within, ask, |regions| {
             let seen = format!("{regions:?}");
-            Ok(if wanted(&regions) { Seen::Yes(regions) } else { Seen::NotYet(seen) })
+            Ok(if wanted(&regions) { PollStatus::Ready(regions) } else { PollStatus::Pending(seen) })
         })
         .await
     }
@@ -49,7 +49,7 @@ impl Bed {
         let mut first: BTreeMap<String, Timestamp> = BTreeMap::new();
         let what = format!("{regions:?} have gone on reporting for {} s", span.as_secs());
         let ask = async || self.client.monitor_regions(monitor).await;
-        until_answer(&what, within, ask, |seen| {
+        poll_api_until(&what, within, ask, |seen| {
             let mut reported = BTreeMap::new();
             for item in seen.items {
                 let Some(newest) = item.last_result_at else { continue };
@@ -61,9 +61,9 @@ impl Bed {
             let enough =
                 |region: &&str| reported.get(*region).is_some_and(|so_far| *so_far >= span);
             Ok(if regions.iter().all(enough) {
-                Seen::Yes(())
+                PollStatus::Ready(())
             } else {
-                Seen::NotYet(format!("{reported:?}"))
+                PollStatus::Pending(format!("{reported:?}"))
             })
         })
         .await
@@ -84,11 +84,11 @@ impl Bed {
         wanted: impl Fn(&Incident) -> bool,
     ) -> Result<Incident> {
         let ask = async || self.client.incidents().await;
-        until_answer(what, within, ask, |incidents| {
+        poll_api_until(what, within, ask, |incidents| {
             let newest = incidents.into_iter().find(|incident| incident.subject.id == monitor);
             Ok(match newest {
-                Some(incident) if wanted(&incident) => Seen::Yes(incident),
-                other => Seen::NotYet(format!("{other:?}")),
+                Some(incident) if wanted(&incident) => PollStatus::Ready(incident),
+                other => PollStatus::Pending(format!("{other:?}")),
             })
         })
         .await
@@ -98,7 +98,7 @@ impl Bed {
     /// `incident`, in order. Fails immediately on any other notification.
     pub async fn until_told(&self, incident: &str, kinds: &[&str], within: Duration) -> Result<()> {
         let what = format!("webhook and mail have told {kinds:?}");
-        until(&what, within, async || {
+        poll_until(&what, within, async || {
             let told = self.told(incident)?;
             for channel in &told {
                 let so_far = channel.iter().zip(kinds).all(|(told, kind)| told == kind);
@@ -108,7 +108,7 @@ impl Bed {
                 );
             }
             let all = told.iter().all(|channel| channel.len() == kinds.len());
-            Ok(if all { Seen::Yes(()) } else { Seen::NotYet(format!("{told:?}")) })
+            Ok(if all { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{told:?}")) })
         })
         .await
     }

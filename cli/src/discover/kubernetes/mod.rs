@@ -7,7 +7,7 @@ mod service;
 #[cfg(test)]
 mod tests;
 
-use super::download::{self, Downloader, Refusal};
+use super::download::{self, Downloader, HttpStatusError};
 use super::target::Listing;
 use anyhow::{Context, Result, bail};
 use object::{Item, Spec};
@@ -16,17 +16,17 @@ use serde::Deserialize;
 use std::path::{Path, PathBuf};
 use url::Url;
 
-const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+const SERVICE_ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 /// Number of objects to request per page.
-const PAGE_ITEMS: &str = "250";
+const PAGE_SIZE: &str = "250";
 /// Maximum number of pages to fetch for one kind in one namespace.
-const PAGES: usize = 400;
+const MAX_PAGES: usize = 400;
 
 /// Arguments for `hyperverge discover kubernetes`.
 #[derive(Debug, clap::Args)]
-pub struct Cluster {
+pub struct ClusterArgs {
     /// URL of the API server. Defaults to the in-cluster server, using the pod's service account.
-    #[arg(long, value_name = "URL", value_parser = download::server_url)]
+    #[arg(long, value_name = "URL", value_parser = download::parse_server_url)]
     server: Option<Url>,
     /// File with a bearer token for the API server.
     #[arg(long, value_name = "FILE", requires = "server")]
@@ -35,7 +35,7 @@ pub struct Cluster {
     #[arg(long, value_name = "FILE", requires = "server")]
     certificate_authority: Option<PathBuf>,
     /// Only discover objects in these namespaces.
-    #[arg(short, long = "namespace", value_name = "NAME", value_delimiter = ',', value_parser = namespace)]
+    #[arg(short, long = "namespace", value_name = "NAME", value_delimiter = ',', value_parser = parse_namespace)]
     namespaces: Vec<String>,
     /// Only discover objects that match this label selector, such as `team=payments,tier!=test`.
     #[arg(short = 'l', long)]
@@ -64,7 +64,7 @@ enum Kind {
 }
 
 #[derive(Debug)]
-pub(super) struct Api {
+pub(super) struct ApiClient {
     server: Url,
     downloader: Downloader,
 }
@@ -81,61 +81,61 @@ struct PageMetadata {
     cursor: String,
 }
 
-fn namespace(text: &str) -> Result<String, &'static str> {
+fn parse_namespace(text: &str) -> Result<String, &'static str> {
     let name = text.trim().to_lowercase();
     let is_valid = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
     is_valid.then_some(name).ok_or("must have letters, digits and hyphens")
 }
 
-impl Cluster {
+impl ClusterArgs {
     /// Builds the API client. The service account token is never sent to a server specified with
     /// `--server`.
-    pub(super) fn api(&self) -> Result<Api> {
+    pub(super) fn api_client(&self) -> Result<ApiClient> {
         if let Some(server) = &self.server {
-            return Api::new(
+            return ApiClient::new(
                 server.clone(),
                 self.token_file.clone(),
                 self.certificate_authority.as_deref(),
             );
         }
 
-        let variable = |name| std::env::var(name).context("outside a cluster, --server is needed");
-        let host = variable("KUBERNETES_SERVICE_HOST")?;
+        let env_var = |name| std::env::var(name).context("outside a cluster, --server is needed");
+        let host = env_var("KUBERNETES_SERVICE_HOST")?;
         let host = if host.contains(':') { format!("[{host}]") } else { host };
-        let server = format!("https://{host}:{}", variable("KUBERNETES_SERVICE_PORT")?);
+        let server = format!("https://{host}:{}", env_var("KUBERNETES_SERVICE_PORT")?);
         let server = Url::parse(&server).with_context(|| format!("the API server is {server}"))?;
-        let account = Path::new(SERVICE_ACCOUNT);
-        Api::new(server, Some(account.join("token")), Some(&account.join("ca.crt")))
+        let account_dir = Path::new(SERVICE_ACCOUNT_DIR);
+        ApiClient::new(server, Some(account_dir.join("token")), Some(&account_dir.join("ca.crt")))
     }
 
-    pub(super) async fn list(&self, api: &Api) -> Listing {
+    pub(super) async fn list(&self, api: &ApiClient) -> Listing {
         let mut listing = Listing::default();
         for kind in &self.kinds {
             match kind {
-                Kind::Ingress => self.add::<ingress::Ingress>(api, &mut listing).await,
-                Kind::HttpRoute => self.add::<http_route::HttpRoute>(api, &mut listing).await,
-                Kind::Service => self.add::<service::Service>(api, &mut listing).await,
+                Kind::Ingress => self.list_kind::<ingress::Ingress>(api, &mut listing).await,
+                Kind::HttpRoute => self.list_kind::<http_route::HttpRoute>(api, &mut listing).await,
+                Kind::Service => self.list_kind::<service::Service>(api, &mut listing).await,
             }
         }
         listing
     }
 
-    async fn add<S: Spec>(&self, api: &Api, listing: &mut Listing) {
+    async fn list_kind<S: Spec>(&self, api: &ApiClient, listing: &mut Listing) {
         let scopes = self.namespaces.iter().map(|name| format!("namespaces/{name}/{}", S::PLURAL));
         for scope in scopes.chain(self.namespaces.is_empty().then(|| S::PLURAL.to_owned())) {
             let result = api.list::<S>(&scope, self.selector.as_deref(), listing).await;
-            listing.note_failure(&format!("listing {scope}"), result);
+            listing.record_failure(&format!("listing {scope}"), result);
         }
     }
 }
 
-impl Api {
-    fn new(server: Url, token_file: Option<PathBuf>, authority: Option<&Path>) -> Result<Self> {
-        let http = match authority {
-            None => crate::client::connections(server.as_str(), download::TIMEOUT)?,
+impl ApiClient {
+    fn new(server: Url, token_file: Option<PathBuf>, ca_file: Option<&Path>) -> Result<Self> {
+        let http = match ca_file {
+            None => crate::client::http_client(server.as_str(), download::TIMEOUT)?,
             Some(file) => {
                 let builder = reqwest::Client::builder().timeout(download::TIMEOUT).no_proxy();
-                builder.tls_certs_only(crate::client::authorities(file)?).build()?
+                builder.tls_certs_only(crate::client::read_ca_certificates(file)?).build()?
             }
         };
         Ok(Self { server, downloader: Downloader { http, token_file } })
@@ -148,14 +148,14 @@ impl Api {
         listing: &mut Listing,
     ) -> Result<()> {
         let mut url = self.server.clone();
-        url.set_path(&format!("{}/{}/{scope}", self.server.path().trim_end_matches('/'), S::API));
-        url.query_pairs_mut().append_pair("limit", PAGE_ITEMS);
+        url.set_path(&format!("{}/{}/{scope}", self.server.path().trim_end_matches('/'), S::API_PATH));
+        url.query_pairs_mut().append_pair("limit", PAGE_SIZE);
         url.query_pairs_mut().extend_pairs(selector.map(|labels| ("labelSelector", labels)));
 
-        let mut next = url.clone();
-        for number in 0..PAGES {
-            let page: Page<S> = match self.downloader.get(next).await {
-                Err(error) if S::IS_OPTIONAL && number == 0 && is_not_found(&error) => {
+        let mut next_url = url.clone();
+        for page_index in 0..MAX_PAGES {
+            let page: Page<S> = match self.downloader.get(next_url).await {
+                Err(error) if S::IS_OPTIONAL && page_index == 0 && is_not_found(&error) => {
                     return Ok(());
                 }
                 page => page?,
@@ -164,13 +164,13 @@ impl Api {
             if page.metadata.cursor.is_empty() {
                 return Ok(());
             }
-            next = url.clone();
-            next.query_pairs_mut().append_pair("continue", &page.metadata.cursor);
+            next_url = url.clone();
+            next_url.query_pairs_mut().append_pair("continue", &page.metadata.cursor);
         }
-        bail!("the list has more than {PAGES} pages")
+        bail!("the list has more than {MAX_PAGES} pages")
     }
 }
 
 fn is_not_found(error: &anyhow::Error) -> bool {
-    matches!(error.downcast_ref(), Some(Refusal { status: StatusCode::NOT_FOUND, .. }))
+    matches!(error.downcast_ref(), Some(HttpStatusError { status: StatusCode::NOT_FOUND, .. }))
 }

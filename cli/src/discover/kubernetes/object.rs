@@ -1,36 +1,36 @@
 //! Annotation handling and target naming shared by all Kubernetes object kinds.
 
 use crate::discover::endpoint::{Endpoint, Scheme};
-use crate::discover::target::{Listing, Object, Target, Texts};
+use crate::discover::target::{Listing, Object, Target, SharedStringMap};
 use hyperverge_import::name;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};
 
-const DISCOVER: &str = "hyperverge/discover";
-pub(super) const PATH: &str = "hyperverge/path";
-pub(super) const PORT: &str = "hyperverge/port";
-const SCHEME: &str = "hyperverge/scheme";
+const DISCOVER_ANNOTATION: &str = "hyperverge/discover";
+pub(super) const PATH_ANNOTATION: &str = "hyperverge/path";
+pub(super) const PORT_ANNOTATION: &str = "hyperverge/port";
+const SCHEME_ANNOTATION: &str = "hyperverge/scheme";
 /// The label that cert-manager sets on the short-lived Ingresses and routes it creates for ACME
 /// challenges.
-const ACME_SOLVER: &str = "acme.cert-manager.io/http01-solver";
+const ACME_SOLVER_LABEL: &str = "acme.cert-manager.io/http01-solver";
 
 /// The `spec` of a Kubernetes object kind that can yield targets.
 pub(super) trait Spec: DeserializeOwned {
     const KIND: &str;
-    const API: &str;
+    const API_PATH: &str;
     const PLURAL: &str;
     /// Whether the kind may be missing from a cluster.
     const IS_OPTIONAL: bool = false;
     /// Whether objects must opt in with [`DISCOVER_ANNOTATION`].
     const NEEDS_ANNOTATION: bool = false;
 
-    fn sites(&self, metadata: &Metadata) -> Vec<Site>;
+    fn exposed_hosts(&self, metadata: &Metadata) -> Vec<ExposedHost>;
 }
 
 /// A host exposed by an object, before annotation overrides are applied.
 #[derive(Debug)]
-pub(super) struct Site {
+pub(super) struct ExposedHost {
     pub(super) host: String,
     pub(super) scheme: Scheme,
     pub(super) port: Result<Option<u16>, String>,
@@ -59,25 +59,25 @@ impl Metadata {
     }
 
     /// Returns the port from the annotation, or `default` if there is no annotation.
-    pub(super) fn port(&self, usual: Option<u16>) -> Result<Option<u16>, String> {
-        let Some(text) = self.annotation(PORT) else { return Ok(usual) };
-        text.parse().map(Some).map_err(|_| format!("{PORT} is `{text}`, which is not a port"))
+    pub(super) fn port_or(&self, default: Option<u16>) -> Result<Option<u16>, String> {
+        let Some(text) = self.annotation(PORT_ANNOTATION) else { return Ok(default) };
+        text.parse().map(Some).map_err(|_| format!("{PORT_ANNOTATION} is `{text}`, which is not a port"))
     }
 
-    fn is_wanted(&self, usual: bool) -> Result<bool, String> {
-        match self.annotation(DISCOVER).map(str::to_lowercase).as_deref() {
-            None => Ok(usual),
+    fn is_discovery_enabled(&self, default: bool) -> Result<bool, String> {
+        match self.annotation(DISCOVER_ANNOTATION).map(str::to_lowercase).as_deref() {
+            None => Ok(default),
             Some("true" | "yes" | "on" | "1") => Ok(true),
             Some("false" | "no" | "off" | "0") => Ok(false),
-            Some(other) => Err(format!("{DISCOVER} is `{other}`, and must be true or false")),
+            Some(other) => Err(format!("{DISCOVER_ANNOTATION} is `{other}`, and must be true or false")),
         }
     }
 
-    fn endpoint(&self, site: &Site) -> Result<Endpoint, String> {
-        self.is_wanted(true)?;
-        let scheme = self.annotation(SCHEME).map_or(Ok(site.scheme), Scheme::parse)?;
-        let path = self.annotation(PATH).unwrap_or(&site.path);
-        Endpoint::new(scheme, &site.host, site.port.clone()?, path)
+    fn endpoint(&self, exposed: &ExposedHost) -> Result<Endpoint, String> {
+        self.is_discovery_enabled(true)?;
+        let scheme = self.annotation(SCHEME_ANNOTATION).map_or(Ok(exposed.scheme), Scheme::parse)?;
+        let path = self.annotation(PATH_ANNOTATION).unwrap_or(&exposed.path);
+        Endpoint::new(scheme, &exposed.host, exposed.port.clone()?, path)
     }
 }
 
@@ -85,35 +85,35 @@ impl<S: Spec> Item<S> {
     /// Adds one target to `listing` for each of the object's hosts.
     pub(super) fn add_to(&self, listing: &mut Listing) -> anyhow::Result<()> {
         let metadata = &self.metadata;
-        let is_usual = !S::NEEDS_ANNOTATION && !metadata.labels.contains_key(ACME_SOLVER);
-        if metadata.is_wanted(is_usual) == Ok(false) {
+        let enabled_by_default = !S::NEEDS_ANNOTATION && !metadata.labels.contains_key(ACME_SOLVER_LABEL);
+        if metadata.is_discovery_enabled(enabled_by_default) == Ok(false) {
             return Ok(());
         }
 
         let (namespace, name) = (metadata.namespace.clone(), metadata.name.clone());
         let title = format!("{} {namespace}/{name}", S::KIND);
-        let sites = self.spec.as_ref().map(|spec| spec.sites(metadata)).unwrap_or_default();
-        if sites.is_empty() {
+        let exposed_hosts = self.spec.as_ref().map(|spec| spec.exposed_hosts(metadata)).unwrap_or_default();
+        if exposed_hosts.is_empty() {
             listing.notes.push(format!("{title}: it names no host"));
         }
 
-        let monitor_labels = Texts::new([("namespace".to_owned(), namespace.clone())].into());
-        let labels = Texts::new(metadata.labels.clone());
-        let annotations = Texts::new(metadata.annotations.clone());
+        let monitor_labels = SharedStringMap::new([("namespace".to_owned(), namespace.clone())].into());
+        let labels = SharedStringMap::new(metadata.labels.clone());
+        let annotations = SharedStringMap::new(metadata.annotations.clone());
         let object = Object { kind: S::KIND, namespace, name, annotations };
 
-        let mut hosts = BTreeSet::new();
-        for site in sites.iter().filter(|site| hosts.insert(&site.host)) {
-            let origin = format!("{title} ({})", site.host);
-            if site.host.contains('*') {
+        let mut seen_hosts = BTreeSet::new();
+        for exposed in exposed_hosts.iter().filter(|exposed| seen_hosts.insert(&exposed.host)) {
+            let origin = format!("{title} ({})", exposed.host);
+            if exposed.host.contains('*') {
                 listing.notes.push(format!("{origin}: a wildcard has no address to check"));
                 continue;
             }
-            let identity = [S::KIND, &object.namespace, &object.name, &site.host].join("/");
+            let identity = [S::KIND, &object.namespace, &object.name, &exposed.host].join("/");
             listing.add(Target {
                 origin,
-                name: name::with_hash_suffix(&name::slugify(&site.host), &identity),
-                endpoint: metadata.endpoint(site),
+                name: name::with_hash_suffix(&name::slugify(&exposed.host), &identity),
+                endpoint: metadata.endpoint(exposed),
                 monitor_labels: monitor_labels.clone(),
                 labels: labels.clone(),
                 object: Some(object.clone()),
@@ -125,13 +125,13 @@ impl<S: Spec> Item<S> {
 
 /// Returns the shortest path that isn't a pattern, or `/` if there is none. AWS prefixes such as
 /// `/users/*` are treated as `/users`.
-pub(super) fn plain_path<'a>(paths: impl Iterator<Item = &'a str>) -> String {
+pub(super) fn shortest_literal_path<'a>(paths: impl Iterator<Item = &'a str>) -> String {
     let paths = paths.map(|path| {
-        path.strip_suffix("/*").map_or(path, |it| if it.is_empty() { "/" } else { it })
+        path.strip_suffix("/*").map_or(path, |prefix| if prefix.is_empty() { "/" } else { prefix })
     });
     let is_pattern = |path: &str| {
         path.contains(['*', '(', '[', '{', '^', '$', '|', '?', '\\']) || path.contains(".+")
     };
-    let plain = paths.filter(|path| !is_pattern(path));
-    plain.min_by_key(|path| (path.len(), *path)).unwrap_or("/").to_owned()
+    let literals = paths.filter(|path| !is_pattern(path));
+    literals.min_by_key(|path| (path.len(), *path)).unwrap_or("/").to_owned()
 }

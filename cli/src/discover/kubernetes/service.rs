@@ -1,6 +1,6 @@
 //! Discovers the in-cluster address of a `Service`.
 
-use super::object::{Metadata, PATH, PORT, Site, Spec};
+use super::object::{Metadata, PATH_ANNOTATION, PORT_ANNOTATION, ExposedHost, Spec};
 use crate::discover::endpoint::Scheme;
 use serde::Deserialize;
 
@@ -29,22 +29,22 @@ impl Port {
 
 impl Spec for Service {
     const KIND: &str = "Service";
-    const API: &str = "api/v1";
+    const API_PATH: &str = "api/v1";
     const PLURAL: &str = "services";
     const NEEDS_ANNOTATION: bool = true;
 
-    fn sites(&self, metadata: &Metadata) -> Vec<Site> {
-        let named = metadata.annotation(PORT);
+    fn exposed_hosts(&self, metadata: &Metadata) -> Vec<ExposedHost> {
+        let requested_port = metadata.annotation(PORT_ANNOTATION);
         let is_chosen = |port: &&Port| {
             port.protocol.as_deref().is_none_or(|protocol| protocol == "TCP")
-                && named.is_none_or(|named| named == port.name || named == port.port.to_string())
+                && requested_port.is_none_or(|requested| requested == port.name || requested == port.port.to_string())
         };
         let chosen = self.ports.iter().find(is_chosen);
-        let usual = if metadata.annotation(PATH).is_some() { Scheme::Http } else { Scheme::Tcp };
-        vec![Site {
+        let default_scheme = if metadata.annotation(PATH_ANNOTATION).is_some() { Scheme::Http } else { Scheme::Tcp };
+        vec![ExposedHost {
             host: format!("{}.{}.svc", metadata.name, metadata.namespace),
-            scheme: chosen.and_then(Port::scheme).unwrap_or(usual),
-            port: chosen.map_or_else(|| metadata.port(None), |chosen| Ok(Some(chosen.port))),
+            scheme: chosen.and_then(Port::scheme).unwrap_or(default_scheme),
+            port: chosen.map_or_else(|| metadata.port_or(None), |chosen| Ok(Some(chosen.port))),
             path: "/".to_owned(),
         }]
     }

@@ -16,15 +16,15 @@ fn listing<S: Spec>(annotations: &str, spec: &str) -> Listing {
 }
 
 fn endpoints<S: Spec>(annotations: &str, spec: &str) -> Vec<String> {
-    let text = |target: Target| match target.endpoint {
-        Ok(one) => format!("{} {}{}", one.scheme.as_str(), one.address(), one.path()),
-        Err(why) => why,
+    let describe = |target: Target| match target.endpoint {
+        Ok(endpoint) => format!("{} {}{}", endpoint.scheme.as_str(), endpoint.address(), endpoint.path()),
+        Err(error) => error,
     };
-    listing::<S>(annotations, spec).targets.into_iter().map(text).collect()
+    listing::<S>(annotations, spec).targets.into_iter().map(describe).collect()
 }
 
 #[test]
-fn ingress_has_one_target_for_each_host() {
+fn ingress_yields_one_target_per_host() {
     let spec = "tls: [{ hosts: ['*.a.test'] }], rules: [{ host: b.test }, { host: '*.c.test' }, {},
         { host: www.a.test, http: { paths: [{ path: /orders }, { path: '/(.*)' }] } },
         { host: www.a.test, http: { paths: [{ path: /store }] } }]";
@@ -34,18 +34,18 @@ fn ingress_has_one_target_for_each_host() {
 }
 
 #[test]
-fn annotations_change_the_endpoint_and_never_the_name() {
+fn annotations_change_endpoint_but_not_name() {
     let spec = "rules: [{ host: a.test }]";
-    let changed = "hyperverge/scheme: HTTPS, hyperverge/port: '8443', hyperverge/path: 'up?a=1'";
-    assert_eq!(endpoints::<Ingress>(changed, spec), ["https a.test:8443/up?a=1"]);
-    for annotations in ["", changed, "hyperverge/port: web", "hyperverge/discover: maybe"] {
+    let overrides = "hyperverge/scheme: HTTPS, hyperverge/port: '8443', hyperverge/path: 'up?a=1'";
+    assert_eq!(endpoints::<Ingress>(overrides, spec), ["https a.test:8443/up?a=1"]);
+    for annotations in ["", overrides, "hyperverge/port: web", "hyperverge/discover: maybe"] {
         assert_eq!(listing::<Ingress>(annotations, spec).targets[0].name, "a-test-cce02a");
     }
     assert_ne!(listing::<HttpRoute>("", "hostnames: [a.test]").targets[0].name, "a-test-cce02a");
 }
 
 #[test]
-fn route_uses_https_unless_all_parents_are_plain() {
+fn route_uses_https_unless_all_parents_use_http() {
     for (parents, expected) in [
         ("{ name: a }", "https a.test:443/api"),
         ("{ sectionName: http }, { port: 80 }", "http a.test:80/api"),
@@ -58,23 +58,23 @@ fn route_uses_https_unless_all_parents_are_plain() {
 }
 
 #[test]
-fn service_needs_the_annotation_and_takes_its_first_tcp_port() {
+fn annotated_service_defaults_to_first_tcp_port() {
     let spec =
         "ports: [{ port: 53, protocol: UDP }, { port: 5432 }, { name: https-api, port: 8443 }]";
     assert!(endpoints::<Service>("", spec).is_empty());
-    for (more, expected) in [
+    for (extra_annotation, expected) in [
         ("", "tcp web.shop.svc:5432/"),
         ("hyperverge/port: https-api", "https web.shop.svc:8443/"),
         ("hyperverge/path: /up", "http web.shop.svc:5432/up"),
         ("hyperverge/port: db", "hyperverge/port is `db`, which is not a port"),
     ] {
-        let annotations = format!("hyperverge/discover: 'true', {more}");
+        let annotations = format!("hyperverge/discover: 'true', {extra_annotation}");
         assert_eq!(endpoints::<Service>(&annotations, spec), [expected]);
     }
 }
 
 #[test]
-fn ingress_of_aws_has_the_listener_of_its_annotations() {
+fn aws_ingress_uses_listener_annotations() {
     let spec = "rules: [{ host: a.test, http: { paths: [{ path: '/api/*' }] } }]";
     for (annotation, expected) in [
         ("certificate-arn: 'arn:aws:acm:1'", "https a.test:443/api"),
@@ -87,7 +87,7 @@ fn ingress_of_aws_has_the_listener_of_its_annotations() {
 }
 
 #[test]
-fn regular_expression_of_a_route_is_not_requested() {
+fn route_ignores_regex_paths() {
     let spec = "hostnames: [a.test], rules: [{ matches: [{ path: { type: RegularExpression, value: /a. } },
         { path: { value: /health } }] }]";
     assert_eq!(endpoints::<HttpRoute>("", spec), ["https a.test:443/health"]);

@@ -3,7 +3,7 @@
 use crate::Bed;
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::Incident;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -32,10 +32,10 @@ pub(super) async fn until_outcome(
     outcome: &str,
 ) -> Result<()> {
     let path = format!("monitors/{monitor_id}/results?region={region}&from={since}");
-    until(&format!("{path} lists the outcome {outcome}"), WITHIN, async || {
+    poll_until(&format!("{path} lists the outcome {outcome}"), WITHIN, async || {
         let results = items(bed, &path).await?;
         let is_listed = results.iter().any(|result| result["outcome"] == outcome);
-        Ok(if is_listed { Seen::Yes(()) } else { Seen::NotYet(json!(results).to_string()) })
+        Ok(if is_listed { PollStatus::Ready(()) } else { PollStatus::Pending(json!(results).to_string()) })
     })
     .await
 }
@@ -56,13 +56,13 @@ pub(super) async fn until_sent(
     kinds: &[&str],
 ) -> Result<()> {
     let path = format!("deliveries?channel={}", bed.id_of("channels", channel).await?);
-    until(&format!("{channel} has got {kinds:?}"), WITHIN, async || {
+    poll_until(&format!("{channel} has got {kinds:?}"), WITHIN, async || {
         let mut deliveries = items(bed, &path).await?;
         deliveries.retain(|one| one["incident_id"] == incident);
         let sent: Vec<_> = deliveries.iter().rev().filter_map(|one| one["kind"].as_str()).collect();
         ensure!(kinds.starts_with(&sent), "{channel} must get {kinds:?}, but got {sent:?}");
         let is_done = sent == kinds && deliveries.iter().all(|one| one["state"] == "delivered");
-        Ok(if is_done { Seen::Yes(()) } else { Seen::NotYet(json!(deliveries).to_string()) })
+        Ok(if is_done { PollStatus::Ready(()) } else { PollStatus::Pending(json!(deliveries).to_string()) })
     })
     .await
 }

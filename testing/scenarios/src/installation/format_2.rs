@@ -6,7 +6,7 @@ use crate::Bed;
 use crate::bed::OWNER;
 use anyhow::{Context, Result};
 use hyperverge_cli::client::Client;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -58,11 +58,11 @@ async fn make_status_page(bed: &Bed) -> Result<()> {
 
 async fn subscribe(bed: &Bed) -> Result<()> {
     post_form(bed, "/status/acme/subscribe", &format!("address={SUBSCRIBER}")).await?;
-    let path = until("the subscriber is asked to confirm", WITHIN, async || {
+    let path = poll_until("the subscriber is asked to confirm", WITHIN, async || {
         let mails = bed.receiver()?.emails()?;
         let mut words = mails.iter().flat_map(|mail| mail.text.split_whitespace());
         let link = words.find(|word| word.contains("/confirm/")).map(path_of).transpose()?;
-        Ok(link.map_or(Seen::NotYet(format!("{} mails", mails.len())), Seen::Yes))
+        Ok(link.map_or(PollStatus::Pending(format!("{} mails", mails.len())), PollStatus::Ready))
     })
     .await?;
     // The link uses the page's custom domain, so its path lacks the `/status` prefix.

@@ -4,8 +4,8 @@ use super::{REGIONS, TARGETS};
 use crate::{Bed, EMAIL_CHANNEL, WEBHOOK_CHANNEL, clock, targets};
 use anyhow::{Context, Result};
 use hyperverge_cli::client::Incident;
-use hyperverge_cli::demo::target::Switch;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::demo::target::TargetMode;
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -107,7 +107,7 @@ async fn make_monitors(bed: &Bed) -> Result<String> {
 
 /// Causes an outage in all regions, acknowledges and comments on the incident, and lets it resolve.
 async fn live_through_an_outage(bed: &Bed, monitor: &str) -> Result<()> {
-    bed.target.set(Switch::BrokenForAll);
+    bed.target.set_mode(TargetMode::BrokenForAll);
     let down = |incident: &Incident| incident.verdict == "down";
     let incident = bed.until_incident(monitor, "it is down", WITHIN, down).await?;
     bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
@@ -117,7 +117,7 @@ async fn live_through_an_outage(bed: &Bed, monitor: &str) -> Result<()> {
     let comment = json!({ "text": "The database is full." });
     bed.client.post::<Value>(&format!("{path}/comments"), &comment).await?;
 
-    bed.target.set(Switch::Good);
+    bed.target.set_mode(TargetMode::Healthy);
     let resolved = |incident: &Incident| incident.state == "resolved";
     bed.until_incident(monitor, "it is resolved", WITHIN, resolved).await?;
     bed.until_told(&incident.id.to_string(), &["opened", "resolved"], WITHIN).await?;
@@ -125,10 +125,10 @@ async fn live_through_an_outage(bed: &Bed, monitor: &str) -> Result<()> {
 }
 
 async fn until_dead_letter(bed: &Bed) -> Result<()> {
-    until("a notification of the retired channel is a dead letter", WITHIN, async || {
+    poll_until("a notification of the retired channel is a dead letter", WITHIN, async || {
         let letters: Value = bed.client.get("dead-letters").await?;
         let some = letters["items"].as_array().is_some_and(|letters| !letters.is_empty());
-        Ok(if some { Seen::Yes(()) } else { Seen::NotYet(letters.to_string()) })
+        Ok(if some { PollStatus::Ready(()) } else { PollStatus::Pending(letters.to_string()) })
     })
     .await
 }

@@ -7,7 +7,7 @@ use crate::receiver::Receiver;
 use crate::{Bed, WEBHOOK_CHANNEL};
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::Target;
-use hyperverge_cli::fleet::{Agent, ControlPlane, Place};
+use hyperverge_cli::fleet::{Agent, ControlPlane, FleetConfig};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
@@ -43,7 +43,7 @@ pub async fn open(archive: &Path) -> Result<(Bed, Recorded)> {
     let receiver = Receiver::start(&folder.path().join("receiver")).await?;
     receiver.set_secret(WEBHOOK_CHANNEL, &recorded.webhook_secret)?;
     let control_plane = ControlPlane::prepare(&place, &receiver.smtp())?;
-    let agents = REGIONS.iter().map(|region| open_agent(&place, region, &control_plane.link()));
+    let agents = REGIONS.iter().map(|region| open_agent(&place, region, &control_plane.link_address()));
     let agents = agents.collect::<Result<_>>()?;
     let client = bed::client_of(&control_plane)?;
     let target = Target::start().await?;
@@ -73,7 +73,7 @@ fn unpack(archive: &Path, folder: &Path) -> Result<()> {
 }
 
 /// Prepares a recorded agent, changing only the control plane's address, which has a new port.
-fn open_agent(place: &Place, region: &str, link: &str) -> Result<Agent> {
+fn open_agent(place: &FleetConfig, region: &str, link: &str) -> Result<Agent> {
     let path = place.dir.join(format!("agent-{region}")).join(ENROLLMENT_FILE);
     let text = std::fs::read(&path).with_context(|| format!("reading {}", path.display()))?;
     let mut enrollment: Value = serde_json::from_slice(&text)?;

@@ -3,7 +3,7 @@
 use crate::shell::Shell;
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::{Client, Login};
-use hyperverge_cli::fleet::{Binaries, ControlPlane, Place};
+use hyperverge_cli::fleet::{Binaries, ControlPlane, FleetConfig};
 use hyperverge_e2e::variable;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
@@ -34,7 +34,7 @@ async fn a_folder_becomes_what_there_is_whole_or_not_at_all() -> Result<()> {
     rustls::crypto::ring::default_provider().install_default().ok();
     let folder = tempfile::tempdir()?;
     let programs = PathBuf::from(variable("HYPERVERGE_TEST_BIN_DIR")?);
-    let place = Place::new(Binaries::in_folder(&programs)?, folder.path().to_owned());
+    let place = FleetConfig::new(Binaries::in_dir(&programs)?, folder.path().to_owned());
     let mut control_plane = ControlPlane::prepare(&place, "127.0.0.1:1")?;
     control_plane.start().await?;
 

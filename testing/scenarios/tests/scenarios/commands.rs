@@ -4,9 +4,9 @@
 use crate::shell::Shell;
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::{Client, Incident, Login, Page};
-use hyperverge_cli::demo::target::{Switch, Target};
-use hyperverge_cli::fleet::{Agent, Binaries, ControlPlane, Place};
-use hyperverge_cli::wait::{Seen, until_answer};
+use hyperverge_cli::demo::target::{TargetMode, Target};
+use hyperverge_cli::fleet::{Agent, Binaries, ControlPlane, FleetConfig};
+use hyperverge_cli::wait::{PollStatus, poll_api_until};
 use hyperverge_e2e::variable;
 use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt;
@@ -23,14 +23,14 @@ async fn an_outage_is_explained_at_the_command_line() -> Result<()> {
     rustls::crypto::ring::default_provider().install_default().ok();
     let folder = tempfile::tempdir()?;
     let programs = PathBuf::from(variable("HYPERVERGE_TEST_BIN_DIR")?);
-    let place = Place::new(Binaries::in_folder(&programs)?, folder.path().to_owned());
+    let place = FleetConfig::new(Binaries::in_dir(&programs)?, folder.path().to_owned());
     // This test sends no notifications, so it needs no SMTP server.
     let mut control_plane = ControlPlane::prepare(&place, "127.0.0.1:1")?;
     control_plane.start().await?;
     let login = Login { email: EMAIL.to_owned(), password: PASSWORD.to_owned(), code: None };
     let client = Client::new(&control_plane.url(), login)?;
     client.register().await?;
-    let token = client.enrollment_token(REGION).await?;
+    let token = client.create_enrollment_token(REGION).await?;
     let mut agent = Agent::enrol(&place, REGION, &token).await?;
     agent.start()?;
 
@@ -89,23 +89,23 @@ async fn incident(shell: &Shell, client: &Client) -> Result<()> {
     });
     let monitor = client.create_monitor(&spec).await?;
     let regions = async || client.monitor_regions(&monitor).await;
-    until_answer("it is up", WITHIN, regions, |seen| {
+    poll_api_until("it is up", WITHIN, regions, |seen| {
         let up = seen.verdict == "up" && seen.items.iter().all(|item| item.state == "up");
-        Ok(if up { Seen::Yes(()) } else { Seen::NotYet(format!("{seen:?}")) })
+        Ok(if up { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{seen:?}")) })
     })
     .await?;
     let well = shell.tell(&["monitors", "explain", "checkout"]).await?;
     ensure!(well.contains("No notification: checkout was up in 1 of 1 regions"), "{well}");
     shell.fails(&["incidents", "ack", "checkout"], 4, &["checkout has no open incident"]).await?;
 
-    target.set(Switch::BrokenForAll);
-    let found = until_answer(
+    target.set_mode(TargetMode::BrokenForAll);
+    let found = poll_api_until(
         "an incident",
         WITHIN,
         async || client.incidents().await,
         |found| {
             let down = found.into_iter().find(|incident| incident.verdict == "down");
-            Ok(down.map_or_else(|| Seen::NotYet("none".into()), Seen::Yes))
+            Ok(down.map_or_else(|| PollStatus::Pending("none".into()), PollStatus::Ready))
         },
     )
     .await?;
@@ -165,9 +165,9 @@ async fn incident_by_name(shell: &Shell, client: &Client) -> Result<()> {
         format!("incidents?state=unresolved&monitor={}", client.create_monitor(&spec).await?);
     let open = async |count: usize| {
         let list = async || client.get::<Page<Incident>>(&path).await;
-        until_answer("its incidents", WITHIN, list, |page| {
+        poll_api_until("its incidents", WITHIN, list, |page| {
             let ids: Vec<_> = page.items.iter().map(|one| one.id.to_string()).collect();
-            Ok(if ids.len() == count { Seen::Yes(ids) } else { Seen::NotYet(format!("{ids:?}")) })
+            Ok(if ids.len() == count { PollStatus::Ready(ids) } else { PollStatus::Pending(format!("{ids:?}")) })
         })
         .await
     };
@@ -178,7 +178,7 @@ async fn incident_by_name(shell: &Shell, client: &Client) -> Result<()> {
     }
     ensure!(shell.json(&["incidents", "show", "basket"]).await?["id"] == warning[0]);
 
-    target.set(Switch::BrokenForAll);
+    target.set_mode(TargetMode::BrokenForAll);
     let both = open(2).await?;
     let ack = ["incidents", "ack", "basket"];
     shell.fails(&ack, 1, &["basket has 2 open incidents", &both[0], &both[1]]).await?;

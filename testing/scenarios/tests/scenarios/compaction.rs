@@ -4,7 +4,7 @@
 //! `HYPERVERGE_TEST_KILLS` sets the number of kills.
 
 use anyhow::{Result, ensure};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::{Database, end_leases, fill_with_history};
 use hyperverge_e2e::{Bed, Setup, account, say};
 use rand::rngs::StdRng;
@@ -36,7 +36,7 @@ async fn after_kills_during_compaction_every_result_is_there_once() -> Result<()
     let monitor = bed.make_monitor("checkout", "1s", json!({ "regions": [REGION] })).await?;
     bed.until_up(&monitor, 1, WITHIN).await?;
 
-    let path = bed.control_plane.database();
+    let path = bed.control_plane.database_path();
     bed.control_plane.kill().await?;
     fill_with_history(&path, kills * RESULTS).await?;
     let database = Database::open(&path).await?;
@@ -57,11 +57,11 @@ async fn after_kills_during_compaction_every_result_is_there_once() -> Result<()
     }
 
     bed.control_plane.start().await?;
-    until("all old results are packed", PACKED_WITHIN, async || {
+    poll_until("all old results are packed", PACKED_WITHIN, async || {
         // The latest check of each series is never compacted.
         Ok(match database.to_be_packed().await? {
-            (0, 0..=2) => Seen::Yes(()),
-            left => Seen::NotYet(format!("{left:?} are left")),
+            (0, 0..=2) => PollStatus::Ready(()),
+            left => PollStatus::Pending(format!("{left:?} are left")),
         })
     })
     .await?;

@@ -2,8 +2,8 @@
 //! failed check, and a single-region failure stays local.
 
 use anyhow::{Context, Result, ensure};
-use hyperverge_cli::demo::target::Switch;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::demo::target::TargetMode;
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::{Database, Order};
 use hyperverge_e2e::{Bed, Setup};
 use serde_json::json;
@@ -26,10 +26,10 @@ async fn watched() -> Result<(Bed, String)> {
 
 /// Waits until all of the monitor's confirmation rounds have finished, and returns their orders.
 async fn settled(database: &Database, monitor: Uuid) -> Result<Vec<Order>> {
-    until("a burst is settled", WITHIN, async || {
+    poll_until("a burst is settled", WITHIN, async || {
         let orders = database.burst_orders(monitor).await?;
         let over = !orders.is_empty() && orders.iter().all(|order| order.outcome.is_some());
-        Ok(if over { Seen::Yes(orders) } else { Seen::NotYet(format!("{orders:?}")) })
+        Ok(if over { PollStatus::Ready(orders) } else { PollStatus::Pending(format!("{orders:?}")) })
     })
     .await
 }
@@ -37,8 +37,8 @@ async fn settled(database: &Database, monitor: Uuid) -> Result<Vec<Order>> {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_outage_is_known_from_the_first_check_that_fails() -> Result<()> {
     let (bed, monitor) = watched().await?;
-    let database = Database::open(&bed.control_plane.database()).await?;
-    bed.target.set(Switch::BrokenForAll);
+    let database = Database::open(&bed.control_plane.database_path()).await?;
+    bed.target.set_mode(TargetMode::BrokenForAll);
     let down = |incident: &hyperverge_cli::client::Incident| incident.verdict == "down";
     let incident = bed.until_incident(&monitor, "a quorum has it down", WITHIN, down).await?;
     bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
@@ -76,8 +76,8 @@ async fn an_outage_is_known_from_the_first_check_that_fails() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failure_of_one_region_is_known_as_one_and_pages_nobody() -> Result<()> {
     let (bed, monitor) = watched().await?;
-    let database = Database::open(&bed.control_plane.database()).await?;
-    bed.target.set(Switch::BrokenFor(REGIONS[0].to_owned()));
+    let database = Database::open(&bed.control_plane.database_path()).await?;
+    bed.target.set_mode(TargetMode::BrokenFor(REGIONS[0].to_owned()));
     let local = |incident: &hyperverge_cli::client::Incident| incident.scope == "local";
     let incident = bed.until_incident(&monitor, "it is local", WITHIN, local).await?;
 
@@ -92,9 +92,9 @@ async fn a_failure_of_one_region_is_known_as_one_and_pages_nobody() -> Result<()
     ensure!(seen.verdict == "up", "{seen:?}");
 
     // Wait for all notification decisions before checking that nothing was sent.
-    until("no page waits to be sent", WITHIN, async || {
+    poll_until("no page waits to be sent", WITHIN, async || {
         let waiting = database.unsettled_intents().await?;
-        Ok(if waiting == 0 { Seen::Yes(()) } else { Seen::NotYet(format!("{waiting} wait")) })
+        Ok(if waiting == 0 { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{waiting} wait")) })
     })
     .await?;
     let deliveries = database.deliveries().await?;

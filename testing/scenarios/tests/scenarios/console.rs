@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::ReservedPort;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::Database;
 use hyperverge_e2e::{Bed, OWNER, Setup};
 use std::path::Path;
@@ -45,12 +45,12 @@ async fn guided_start_leads_to_an_alert_within_twelve_clicks() -> Result<()> {
     // Restart with the package's configuration: single-host mode, with private addresses
     // disallowed.
     bed.control_plane.terminate().await?;
-    let data = bed.control_plane.database().with_file_name("");
+    let data = bed.control_plane.database_path().with_file_name("");
     let config = data.join("control-plane.toml");
     std::fs::write(&config, std::fs::read_to_string(&config)?.replace("[\"127.0.0.0/8\"]", "[]"))?;
     std::fs::create_dir(data.join("one-host"))?;
     std::fs::write(data.join("hyperverge-agent_0.3.0-1_amd64.deb"), "nobody installs it")?;
-    bed.control_plane.set_variable("HYPERVERGE_SERVER__AGENT_PACKAGES", &data.to_string_lossy());
+    bed.control_plane.set_env("HYPERVERGE_SERVER__AGENT_PACKAGES", &data.to_string_lossy());
     bed.control_plane.start().await?;
 
     let pid = bed.control_plane.process().and_then(|process| process.id()).context("no process")?;
@@ -141,10 +141,10 @@ async fn flow_is_typed_and_previews_hide_secrets_and_are_not_kept() -> Result<()
     let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
     succeed(script("flow.mjs", &bed)).await?;
     succeed(script("previews.mjs", &bed)).await?;
-    let database = Database::open(&bed.control_plane.database()).await?;
-    until("no preview is kept", Duration::from_secs(10), async || {
+    let database = Database::open(&bed.control_plane.database_path()).await?;
+    poll_until("no preview is kept", Duration::from_secs(10), async || {
         let kept = database.kept_previews().await?;
-        Ok(if kept == 0 { Seen::Yes(()) } else { Seen::NotYet(format!("{kept} are kept")) })
+        Ok(if kept == 0 { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{kept} are kept")) })
     })
     .await?;
     database.close().await;
@@ -163,7 +163,7 @@ async fn find_leads_to_each_resource_and_the_manual_opens_below_a_base_path() ->
     let mut bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
     let base = format!("{}/monitoring", bed.control_plane.url());
     bed.control_plane.terminate().await?;
-    bed.control_plane.set_variable("HYPERVERGE_SERVER__PUBLIC_URL", &base);
+    bed.control_plane.set_env("HYPERVERGE_SERVER__PUBLIC_URL", &base);
     bed.control_plane.start().await?;
     for name in ["find.mjs", "manual.mjs"] {
         let mut walk = script(name, &bed);

@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::Process;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::variable;
 use rustix::process::Signal;
 use std::path::{Path, PathBuf};
@@ -18,8 +18,8 @@ async fn the_story_comes_true_and_leaves_nothing_behind() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let mut demo = start(folder.path())?;
     let status = tokio::time::timeout(STORY_WITHIN, demo.wait()).await??;
-    ensure!(status.success(), "{status}; {}", demo.last_words());
-    let told = std::fs::read_to_string(demo.log())?;
+    ensure!(status.success(), "{status}; {}", demo.log_tail());
+    let told = std::fs::read_to_string(demo.log_path())?;
     let start = ["90 days that are generated, not measured", "Console   http://127.0.0.1:"];
     for words in start.into_iter().chain([">> webhook", ">> email", "All steps succeeded"]) {
         ensure!(told.contains(words), "it never said `{words}`:\n{told}");
@@ -31,12 +31,12 @@ async fn the_story_comes_true_and_leaves_nothing_behind() -> Result<()> {
 async fn told_to_stop_it_takes_everything_down() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let mut demo = start(folder.path())?;
-    let log = demo.log().to_owned();
-    until("its first agent runs", STORY_WITHIN, async || {
-        ensure!(demo.ended()?.is_none(), "it ended; {}", demo.last_words());
+    let log = demo.log_path().to_owned();
+    poll_until("its first agent runs", STORY_WITHIN, async || {
+        ensure!(demo.try_wait()?.is_none(), "it ended; {}", demo.log_tail());
         let told = std::fs::read_to_string(&log)?;
         let running = told.contains("An agent in");
-        Ok(if running { Seen::Yes(()) } else { Seen::NotYet(told) })
+        Ok(if running { PollStatus::Ready(()) } else { PollStatus::Pending(told) })
     })
     .await?;
 

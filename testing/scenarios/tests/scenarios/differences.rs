@@ -2,7 +2,7 @@
 //! DNS is ignored, and monitors recover once the regions agree again.
 
 use anyhow::{Context, Result, ensure};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::vantages::{Others, Site, relay};
 use hyperverge_e2e::{Bed, Setup, targets};
 use serde_json::{Value, json};
@@ -56,7 +56,7 @@ async fn a_region_that_sees_something_else_is_found() -> Result<()> {
         let is_found = |incident: &hyperverge_cli::client::Incident| incident.verdict == "degraded";
         bed.until_incident(monitor, reason, WITHIN, is_found).await?;
         // Poll, because the incident can open before the third region has reported.
-        until("each region says what it sees", WITHIN, async || {
+        poll_until("each region says what it sees", WITHIN, async || {
             let shown: Value = bed.client.get(&format!("monitors/{monitor}/regions")).await?;
             let said = |region: &str| {
                 let items = shown["items"].as_array().into_iter().flatten();
@@ -69,17 +69,17 @@ async fn a_region_that_sees_something_else_is_found() -> Result<()> {
                 && eu.as_deref().is_some_and(|text| text.starts_with(ours))
                 && eu == ap
                 && us != eu;
-            Ok(if is_named { Seen::Yes(()) } else { Seen::NotYet(shown.to_string()) })
+            Ok(if is_named { PollStatus::Ready(()) } else { PollStatus::Pending(shown.to_string()) })
         })
         .await?;
     }
 
-    until("the mail says who sees what", WITHIN, async || {
+    poll_until("the mail says who sees what", WITHIN, async || {
         let mails = format!("{:?}", bed.receiver()?.emails()?);
         let has_all =
             ["differs from region to region", "us-east: degraded, ", "eu-west: degraded, "];
         let is_said = has_all.iter().all(|text| mails.contains(text));
-        Ok(if is_said { Seen::Yes(()) } else { Seen::NotYet(mails) })
+        Ok(if is_said { PollStatus::Ready(()) } else { PollStatus::Pending(mails) })
     })
     .await?;
     ensure!(bed.incidents_of(&in_turn).await?.is_empty(), "names may answer in turn");

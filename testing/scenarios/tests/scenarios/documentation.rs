@@ -5,7 +5,7 @@
 //! start.
 
 use anyhow::{Context, Result, ensure};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::{Bed, Setup, contract, variable};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
@@ -81,10 +81,10 @@ async fn furnish(bed: &Bed) -> Result<()> {
         }
     }
 
-    until("an incident of shop", WITHIN, async || {
+    poll_until("an incident of shop", WITHIN, async || {
         let open = bed.client.incidents().await?;
         let is_down = open.iter().any(|incident| incident.verdict == "down");
-        Ok(if is_down { Seen::Yes(()) } else { Seen::NotYet(format!("{open:?}")) })
+        Ok(if is_down { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{open:?}")) })
     })
     .await
 }

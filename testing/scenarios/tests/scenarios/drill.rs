@@ -2,7 +2,7 @@
 //! deliver their backlog afterwards.
 
 use anyhow::{Result, ensure};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::Database;
 use hyperverge_e2e::{Bed, Setup, account};
 use serde_json::json;
@@ -31,14 +31,14 @@ async fn what_was_probed_while_the_control_plane_was_away_arrives_afterwards() -
 
     // Count the stored slots. The first results after reconnecting are old, so a reporting region
     // may not have caught up yet.
-    let database = Database::open(&bed.control_plane.database()).await?;
+    let database = Database::open(&bed.control_plane.database_path()).await?;
     let least = usize::try_from(AWAY.as_secs())?;
-    until("more slots are stored than the absence had", WITHIN, async || {
+    poll_until("more slots are stored than the absence had", WITHIN, async || {
         let slots = database.slots().await?;
         let full = slots.values().filter(|slots| slots.len() > least).count();
         Ok(match full == REGIONS.len() {
-            true => Seen::Yes(()),
-            false => Seen::NotYet(format!("{slots:?}")),
+            true => PollStatus::Ready(()),
+            false => PollStatus::Pending(format!("{slots:?}")),
         })
     })
     .await?;

@@ -1,7 +1,7 @@
 //! Tests creating and editing monitors with real agents.
 
 use anyhow::{Result, ensure};
-use hyperverge_cli::demo::target::Switch;
+use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_e2e::{Bed, Setup};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -16,7 +16,7 @@ async fn daily_check_runs_at_once_and_an_edit_keeps_its_outage() -> Result<()> {
     let monitor = bed.make_monitor("daily", "24h", json!({ "regions": REGIONS })).await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
 
-    bed.target.set(Switch::BrokenForAll);
+    bed.target.set_mode(TargetMode::BrokenForAll);
     let path = format!("monitors/{monitor}");
     bed.client.patch::<Value>(&path, &json!({ "timeout": "2s" })).await?;
     let outage =

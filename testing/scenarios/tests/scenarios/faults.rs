@@ -30,7 +30,7 @@ async fn results_flow_again_after_faults_of_the_disk() -> Result<()> {
     let monitors = load(&bed).await?;
 
     for fault in faults.split(',') {
-        let file = bed.control_plane.database();
+        let file = bed.control_plane.database_path();
         let folder = file.parent().context("a folder")?;
         match fault {
             "kill" => {
@@ -59,7 +59,7 @@ async fn results_flow_again_after_faults_of_the_disk() -> Result<()> {
         flows_again(&bed, &monitors[0], fault).await?;
     }
 
-    let database = Database::open(&bed.control_plane.database()).await?;
+    let database = Database::open(&bed.control_plane.database_path()).await?;
     account::until_no_gaps(&database, REGIONS.len() * monitors.len(), WITHIN).await?;
     let stored = database.slots();
     let checked = account::every_acknowledged_result_is_stored_once(&bed, stored).await?;

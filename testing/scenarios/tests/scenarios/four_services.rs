@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::Target;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::prometheus::{Prometheus, Sample};
 use hyperverge_e2e::services::Services;
 use reqwest::{Client, Method};
@@ -107,11 +107,11 @@ async fn signed_in(services: &Services) -> Result<User> {
 
 /// Waits until `url` returns HTTP 200. An agent only becomes ready once it has its assignments.
 async fn answers(url: &str) -> Result<()> {
-    until(&format!("{url} answers 200"), WITHIN, async || {
+    poll_until(&format!("{url} answers 200"), WITHIN, async || {
         Ok(match reqwest::get(url).await {
-            Ok(answer) if answer.status() == 200 => Seen::Yes(()),
-            Ok(answer) => Seen::NotYet(answer.status().to_string()),
-            Err(error) => Seen::NotYet(error.to_string()),
+            Ok(answer) if answer.status() == 200 => PollStatus::Ready(()),
+            Ok(answer) => PollStatus::Pending(answer.status().to_string()),
+            Err(error) => PollStatus::Pending(error.to_string()),
         })
     })
     .await

@@ -6,8 +6,8 @@
 //! `HYPERVERGE_TEST_SEED`.
 
 use anyhow::{Result, ensure};
-use hyperverge_cli::demo::target::Switch;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::demo::target::TargetMode;
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::{Database, IncidentRow};
 use hyperverge_e2e::receiver::{Email, Webhook};
 use hyperverge_e2e::{Bed, Setup, account, say};
@@ -58,7 +58,7 @@ async fn after_fifty_kills_nothing_acknowledged_is_missing_and_every_page_is_out
     for monitor in &monitors {
         bed.until_up(monitor, REGIONS.len(), WITHIN).await?;
     }
-    let database = Database::open(&bed.control_plane.database()).await?;
+    let database = Database::open(&bed.control_plane.database_path()).await?;
 
     for kill in 0..KILLS {
         throw_switch(&bed, kill);
@@ -67,7 +67,7 @@ async fn after_fifty_kills_nothing_acknowledged_is_missing_and_every_page_is_out
         tokio::time::sleep(Duration::from_millis(rng.random_range(PAUSE_MS))).await;
     }
 
-    bed.target.set(Switch::Good);
+    bed.target.set_mode(TargetMode::Healthy);
     for monitor in &monitors {
         bed.until_up(monitor, REGIONS.len(), SETTLED_WITHIN).await?;
     }
@@ -94,10 +94,10 @@ fn seed() -> Result<u64> {
 /// Sets the target's state for the given kill. The run has two global outages, with a single-region
 /// outage between them.
 fn throw_switch(bed: &Bed, kill: u32) {
-    bed.target.set(match kill {
-        8..16 | 34..42 => Switch::BrokenForAll,
-        22..28 => Switch::BrokenFor(REGIONS[0].to_owned()),
-        _ => Switch::Good,
+    bed.target.set_mode(match kill {
+        8..16 | 34..42 => TargetMode::BrokenForAll,
+        22..28 => TargetMode::BrokenFor(REGIONS[0].to_owned()),
+        _ => TargetMode::Healthy,
     });
 }
 
@@ -114,7 +114,7 @@ async fn kill_one(bed: &mut Bed, rng: &mut StdRng) -> Result<()> {
 
 /// Waits until no incident is open and no notification is pending.
 async fn until_notices_are_out(database: &Database) -> Result<()> {
-    until("every notice is out", SETTLED_WITHIN, async || {
+    poll_until("every notice is out", SETTLED_WITHIN, async || {
         let open: Vec<_> =
             database.incidents().await?.into_iter().filter(|incident| !incident.resolved).collect();
         let intents = database.unsettled_intents().await?;
@@ -122,9 +122,9 @@ async fn until_notices_are_out(database: &Database) -> Result<()> {
         let pending: Vec<_> =
             deliveries.into_iter().filter(|delivery| delivery.state == "pending").collect();
         Ok(if open.is_empty() && intents == 0 && pending.is_empty() {
-            Seen::Yes(())
+            PollStatus::Ready(())
         } else {
-            Seen::NotYet(format!("open {open:?}, {intents} intents, pending {pending:?}"))
+            PollStatus::Pending(format!("open {open:?}, {intents} intents, pending {pending:?}"))
         })
     })
     .await

@@ -3,7 +3,7 @@
 use crate::planted::PLANTED;
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::MonitorRegions;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::search::files_with;
 use hyperverge_e2e::{Bed, answers, clock};
 use std::time::Duration;
@@ -19,11 +19,11 @@ pub(crate) async fn until_notified(bed: &Bed, monitors: &[(String, String)]) -> 
         bed.until_regions(id, &format!("{name} is down"), WITHIN, failed).await?;
     }
     // The monitors share a host, so they are grouped into a single notification.
-    until("people are notified", WITHIN, async || {
+    poll_until("people are notified", WITHIN, async || {
         let (webhooks, mails) = (bed.receiver()?.webhooks()?, bed.receiver()?.emails()?);
         let arrived =
             !webhooks.is_empty() && mails.iter().any(|it| it.subject().contains("[DOWN]"));
-        Ok(if arrived { Seen::Yes(()) } else { Seen::NotYet(format!("{mails:?}")) })
+        Ok(if arrived { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{mails:?}")) })
     })
     .await
 }
@@ -40,10 +40,10 @@ pub(crate) async fn search_answers(bed: &Bed, secrets: &[&str]) -> Result<()> {
 
 /// Fails if the control plane's data directory, a backup or a log contains one of `secrets`.
 pub(crate) async fn search_files(bed: &Bed, secrets: &[&str]) -> Result<()> {
-    let backup = bed.control_plane.database().with_file_name("backup").display().to_string();
-    bed.control_plane.run(&["backup", &backup], &[PASSPHRASE]).await?;
+    let backup = bed.control_plane.database_path().with_file_name("backup").display().to_string();
+    bed.control_plane.run_command(&["backup", &backup], &[PASSPHRASE]).await?;
 
-    let folder = bed.control_plane.database().parent().context("a folder")?.to_owned();
+    let folder = bed.control_plane.database_path().parent().context("a folder")?.to_owned();
     let logs = folder.parent().context("a folder")?.join("logs");
     for secret in secrets {
         for (folder, least) in [(&folder, 3), (&logs, 2)] {

@@ -5,7 +5,7 @@ use crate::leaks::{WITHIN, search_answers, search_files, search_notifications, u
 use crate::planted::{PLANTED, Targets, secret};
 use crate::planting::{REGION, plant_channels, plant_monitors, plant_webhook, send_test};
 use anyhow::{Result, ensure};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::{Bed, Setup, clock};
 use serde_json::{Value, json};
 
@@ -100,11 +100,11 @@ async fn make_witnesses(bed: &Bed, targets: &Targets) -> Result<Vec<(String, Str
 async fn until_checked_again(bed: &Bed, monitors: &[(String, String)]) -> Result<()> {
     let now = clock::timestamp();
     for (name, id) in monitors {
-        until(&format!("{name} is checked again"), WITHIN, async || {
+        poll_until(&format!("{name} is checked again"), WITHIN, async || {
             let latest: Value = bed.client.get(&format!("monitors/{id}/results?limit=1")).await?;
             // API timestamps have a fixed width, so they can be compared as strings.
             let is_new = latest["items"][0]["due_at"].as_str().is_some_and(|due| *due > *now);
-            Ok(if is_new { Seen::Yes(()) } else { Seen::NotYet(latest.to_string()) })
+            Ok(if is_new { PollStatus::Ready(()) } else { PollStatus::Pending(latest.to_string()) })
         })
         .await?;
     }

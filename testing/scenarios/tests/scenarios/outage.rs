@@ -2,7 +2,7 @@
 //! one recovery notification. Webhook signatures are verified independently.
 
 use anyhow::{Context, Result, ensure};
-use hyperverge_cli::demo::target::Switch;
+use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_e2e::receiver::{Email, Webhook};
 use hyperverge_e2e::{Bed, RECIPIENT, Setup, WEBHOOK_CHANNEL};
 use serde_json::json;
@@ -20,7 +20,7 @@ async fn outage_is_seen_judged_and_notified_once() -> Result<()> {
     let monitor = bed.make_monitor("checkout", "2s", json!({ "regions": REGIONS })).await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
 
-    bed.target.set(Switch::BrokenFor(REGIONS[0].to_owned()));
+    bed.target.set_mode(TargetMode::BrokenFor(REGIONS[0].to_owned()));
     let local = bed
         .until_incident(&monitor, "a local incident", WITHIN, |incident| incident.state == "open")
         .await?;
@@ -29,7 +29,7 @@ async fn outage_is_seen_judged_and_notified_once() -> Result<()> {
     ensure!(bed.receiver()?.arrivals()?.is_empty(), "somebody was told of one region alone");
     ensure!(bed.client.monitor_regions(&monitor).await?.verdict == "up", "two of three see it up");
 
-    bed.target.set(Switch::BrokenForAll);
+    bed.target.set_mode(TargetMode::BrokenForAll);
     let global = bed
         .until_incident(&monitor, "it is global", WITHIN, |incident| incident.scope == "global")
         .await?;
@@ -37,7 +37,7 @@ async fn outage_is_seen_judged_and_notified_once() -> Result<()> {
     ensure!(global.verdict == "down" && global.cause.as_deref() == Some("status"), "{global:?}");
     bed.until_told(&local.id.to_string(), &["opened"], WITHIN).await?;
 
-    bed.target.set(Switch::Good);
+    bed.target.set_mode(TargetMode::Healthy);
     let resolved = bed
         .until_incident(&monitor, "it is resolved", WITHIN, |incident| incident.state == "resolved")
         .await?;

@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::{Process, ReservedPort};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::prometheus::Prometheus;
 use hyperverge_e2e::{Bed, Setup, targets};
 use serde_json::json;
@@ -113,13 +113,13 @@ async fn theirs(bed: &Bed) -> Result<BTreeMap<&'static str, String>> {
         [("http", bed.target.url()), ("icmp", "127.0.0.1".to_owned()), ("tls", tls.to_string())]
     {
         let url = format!("http://{}/probe?module={module}&target={target}", port.address());
-        let answer = until("blackbox_exporter answers", WITHIN, async || {
+        let answer = poll_until("blackbox_exporter answers", WITHIN, async || {
             Ok(match reqwest::get(&url).await {
-                Ok(answer) => Seen::Yes(answer.text().await?),
-                Err(error) => Seen::NotYet(error.to_string()),
+                Ok(answer) => PollStatus::Ready(answer.text().await?),
+                Err(error) => PollStatus::Pending(error.to_string()),
             })
         });
-        let answer = answer.await.with_context(|| exporter.last_words())?;
+        let answer = answer.await.with_context(|| exporter.log_tail())?;
         answers.insert(module, answer);
     }
     exporter.terminate().await?;

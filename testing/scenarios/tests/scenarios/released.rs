@@ -4,7 +4,7 @@
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::Client;
 use hyperverge_cli::fleet::ControlPlane;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::Database;
 use hyperverge_e2e::installation::{
     self, ADMIN, API_ONLY, Credentials, OUTAGE, REGIONS, Recorded, Release,
@@ -76,7 +76,7 @@ async fn open(format: u8, archive: &str) -> Result<()> {
     }
 
     bed.control_plane.set_roles(Some(API_ONLY));
-    let database = bed.control_plane.database();
+    let database = bed.control_plane.database_path();
     // Only upgrades from formats 1 and 2 encrypt data, so only they wait for an older control plane
     // to exit.
     if database.exists() && format < 3 {
@@ -98,7 +98,7 @@ async fn open(format: u8, archive: &str) -> Result<()> {
     }
     bed.control_plane.set_roles(None);
     // Enable SSO, so that an account only counts as local if it is known to have a password.
-    bed.control_plane.set_variable("HYPERVERGE_OIDC__ISSUER", &bed.target.url());
+    bed.control_plane.set_env("HYPERVERGE_OIDC__ISSUER", &bed.target.url());
     bed.control_plane.start().await?;
     if recorded.credentials.is_some() {
         let people: Value = bed.client.get("people").await?;
@@ -171,9 +171,9 @@ async fn start_beside_an_older_one(
     let log = folder.join("logs/control-plane.log");
     let named = async {
         let name = format!("process {}", std::process::id());
-        until("the log names the older control plane", WITHIN, async || {
+        poll_until("the log names the older control plane", WITHIN, async || {
             let text = std::fs::read_to_string(&log).unwrap_or_default();
-            Ok(if text.contains(&name) { Seen::Yes(()) } else { Seen::NotYet(text) })
+            Ok(if text.contains(&name) { PollStatus::Ready(()) } else { PollStatus::Pending(text) })
         })
         .await?;
         older.close().await;
@@ -187,9 +187,9 @@ async fn start_beside_an_older_one(
 /// until it is overwritten.
 async fn until_nothing_is_readable(database: &Path) -> Result<()> {
     let Some(folder) = database.parent().filter(|_| database.exists()) else { return Ok(()) };
-    until("no file of the control plane holds a secret", WITHIN, async || {
+    poll_until("no file of the control plane holds a secret", WITHIN, async || {
         let (_, found) = files_with(folder, TOKEN)?;
-        Ok(if found.is_empty() { Seen::Yes(()) } else { Seen::NotYet(format!("{found:?}")) })
+        Ok(if found.is_empty() { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{found:?}")) })
     })
     .await
 }
@@ -224,14 +224,14 @@ async fn until_spool_is_delivered(
     let path = format!("monitors/{monitor}/results?limit=200&region={region}");
     // API timestamps have a fixed width, so they can be compared as strings.
     let away = recorded.away_since.as_str()..recorded.away_until.as_str();
-    until(&format!("the spool of {region} is delivered"), WITHIN, async || {
+    poll_until(&format!("the spool of {region} is delivered"), WITHIN, async || {
         let results: Value = bed.client.get(&path).await?;
         let due = results["items"].as_array().into_iter().flatten().map(|one| &one["due_at"]);
         let delivered = due.filter_map(Value::as_str).filter(|due| away.contains(due)).count();
         Ok(if delivered >= 3 {
-            Seen::Yes(())
+            PollStatus::Ready(())
         } else {
-            Seen::NotYet(format!("{delivered} results"))
+            PollStatus::Pending(format!("{delivered} results"))
         })
     })
     .await

@@ -2,7 +2,7 @@
 //! notifications must be the same as with a single process.
 
 use anyhow::{Result, ensure};
-use hyperverge_cli::demo::target::Switch;
+use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_e2e::{Bed, Layout, Setup};
 use serde_json::json;
 use std::time::Duration;
@@ -22,14 +22,14 @@ async fn an_outage_survives_the_loss_of_a_replica() -> Result<()> {
     let monitor = bed.make_monitor("checkout", "1s", json!({ "regions": REGIONS })).await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
 
-    bed.target.set(Switch::BrokenForAll);
+    bed.target.set_mode(TargetMode::BrokenForAll);
     let incident = bed
         .until_incident(&monitor, "it is down", WITHIN, |incident| incident.verdict == "down")
         .await?;
     bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
 
     bed.gateways[0].kill().await?;
-    bed.target.set(Switch::Good);
+    bed.target.set_mode(TargetMode::Healthy);
     let resolved = bed
         .until_incident(&monitor, "it is resolved", HANDED_OVER_WITHIN, |incident| {
             incident.state == "resolved"

@@ -2,7 +2,7 @@
 //! all spooled results, and an alert that was pending in the backup must not be sent.
 
 use anyhow::{Result, ensure};
-use hyperverge_cli::demo::target::Switch;
+use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_e2e::agent_log::{Acknowledged, acknowledged};
 use hyperverge_e2e::database::{Database, Series, raise_lanes};
 use hyperverge_e2e::{Bed, Setup, say};
@@ -35,34 +35,34 @@ async fn agents_go_on_after_a_restore_and_nobody_is_alerted() -> Result<()> {
     let monitor = bed.make_monitor("checkout", "1s", json!({ "regions": REGIONS })).await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
 
-    bed.target.set(Switch::BrokenForAll);
+    bed.target.set_mode(TargetMode::BrokenForAll);
     let failing = |incident: &hyperverge_cli::client::Incident| incident.scope == "global";
     bed.until_incident(&monitor, "it fails everywhere", WITHIN, failing).await?;
-    let file = bed.control_plane.database().with_file_name("backup").display().to_string();
-    bed.control_plane.run(&["backup", &file], &[PASSPHRASE]).await?;
+    let file = bed.control_plane.database_path().with_file_name("backup").display().to_string();
+    bed.control_plane.run_command(&["backup", &file], &[PASSPHRASE]).await?;
 
-    bed.target.set(Switch::Good);
+    bed.target.set_mode(TargetMode::Healthy);
     // Restart the control plane, because agents only learn the new batch numbers when they connect.
     ensure!(bed.control_plane.terminate().await?, "the control plane had to be killed");
-    raise_lanes(&bed.control_plane.database(), BATCHES).await?;
+    raise_lanes(&bed.control_plane.database_path(), BATCHES).await?;
     bed.control_plane.start().await?;
     bed.until_reported_for(&monitor, &REGIONS, AHEAD, WITHIN).await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
 
     ensure!(bed.control_plane.terminate().await?, "the control plane had to be killed");
     let before: Vec<usize> = batches(&bed)?.iter().map(Vec::len).collect();
-    let said = bed.control_plane.run(&["restore", "--replace", &file], &[PASSPHRASE]).await?;
+    let said = bed.control_plane.run_command(&["restore", "--replace", &file], &[PASSPHRASE]).await?;
     ensure!(said.contains("checkout opened: for no channel yet"), "{said}");
 
     // Shorten the group wait, so that any stale alert would be sent promptly.
-    bed.control_plane.set_variable(GROUP_WAIT, "1s");
+    bed.control_plane.set_env(GROUP_WAIT, "1s");
     bed.control_plane.start().await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
     bed.until_reported_for(&monitor, &REGIONS, QUIET, WITHIN).await?;
     let arrived = bed.receiver()?.arrivals()?;
     ensure!(arrived.is_empty(), "somebody was alerted: {arrived:?}");
 
-    let database = Database::open(&bed.control_plane.database()).await?;
+    let database = Database::open(&bed.control_plane.database_path()).await?;
     let stored = database.slots().await?;
     for ((agent, batches), before) in bed.agents.iter().zip(batches(&bed)?).zip(before) {
         let (region, batches) = (agent.region(), &batches[before..]);
@@ -76,7 +76,7 @@ async fn agents_go_on_after_a_restore_and_nobody_is_alerted() -> Result<()> {
 
 /// Returns the acknowledgements logged by each agent.
 fn batches(bed: &Bed) -> Result<Vec<Vec<Acknowledged>>> {
-    bed.agents.iter().map(|agent| acknowledged(&agent.log())).collect()
+    bed.agents.iter().map(|agent| acknowledged(&agent.log_path())).collect()
 }
 
 /// Checks that every slot in the range covered by `batches` is stored exactly once.

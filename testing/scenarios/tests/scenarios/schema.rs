@@ -37,10 +37,10 @@ async fn every_answer_to_generated_data_is_documented() -> Result<()> {
     bed.control_plane.set_roles(Some(API_ONLY));
     // Let the hooks send wrong passwords from a different client address, so that the test can
     // always sign in again.
-    bed.control_plane.set_variable("HYPERVERGE_SERVER__TRUSTED_PROXIES", "127.0.0.1");
+    bed.control_plane.set_env("HYPERVERGE_SERVER__TRUSTED_PROXIES", "127.0.0.1");
     // Mark the stored agents as offline. They aren't running, so requests for checks would wait for
     // them.
-    lose_agents(&bed.control_plane.database()).await?;
+    lose_agents(&bed.control_plane.database_path()).await?;
     bed.control_plane.start().await?;
 
     let folder = tempfile::tempdir()?;

@@ -3,7 +3,7 @@
 //! `make campaign NAME=status-pages` extends the outage to an hour.
 
 use anyhow::{Context, Result, ensure};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::clock::wall;
 use hyperverge_e2e::failover::PostgresPair;
 use hyperverge_e2e::{Bed, Setup, say};
@@ -33,10 +33,10 @@ async fn a_status_page_is_there_while_the_database_is_stopped() -> Result<()> {
         "groups": [{ "name": "All", "parts": [part] }] });
     bed.client.post::<Value>("status-pages", &page).await?;
     let url = format!("{}/status/acme", bed.control_plane.url());
-    until("the page says that all is up", WITHIN, async || {
+    poll_until("the page says that all is up", WITHIN, async || {
         Ok(match reqwest::get(&url).await?.text().await? {
-            text if text.contains("Everything is up") => Seen::Yes(()),
-            text => Seen::NotYet(text),
+            text if text.contains("Everything is up") => PollStatus::Ready(()),
+            text => PollStatus::Pending(text),
         })
     })
     .await?;
@@ -56,12 +56,12 @@ async fn a_status_page_is_there_while_the_database_is_stopped() -> Result<()> {
     say(&format!("{seen} visitors saw the page within {seconds} s"));
 
     servers.restart_primary().await?;
-    until("the page has new data", WITHIN, async || {
+    poll_until("the page has new data", WITHIN, async || {
         let data = data_of(&reqwest::get(&url).await?.text().await?)?;
         Ok(if data > stopped_at + stopped_for {
-            Seen::Yes(())
+            PollStatus::Ready(())
         } else {
-            Seen::NotYet(data.to_string())
+            PollStatus::Pending(data.to_string())
         })
     })
     .await?;

@@ -6,8 +6,8 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::Page;
-use hyperverge_cli::demo::target::Switch;
-use hyperverge_cli::wait::{Seen, until, until_answer};
+use hyperverge_cli::demo::target::TargetMode;
+use hyperverge_cli::wait::{PollStatus, poll_until, poll_api_until};
 use hyperverge_e2e::{Bed, Layout, Setup, say};
 use serde::Deserialize;
 use serde_json::json;
@@ -99,11 +99,11 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
 }
 
 async fn outage(bed: &Bed, monitors: &[String], before: &Before) -> Result<Before> {
-    bed.target.set(Switch::BrokenForAll);
+    bed.target.set_mode(TargetMode::BrokenForAll);
     until_each(bed, monitors, before, "down", |incident| incident.verdict == "down").await?;
     until_told(bed, before, &["opened"]).await?;
 
-    bed.target.set(Switch::Good);
+    bed.target.set_mode(TargetMode::Healthy);
     let found =
         until_each(bed, monitors, before, "over", |incident| incident.state == "resolved").await?;
     let lead = until_told(bed, before, &["opened", "resolved"]).await?;
@@ -137,7 +137,7 @@ async fn until_each(
 ) -> Result<Vec<Incident>> {
     let path = format!("incidents?limit={LISTED}");
     let ask = async || bed.client.get::<Page<Incident>>(&path).await;
-    until_answer(&format!("every monitor's incident is {what}"), WITHIN, ask, |page| {
+    poll_api_until(&format!("every monitor's incident is {what}"), WITHIN, ask, |page| {
         let mut of: BTreeMap<String, Incident> = BTreeMap::new();
         for incident in page.items {
             if incident.subject.kind != "monitor" || before.incidents.contains(&incident.id) {
@@ -151,9 +151,9 @@ async fn until_each(
         let so_far = of.values().filter(|incident| wanted(incident)).count();
         let all = so_far == monitors.len() && monitors.iter().all(|id| of.contains_key(id));
         Ok(if all {
-            Seen::Yes(of.into_values().collect())
+            PollStatus::Ready(of.into_values().collect())
         } else {
-            Seen::NotYet(format!("{so_far} of {}", of.len()))
+            PollStatus::Pending(format!("{so_far} of {}", of.len()))
         })
     })
     .await
@@ -162,7 +162,7 @@ async fn until_each(
 /// Waits until each channel has received `kinds` since `before`, all for the same incident. Returns
 /// that incident's ID.
 async fn until_told(bed: &Bed, before: &Before, kinds: &[&str]) -> Result<String> {
-    until(&format!("each channel was told {kinds:?}"), WITHIN, async || {
+    poll_until(&format!("each channel was told {kinds:?}"), WITHIN, async || {
         let webhooks = bed.receiver()?.webhooks()?.split_off(before.webhooks);
         let emails = bed.receiver()?.emails()?.split_off(before.emails);
         let hooks: Vec<&str> = webhooks.iter().map(|webhook| webhook.kind()).collect();
@@ -181,8 +181,8 @@ async fn until_told(bed: &Bed, before: &Before, kinds: &[&str]) -> Result<String
         ensure!(leads.len() <= 1, "one outage was told through {leads:?}");
         let all = hooks.len() == kinds.len() && mails.len() == kinds.len();
         Ok(match leads.first() {
-            Some(lead) if all => Seen::Yes((*lead).to_owned()),
-            _ => Seen::NotYet(format!("{hooks:?}, {mails:?}")),
+            Some(lead) if all => PollStatus::Ready((*lead).to_owned()),
+            _ => PollStatus::Pending(format!("{hooks:?}, {mails:?}")),
         })
     })
     .await
@@ -192,14 +192,14 @@ async fn until_told(bed: &Bed, before: &Before, kinds: &[&str]) -> Result<String
 async fn the_group(bed: &Bed, before: &Before) -> Result<Group> {
     let path = format!("groups?limit={LISTED}");
     let ask = async || bed.client.get::<Page<Group>>(&path).await;
-    until_answer("one group is over", WITHIN, ask, |page| {
+    poll_api_until("one group is over", WITHIN, ask, |page| {
         let mut new: Vec<Group> =
             page.items.into_iter().filter(|group| !before.groups.contains(&group.id)).collect();
         ensure!(new.len() <= 1, "one outage, {} groups: {new:?}", new.len());
         let whole = |group: &Group| group.state == "resolved" && group.member_count == MONITORS;
         Ok(match new.pop() {
-            Some(group) if whole(&group) => Seen::Yes(group),
-            other => Seen::NotYet(format!("{other:?}")),
+            Some(group) if whole(&group) => PollStatus::Ready(group),
+            other => PollStatus::Pending(format!("{other:?}")),
         })
     })
     .await

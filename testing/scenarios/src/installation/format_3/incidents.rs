@@ -5,7 +5,7 @@ use crate::installation::{NEW_TARGETS, REGIONS};
 use crate::{Bed, clock, targets};
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::Incident;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use serde_json::{Value, json};
 
 // Monitor names and their unreachable targets. Only the grouped monitors share a network.
@@ -110,15 +110,15 @@ async fn fail(bed: &Bed, (name, target): (&str, &str), team: &str) -> Result<Str
 /// Waits until the group for [`GROUPED_MONITORS`] is in `state`, and returns its lead incident's
 /// ID.
 async fn group_lead(bed: &Bed, state: &str) -> Result<String> {
-    until(&format!("the group is {state}"), WITHIN, async || {
+    poll_until(&format!("the group is {state}"), WITHIN, async || {
         let groups = items(bed, &format!("groups?state={state}")).await?;
         let is_ours = |group: &&Value| {
             group["member_count"] == GROUP.len() && group["cause"]["value"] == "127.85.0.1"
         };
         let Some(group) = groups.iter().find(is_ours) else {
-            return Ok(Seen::NotYet(json!(groups).to_string()));
+            return Ok(PollStatus::Pending(json!(groups).to_string()));
         };
-        Ok(Seen::Yes(group["lead"].as_str().context("no lead")?.to_owned()))
+        Ok(PollStatus::Ready(group["lead"].as_str().context("no lead")?.to_owned()))
     })
     .await
 }

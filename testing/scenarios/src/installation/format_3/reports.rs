@@ -4,7 +4,7 @@ use crate::installation::OUTAGE;
 use crate::installation::api::{WITHIN, items};
 use crate::{Bed, clock};
 use anyhow::{Context, Result, ensure};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
@@ -49,12 +49,12 @@ pub(super) async fn check(bed: &Bed, upgraded_at: Timestamp) -> Result<()> {
 }
 
 async fn until_objectives_are_renewed(bed: &Bed, since: Timestamp) -> Result<()> {
-    until("both objectives have a new state", WITHIN, async || {
+    poll_until("both objectives have a new state", WITHIN, async || {
         let objectives = items(bed, "objectives").await?;
         let is_new = |one: &&Value| time(&one["state"]["at"]).is_ok_and(|at| at > since);
         Ok(match objectives.iter().filter(is_new).count() {
-            2 => Seen::Yes(()),
-            _ => Seen::NotYet(json!(objectives).to_string()),
+            2 => PollStatus::Ready(()),
+            _ => PollStatus::Pending(json!(objectives).to_string()),
         })
     })
     .await
@@ -64,11 +64,11 @@ async fn until_objectives_are_renewed(bed: &Bed, since: Timestamp) -> Result<()>
 async fn check_schedule(bed: &Bed) -> Result<()> {
     let path = format!("report-schedules/{}", bed.id_of("report-schedules", SCHEDULE).await?);
     bed.client.post::<Value>(&format!("{path}/send"), &json!({})).await?;
-    until("a report arrives", WITHIN, async || {
+    poll_until("a report arrives", WITHIN, async || {
         if bed.receiver()?.emails()?.iter().any(|mail| mail.envelope_to == [READER]) {
-            return Ok(Seen::Yes(()));
+            return Ok(PollStatus::Ready(()));
         }
-        Ok(Seen::NotYet(bed.client.get_text(&path).await?))
+        Ok(PollStatus::Pending(bed.client.get_text(&path).await?))
     })
     .await
 }

@@ -10,7 +10,7 @@ use crate::installation::format_2::text;
 use crate::{Bed, database, search};
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::Agent;
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_protocol::token::EnrollmentToken;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -34,7 +34,7 @@ impl RecordedToken {
         std::fs::write(packages.path().join("hyperverge-agent_0.4.0-1_amd64.deb"), "placeholder")?;
         let directory = packages.path().display().to_string();
         bed.control_plane.terminate().await?;
-        bed.control_plane.set_variable("HYPERVERGE_SERVER__AGENT_PACKAGES", &directory);
+        bed.control_plane.set_env("HYPERVERGE_SERVER__AGENT_PACKAGES", &directory);
         bed.control_plane.start().await?;
 
         let request =
@@ -51,7 +51,7 @@ impl RecordedToken {
         if let Some(postgres) = &bed.postgres {
             return postgres.tables_containing(self.secret_suffix()).await;
         }
-        let database = bed.control_plane.database();
+        let database = bed.control_plane.database_path();
         let directory = database.parent().context("the database has no parent directory")?;
         let (_, files) = search::files_with(directory, self.secret_suffix())?;
         Ok(files.iter().map(|file| file.display().to_string()).collect())
@@ -66,18 +66,18 @@ impl RecordedToken {
         const SQL: &str = "UPDATE enrollment_tokens SET expires_at = 4102444800000 WHERE uses > 1";
         match &bed.postgres {
             Some(postgres) => postgres.run_script(SQL).await,
-            None => database::execute(&bed.control_plane.database(), SQL).await,
+            None => database::execute(&bed.control_plane.database_path(), SQL).await,
         }
     }
 
     /// Checks that the token is gone from the database and the audit log, but its entry is not.
     pub(super) async fn check_scrubbed(&self, bed: &Bed) -> Result<()> {
-        until("the enrolment token is removed from the database", WITHIN, async || {
+        poll_until("the enrolment token is removed from the database", WITHIN, async || {
             let locations = self.find_in_database(bed).await?;
             Ok(if locations.is_empty() {
-                Seen::Yes(())
+                PollStatus::Ready(())
             } else {
-                Seen::NotYet(format!("found in {locations:?}"))
+                PollStatus::Pending(format!("found in {locations:?}"))
             })
         })
         .await?;
@@ -103,7 +103,7 @@ impl RecordedToken {
     pub(super) async fn check_enrols_agent(&self, bed: &Bed) -> Result<()> {
         // The token contains the addresses that the control plane had during the recording.
         let mut token = EnrollmentToken::parse(&self.token)?;
-        token.addresses = vec![bed.control_plane.link()];
+        token.addresses = vec![bed.control_plane.link_address()];
         token.url = None;
 
         let directory = tempfile::tempdir()?;

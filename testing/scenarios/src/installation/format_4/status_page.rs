@@ -6,7 +6,7 @@ use crate::installation::REGIONS;
 use crate::installation::api::{WITHIN, items};
 use crate::{Bed, clock};
 use anyhow::{Result, ensure};
-use hyperverge_cli::wait::{Seen, until};
+use hyperverge_cli::wait::{PollStatus, poll_until};
 use jiff::SignedDuration;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -65,10 +65,10 @@ async fn create_maintenance(bed: &Bed) -> Result<()> {
         "repeats": { "time_zone": "Europe/Berlin" },
     });
     bed.client.post::<Value>("maintenance-windows", &window).await?;
-    until("the status page announces the maintenance window", WITHIN, async || {
+    poll_until("the status page announces the maintenance window", WITHIN, async || {
         let posts = items(bed, "status-posts").await?;
         let is_announced = posts.iter().any(|post| post["from_window"] == true);
-        Ok(if is_announced { Seen::Yes(()) } else { Seen::NotYet(json!(posts).to_string()) })
+        Ok(if is_announced { PollStatus::Ready(()) } else { PollStatus::Pending(json!(posts).to_string()) })
     })
     .await
 }
