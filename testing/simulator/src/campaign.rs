@@ -2,7 +2,7 @@
 
 use crate::command::{CommandError, simulate};
 use crate::generate::{scenario, shrink};
-use crate::reference::Judged;
+use crate::reference::CheckCoverage;
 use crate::report::Report;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -25,12 +25,12 @@ pub struct Summary {
     pub groups: u64,
     pub votes_lost: u64,
     /// Number of monitor edits, pauses, resumptions and deletions.
-    pub changes: u64,
+    pub monitor_changes: u64,
     /// Number of confirmation rounds skipped because of a limit.
-    pub capped: u64,
-    pub judged: Judged,
+    pub capped_confirmations: u64,
+    pub coverage: CheckCoverage,
     /// The seeds that violated an invariant, each with its first violation.
-    pub broken: Vec<(u64, String)>,
+    pub failed_seeds: Vec<(u64, String)>,
 }
 
 impl Summary {
@@ -45,20 +45,20 @@ impl Summary {
         self.pages += report.pages.len() as u64;
         self.suppressed += report.suppressed.len() as u64;
 
-        let about = |kind: &str| {
-            report.incidents.iter().filter(|it| it.subject_kind == kind).count() as u64
+        let count_incidents = |kind: &str| {
+            report.incidents.iter().filter(|incident| incident.subject_kind == kind).count() as u64
         };
-        self.agent_incidents += about("agent");
-        self.region_incidents += about("region");
+        self.agent_incidents += count_incidents("agent");
+        self.region_incidents += count_incidents("region");
         self.groups += report.groups.len() as u64;
-        self.votes_lost += report.votes_lost.iter().filter(|it| it.lost).count() as u64;
-        let caps = report.confirmations_skipped.iter().filter(|(why, _)| why.ends_with("_cap"));
-        self.capped += caps.map(|(_, count)| count).sum::<u64>();
-        self.changes += report.changes.len() as u64;
-        self.judged.add(&report.judged);
+        self.votes_lost += report.trust_changes.iter().filter(|change| change.distrusted).count() as u64;
+        let skipped_by_limit = report.confirmations_skipped.iter().filter(|(reason, _)| reason.ends_with("_cap"));
+        self.capped_confirmations += skipped_by_limit.map(|(_, count)| count).sum::<u64>();
+        self.monitor_changes += report.changes.len() as u64;
+        self.coverage.add(&report.coverage);
 
         if let Some(first) = report.violations.first() {
-            self.broken.push((seed, first.clone()));
+            self.failed_seeds.push((seed, first.clone()));
         }
     }
 }
@@ -66,8 +66,8 @@ impl Summary {
 impl std::fmt::Display for Summary {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let hours = self.virtual_ms / 3_600_000;
-        let judged = &self.judged;
-        writeln!(f, "{} seeds broke an invariant.\n", self.broken.len())?;
+        let coverage = &self.coverage;
+        writeln!(f, "{} seeds broke an invariant.\n", self.failed_seeds.len())?;
         writeln!(f, "| | |\n|---|---|")?;
         writeln!(f, "| seeds | {}, {hours} hours of simulated time |", self.seeds)?;
         writeln!(
@@ -87,39 +87,39 @@ impl std::fmt::Display for Summary {
             self.pages, self.suppressed
         )?;
         writeln!(f, "| agents distrusted | {} |", self.votes_lost)?;
-        writeln!(f, "| rounds of confirmation checks refused by a limit | {} |", self.capped)?;
+        writeln!(f, "| rounds of confirmation checks refused by a limit | {} |", self.capped_confirmations)?;
         writeln!(
             f,
             "| faults of one target, by monitor | {} checked tightly, {} slowly, {} skipped |",
-            judged.tightly, judged.slowly, judged.skipped
+            coverage.fast_detections, coverage.slow_detections, coverage.skipped
         )?;
         writeln!(
             f,
             "| of them notified, recovery seen | {}, {} |",
-            judged.notified, judged.recovered
+            coverage.notified, coverage.recovered
         )?;
         writeln!(
             f,
             "| faulty agents and offline regions found | {}, {} |",
-            judged.agents, judged.regions
+            coverage.agents, coverage.regions
         )?;
-        writeln!(f, "| verdicts recounted | {} |", judged.verdicts)?;
-        writeln!(f, "| outages compared with history | {} |", judged.outages)?;
-        writeln!(f, "| edits, pauses, resumptions and deletions | {} |", self.changes)?;
+        writeln!(f, "| verdicts recounted | {} |", coverage.verdicts)?;
+        writeln!(f, "| outages compared with history | {} |", coverage.outages)?;
+        writeln!(f, "| edits, pauses, resumptions and deletions | {} |", self.monitor_changes)?;
 
-        if !self.broken.is_empty() {
+        if !self.failed_seeds.is_empty() {
             writeln!(f)?;
         }
-        for (seed, what) in &self.broken {
-            writeln!(f, "- seed {seed}: {what}")?;
+        for (seed, violation) in &self.failed_seeds {
+            writeln!(f, "- seed {seed}: {violation}")?;
         }
         Ok(())
     }
 }
 
 /// Runs the scenarios for `count` consecutive seeds, starting at `first_seed`.
-pub fn run(from: u64, count: u64) -> Summary {
-    let next = AtomicU64::new(from);
+pub fn run(first_seed: u64, count: u64) -> Summary {
+    let next_seed = AtomicU64::new(first_seed);
     let summary = Mutex::new(Summary::default());
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
 
@@ -127,18 +127,18 @@ pub fn run(from: u64, count: u64) -> Summary {
         for _ in 0..cores {
             scope.spawn(|| {
                 loop {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed >= from.saturating_add(count) {
+                    let seed = next_seed.fetch_add(1, Ordering::Relaxed);
+                    if seed >= first_seed.saturating_add(count) {
                         return;
                     }
-                    let report = run_one(seed);
+                    let report = run_seed(seed);
                     let mut summary = match summary.lock() {
                         Ok(summary) => summary,
                         Err(poisoned) => poisoned.into_inner(),
                     };
                     match report {
                         Ok(report) => summary.add(seed, &report),
-                        Err(what) => summary.broken.push((seed, what)),
+                        Err(error) => summary.failed_seeds.push((seed, error)),
                     }
                 }
             });
@@ -149,14 +149,14 @@ pub fn run(from: u64, count: u64) -> Summary {
         Ok(summary) => summary,
         Err(poisoned) => poisoned.into_inner(),
     };
-    summary.broken.sort();
+    summary.failed_seeds.sort();
     summary
 }
 
 /// Runs one seed, catching any panic so that it doesn't affect other seeds.
-fn run_one(seed: u64) -> Result<Report, String> {
-    let made = scenario(seed).map_err(|error| error.to_string())?;
-    let run = std::panic::AssertUnwindSafe(|| simulate(&made, seed));
+fn run_seed(seed: u64) -> Result<Report, String> {
+    let generated = scenario(seed).map_err(|error| error.to_string())?;
+    let run = std::panic::AssertUnwindSafe(|| simulate(&generated, seed));
     std::panic::catch_unwind(run).map_err(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied());
@@ -165,20 +165,20 @@ fn run_one(seed: u64) -> Result<Report, String> {
 }
 
 /// Minimises the scenario of a failing seed and writes it to `dir`.
-pub fn keep(seed: u64, dir: &Path) -> Result<PathBuf, CommandError> {
+pub fn save_failing_scenario(seed: u64, dir: &Path) -> Result<PathBuf, CommandError> {
     let path = dir.join(format!("seed-{seed}.toml"));
     let name = path.display().to_string();
-    let failed = |source| CommandError::File { path: name.clone(), source };
-    let made =
+    let to_error = |source| CommandError::File { path: name.clone(), source };
+    let generated =
         scenario(seed).map_err(|source| CommandError::Scenario { path: name.clone(), source })?;
 
     // A scenario that panics is saved without being minimised.
-    let text = match run_one(seed) {
-        Ok(_) => shrink(&made, seed).text(),
-        Err(_) => made.text(),
+    let text = match run_seed(seed) {
+        Ok(_) => shrink(&generated, seed).to_toml(),
+        Err(_) => generated.to_toml(),
     };
 
-    std::fs::create_dir_all(dir).map_err(failed)?;
-    std::fs::write(&path, text).map_err(failed)?;
+    std::fs::create_dir_all(dir).map_err(to_error)?;
+    std::fs::write(&path, text).map_err(to_error)?;
     Ok(path)
 }

@@ -6,11 +6,11 @@
 use crate::campaign;
 use crate::compare;
 use crate::generate;
-use crate::limits::FILE_BYTES;
+use crate::limits::MAX_FILE_BYTES;
 use crate::notifications;
 use crate::partial;
 use crate::report::{self, Report};
-use crate::scenario::{self, Scenario, Unreadable};
+use crate::scenario::{self, Scenario, ScenarioError};
 use crate::world::{Options, World};
 use clap::{Parser, Subcommand};
 use hyperverge_protocol::problem::FieldProblem;
@@ -94,17 +94,17 @@ enum Command {
 
 /// The result of a command that ran to completion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ended {
-    Well,
+pub enum CommandOutcome {
+    Passed,
     /// An invariant, expectation or goal was violated.
-    Broken,
+    Failed,
 }
 
-impl Ended {
-    pub fn code(self) -> ExitCode {
+impl CommandOutcome {
+    pub fn exit_code(self) -> ExitCode {
         match self {
-            Self::Well => ExitCode::SUCCESS,
-            Self::Broken => ExitCode::from(1),
+            Self::Passed => ExitCode::SUCCESS,
+            Self::Failed => ExitCode::from(1),
         }
     }
 }
@@ -115,13 +115,13 @@ pub enum CommandError {
     #[error("{path}: {source}")]
     File { path: String, source: io::Error },
     #[error("{path}:\n{source}")]
-    Scenario { path: String, source: Unreadable },
+    Scenario { path: String, source: ScenarioError },
     #[error("cannot write: {0}")]
     Output(#[from] io::Error),
 }
 
 impl CommandError {
-    pub fn code(&self) -> ExitCode {
+    pub fn exit_code(&self) -> ExitCode {
         match self {
             Self::Scenario { .. } => ExitCode::from(2),
             Self::File { .. } | Self::Output(_) => ExitCode::from(3),
@@ -131,12 +131,12 @@ impl CommandError {
 
 impl Arguments {
     /// Runs the command, writing its output to `out`.
-    pub fn run(self, out: &mut impl Write) -> Result<Ended, CommandError> {
+    pub fn run(self, out: &mut impl Write) -> Result<CommandOutcome, CommandError> {
         match self.command {
             Command::Run { scenario, seed, json } => {
                 let scenario = load(&scenario)?;
                 let report = simulate(&scenario, seed.unwrap_or(scenario.seed));
-                print(&report, json, out)
+                print_report(&report, json, out)
             }
             Command::Check { scenarios } => {
                 for path in scenarios {
@@ -146,17 +146,17 @@ impl Arguments {
                     let path = path.display();
                     writeln!(out, "{path}: good, {monitors}, {faults}")?;
                 }
-                Ok(Ended::Well)
+                Ok(CommandOutcome::Passed)
             }
             Command::Seeds { from, show: true, .. } => {
-                let made = generate::scenario(from).map_err(|source| CommandError::Scenario {
+                let generated = generate::scenario(from).map_err(|source| CommandError::Scenario {
                     path: format!("seed {from}"),
                     source,
                 })?;
-                write!(out, "{}", made.text())?;
-                Ok(Ended::Well)
+                write!(out, "{}", generated.to_toml())?;
+                Ok(CommandOutcome::Passed)
             }
-            Command::Seeds { count, from, keep, .. } => seeds(count, from, keep.as_deref(), out),
+            Command::Seeds { count, from, keep, .. } => run_seeds(count, from, keep.as_deref(), out),
             Command::Notifications { scenarios, into } => {
                 std::fs::create_dir_all(&into).map_err(|source| CommandError::File {
                     path: into.display().to_string(),
@@ -164,100 +164,100 @@ impl Arguments {
                 })?;
                 for path in scenarios {
                     let name = path.file_stem().unwrap_or_default().to_string_lossy();
-                    let page = into.join(format!("{name}.md"));
-                    let text = notifications::page(&load(&path)?);
-                    std::fs::write(&page, text).map_err(|source| CommandError::File {
-                        path: page.display().to_string(),
+                    let output_path = into.join(format!("{name}.md"));
+                    let text = notifications::render_page(&load(&path)?);
+                    std::fs::write(&output_path, text).map_err(|source| CommandError::File {
+                        path: output_path.display().to_string(),
                         source,
                     })?;
                 }
-                Ok(Ended::Well)
+                Ok(CommandOutcome::Passed)
             }
-            Command::Partial { seeds } => partial_table(seeds, out),
+            Command::Partial { seeds } => print_partial_table(seeds, out),
             Command::Compare { seed, show: Some(number), .. } => {
-                let case = compare::case::Case::made_up(seed, number).map_err(made_up)?;
-                write!(out, "{}", case.scenario.text())?;
-                Ok(Ended::Well)
+                let case = compare::case::Case::generate(seed, number).map_err(generated_scenario_error)?;
+                write!(out, "{}", case.scenario.to_toml())?;
+                Ok(CommandOutcome::Passed)
             }
             Command::Compare { faults, seed, json, show: None } => {
                 let comparison =
-                    compare::run(seed, faults, compare::Field::Everybody).map_err(made_up)?;
+                    compare::run(seed, faults, compare::ContenderSet::All).map_err(generated_scenario_error)?;
                 if json {
                     serde_json::to_writer_pretty(&mut *out, &comparison)
                         .map_err(io::Error::from)?;
                     writeln!(out)?;
                 } else {
-                    write!(out, "{}", compare::table(&comparison))?;
+                    write!(out, "{}", compare::render_tables(&comparison))?;
                 }
-                Ok(if comparison.misses_a_goal() { Ended::Broken } else { Ended::Well })
+                Ok(if comparison.has_missed_goal() { CommandOutcome::Failed } else { CommandOutcome::Passed })
             }
         }
     }
 }
 
-fn seeds(
+fn run_seeds(
     count: u64,
-    from: u64,
-    keep: Option<&Path>,
+    first_seed: u64,
+    save_dir: Option<&Path>,
     out: &mut impl Write,
-) -> Result<Ended, CommandError> {
-    let summary = campaign::run(from, count);
+) -> Result<CommandOutcome, CommandError> {
+    let summary = campaign::run(first_seed, count);
     write!(out, "{summary}")?;
-    for (seed, _) in &summary.broken {
-        if let Some(dir) = keep {
-            writeln!(out, "kept {}", campaign::keep(*seed, dir)?.display())?;
+    for (seed, _) in &summary.failed_seeds {
+        if let Some(dir) = save_dir {
+            writeln!(out, "kept {}", campaign::save_failing_scenario(*seed, dir)?.display())?;
         }
     }
-    Ok(if summary.broken.is_empty() { Ended::Well } else { Ended::Broken })
+    Ok(if summary.failed_seeds.is_empty() { CommandOutcome::Passed } else { CommandOutcome::Failed })
 }
 
-fn partial_table(seeds: u64, out: &mut impl Write) -> Result<Ended, CommandError> {
-    let rows = partial::run(seeds).map_err(made_up)?;
-    writeln!(out, "{}", partial::HEAD)?;
+fn print_partial_table(seeds: u64, out: &mut impl Write) -> Result<CommandOutcome, CommandError> {
+    let rows = partial::run(seeds).map_err(generated_scenario_error)?;
+    writeln!(out, "{}", partial::TABLE_HEADER)?;
     rows.iter().try_for_each(|row| writeln!(out, "{row}"))?;
-    Ok(if rows.iter().all(partial::Row::meets_goals) { Ended::Well } else { Ended::Broken })
+    Ok(if rows.iter().all(partial::FailureRateStats::meets_goals) { CommandOutcome::Passed } else { CommandOutcome::Failed })
 }
 
 fn plural(count: usize, noun: &str) -> String {
-    let ending = if count == 1 { "" } else { "s" };
-    format!("{count} {noun}{ending}")
+    let suffix = if count == 1 { "" } else { "s" };
+    format!("{count} {noun}{suffix}")
 }
 
-fn made_up(source: Unreadable) -> CommandError {
+fn generated_scenario_error(source: ScenarioError) -> CommandError {
     CommandError::Scenario { path: "a generated fault".to_owned(), source }
 }
 
 /// Runs a scenario with HyperVerge's alerting logic.
 pub fn simulate(scenario: &Scenario, seed: u64) -> Report {
-    let mut world = World::new(scenario, Options { seed, decides: true });
+    let mut world = World::new(scenario, Options { seed, alerting_enabled: true });
     world.run();
-    report::of(&world)
+    report::build_report(&world)
 }
 
 /// Reads a scenario file.
 pub fn load(path: &Path) -> Result<Scenario, CommandError> {
     let name = path.display().to_string();
-    let failed = |source| CommandError::File { path: name.clone(), source };
-    let file = std::fs::File::open(path).map_err(failed)?;
+    let to_error = |source| CommandError::File { path: name.clone(), source };
+    let file = std::fs::File::open(path).map_err(to_error)?;
     let mut text = String::new();
-    file.take(FILE_BYTES + 1).read_to_string(&mut text).map_err(failed)?;
-    if text.len() as u64 > FILE_BYTES {
-        let rule = format!("must be at most {} MiB", FILE_BYTES >> 20);
-        let source = Unreadable::Problems(vec![FieldProblem::new("the file", rule)]);
+    file.take(MAX_FILE_BYTES + 1).read_to_string(&mut text).map_err(to_error)?;
+    if text.len() as u64 > MAX_FILE_BYTES {
+        let rule = format!("must be at most {} MiB", MAX_FILE_BYTES >> 20);
+        let source = ScenarioError::Validation(vec![FieldProblem::new("the file", rule)]);
         return Err(CommandError::Scenario { path: name, source });
     }
 
     let stem = path.file_stem().map(|stem| stem.to_string_lossy().into_owned());
-    scenario::read_written(&text, &stem.unwrap_or_default())
+    scenario::read_strict(&text, &stem.unwrap_or_default())
         .map_err(|source| CommandError::Scenario { path: name.clone(), source })
 }
 
-fn print(report: &Report, json: bool, out: &mut impl Write) -> Result<Ended, CommandError> {
+fn print_report(report: &Report, json: bool, out: &mut impl Write) -> Result<CommandOutcome, CommandError> {
     if json {
         serde_json::to_writer_pretty(&mut *out, report).map_err(io::Error::from)?;
         writeln!(out)?;
     } else {
-        write!(out, "{}", report::table(report))?;
+        write!(out, "{}", report::render_table(report))?;
     }
-    Ok(if report.ok { Ended::Well } else { Ended::Broken })
+    Ok(if report.ok { CommandOutcome::Passed } else { CommandOutcome::Failed })
 }

@@ -10,10 +10,10 @@ fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let mut out = std::io::stdout().lock();
     match arguments.run(&mut out) {
-        Ok(outcome) => outcome.code(),
+        Ok(outcome) => outcome.exit_code(),
         Err(error) => {
             writeln!(std::io::stderr(), "hyperverge-sim: {error}").ok();
-            error.code()
+            error.exit_code()
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Renders the notifications sent in a scenario as a Markdown page.
 
-use crate::control::note::Note;
+use crate::control::note::ControlEvent;
 use crate::scenario::Scenario;
 use crate::world::{Options, World};
 use hyperverge_control_core::ids::{DeliveryId, IncidentId};
@@ -14,26 +14,26 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// Runs the scenario and renders each notification as both an email and a webhook request.
-pub fn page(scenario: &Scenario) -> String {
-    let mut world = World::new(scenario, Options { seed: scenario.seed, decides: true });
+pub fn render_page(scenario: &Scenario) -> String {
+    let mut world = World::new(scenario, Options { seed: scenario.seed, alerting_enabled: true });
     world.run();
 
     let mut page = format!("# {}\n", scenario.description);
     let mut openings: BTreeMap<IncidentId, Notice> = BTreeMap::new();
-    for line in &world.lines {
-        let Note::Notified(sent) = &line.note else { continue };
+    for entry in &world.event_log {
+        let ControlEvent::Notified(sent) = &entry.event else { continue };
         let Some(notice) = &sent.notice else { continue };
-        let now = world.control.clock(line.at);
-        let channels = sent.channels.iter().map(|channel| world.cast.channels[*channel].as_str());
+        let now = world.control.clock(entry.at);
+        let channels = sent.channels.iter().map(|channel| world.topology.channels[*channel].as_str());
         let channels: Vec<&str> = channels.collect();
-        let outgoing = outgoing(notice, openings.get(&notice.incident_id), &channels, now);
+        let outgoing = build_message(notice, openings.get(&notice.incident_id), &channels, now);
 
-        let (when, to) = (format_utc(Timestamp::from_millis(now)), channels.join(", "));
-        page.push_str(&format!("\n## {when}, to {to}\n\n"));
+        let (timestamp, recipients) = (format_utc(Timestamp::from_millis(now)), channels.join(", "));
+        page.push_str(&format!("\n## {timestamp}, to {recipients}\n\n"));
         page.push_str(&format!("Subject: **{}**\n\n", outgoing.message.headline));
         let text = outgoing.message.to_plain_text("(why the reader gets it)");
         page.push_str(&format!("```text\n{}\n```\n", text.trim_end()));
-        page.push_str(&format!("\n```json\n{:#}\n```\n", webhook(&outgoing)));
+        page.push_str(&format!("\n```json\n{:#}\n```\n", webhook_body(&outgoing)));
         if sent.kind == NoticeKind::Opened {
             openings.insert(notice.incident_id, (**notice).clone());
         }
@@ -41,8 +41,8 @@ pub fn page(scenario: &Scenario) -> String {
     page
 }
 
-fn outgoing(notice: &Notice, opening: Option<&Notice>, channels: &[&str], now: i64) -> OutgoingMessage {
-    let circumstances = DeliveryContext {
+fn build_message(notice: &Notice, opening: Option<&Notice>, channels: &[&str], now: i64) -> OutgoingMessage {
+    let context = DeliveryContext {
         created_at: Timestamp::from_millis(now),
         now: Timestamp::from_millis(now),
         replayed: false,
@@ -52,8 +52,8 @@ fn outgoing(notice: &Notice, opening: Option<&Notice>, channels: &[&str], now: i
         id: DeliveryId::nil(),
         channel_name: channels.first().copied().unwrap_or_default().to_owned(),
         recipient: String::new(),
-        message: compose(notice, opening, &circumstances),
-        content: Content::Notice(Box::new(notice.clone()), circumstances),
+        message: compose(notice, opening, &context),
+        content: Content::Notice(Box::new(notice.clone()), context),
         channel_id: None,
         opening_id: None,
         reference: None,
@@ -61,7 +61,7 @@ fn outgoing(notice: &Notice, opening: Option<&Notice>, channels: &[&str], now: i
     }
 }
 
-fn webhook(outgoing: &OutgoingMessage) -> Value {
+fn webhook_body(outgoing: &OutgoingMessage) -> Value {
     let config = json!({ "url": "https://receiver.example.com/" });
     let config = ChannelConfig::stored(ChannelKind::Webhook, config).ok();
     match config.map(|config| config.payload(outgoing)) {

@@ -3,30 +3,30 @@
 
 use crate::command::simulate;
 use crate::report::Report;
-use crate::scenario::{Scenario, Unreadable, read};
+use crate::scenario::{Scenario, ScenarioError, read};
 use std::fmt;
 
 /// Pairs of a failure percentage and the goal for its median alert delay, in milliseconds.
 const GOALS: [(u32, i64); 4] = [(10, 660_000), (20, 360_000), (33, 240_000), (50, 120_000)];
 /// Earliest start of the fault and the width of its start window, in seconds. Varying the start
 /// covers every phase of the check interval.
-const BEGINS_S: (u64, u64) = (240, 30);
+const FAULT_START_SECS: (u64, u64) = (240, 30);
 
 /// The results of all runs with the same failure percentage.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Row {
+pub struct FailureRateStats {
     pub percent: u32,
     pub goal_ms: i64,
     pub runs: usize,
     /// Sorted delays until the first notification. Runs without a notification are omitted.
     pub delays_ms: Vec<i64>,
     /// Seeds that produced a recovery notification or more than two alerts during the fault.
-    pub noisy: Vec<u64>,
+    pub noisy_seeds: Vec<u64>,
     /// Seeds that violated an invariant or sent no recovery notification after the fault.
-    pub broken: Vec<u64>,
+    pub failed_seeds: Vec<u64>,
 }
 
-impl Row {
+impl FailureRateStats {
     /// Returns the median alert delay, or `None` unless more than half of the runs sent an alert.
     pub fn median_ms(&self) -> Option<i64> {
         self.delays_ms.get(self.runs / 2).copied()
@@ -34,70 +34,70 @@ impl Row {
 
     pub fn meets_goals(&self) -> bool {
         self.median_ms().is_some_and(|median| median <= self.goal_ms)
-            && self.noisy.len() * 10 <= self.runs
-            && self.broken.is_empty()
+            && self.noisy_seeds.len() * 10 <= self.runs
+            && self.failed_seeds.is_empty()
     }
 
     fn add(&mut self, report: &Report) {
-        let Some(fault) = report.truth.first() else { return };
-        let is_end = |kind: &str| kind == "resolved";
-        let during = || report.pages.iter().filter(|page| page.at_ms < fault.until_ms);
+        let Some(fault) = report.faults.first() else { return };
+        let is_resolution = |kind: &str| kind == "resolved";
+        let sent_during_fault = || report.pages.iter().filter(|page| page.at_ms < fault.until_ms);
         self.runs += 1;
-        self.delays_ms.extend(during().next().map(|page| page.at_ms - fault.from_ms));
+        self.delays_ms.extend(sent_during_fault().next().map(|page| page.at_ms - fault.from_ms));
         self.delays_ms.sort_unstable();
-        if during().count() > 2 || during().any(|page| is_end(&page.kind)) {
-            self.noisy.push(report.seed);
+        if sent_during_fault().count() > 2 || sent_during_fault().any(|page| is_resolution(&page.kind)) {
+            self.noisy_seeds.push(report.seed);
         }
-        if !report.ok || !report.pages.last().is_some_and(|page| is_end(&page.kind)) {
-            self.broken.push(report.seed);
+        if !report.ok || !report.pages.last().is_some_and(|page| is_resolution(&page.kind)) {
+            self.failed_seeds.push(report.seed);
         }
     }
 }
 
-impl fmt::Display for Row {
+impl fmt::Display for FailureRateStats {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let minutes = |ms: i64| format!("{:.1} min", ms as f64 / 60_000.0);
         let median = self.median_ms().map_or_else(|| "never".to_owned(), minutes);
-        let (Self { percent, runs, noisy, broken, .. }, heard) = (self, self.delays_ms.len());
+        let (Self { percent, runs, noisy_seeds, failed_seeds, .. }, alerted_runs) = (self, self.delays_ms.len());
         let goal = minutes(self.goal_ms);
         write!(
             f,
-            "| {percent} % | in {heard} of {runs} runs | {median} | {goal} | {} |",
-            noisy.len()
+            "| {percent} % | in {alerted_runs} of {runs} runs | {median} | {goal} | {} |",
+            noisy_seeds.len()
         )?;
         if !self.meets_goals() {
-            write!(f, " **missed**; noisy seeds {noisy:?}, broken seeds {broken:?}")?;
+            write!(f, " **missed**; noisy seeds {noisy_seeds:?}, broken seeds {failed_seeds:?}")?;
         }
         Ok(())
     }
 }
 
 /// Header of the Markdown results table.
-pub const HEAD: &str = "| requests that fail | somebody hears of it | median delay | goal | \
+pub const TABLE_HEADER: &str = "| requests that fail | somebody hears of it | median delay | goal | \
     a false all-clear, or more than two alerts |\n|---|---|---|---|---|";
 
 /// Simulates each failure percentage with seeds 1 to `seeds`.
 ///
 /// Each run uses three regions, a 30-second interval, the default policy and a two-hour fault.
-pub fn run(seeds: u64) -> Result<Vec<Row>, Unreadable> {
+pub fn run(seeds: u64) -> Result<Vec<FailureRateStats>, ScenarioError> {
     let row = |(percent, goal_ms)| {
-        let mut row = Row { percent, goal_ms, ..Row::default() };
+        let mut row = FailureRateStats { percent, goal_ms, ..FailureRateStats::default() };
         for seed in 1..=seeds {
-            row.add(&simulate(&scenario(percent, seed)?, seed));
+            row.add(&simulate(&build_scenario(percent, seed)?, seed));
         }
         Ok(row)
     };
     GOALS.into_iter().map(row).collect()
 }
 
-fn scenario(percent: u32, seed: u64) -> Result<Scenario, Unreadable> {
-    let (at, share) = (BEGINS_S.0 + seed % BEGINS_S.1, f64::from(percent) / 100.0);
+fn build_scenario(percent: u32, seed: u64) -> Result<Scenario, ScenarioError> {
+    let (at, failure_rate) = (FAULT_START_SECS.0 + seed % FAULT_START_SECS.1, f64::from(percent) / 100.0);
     let text = format!(
         r#"
         settle = "20m"
         regions = ["eu-west", "us-east", "ap-south"]
         monitors = [{{ name = "shop", target = "https://shop.example.com/", interval = "30s" }}]
-        faults = [{{ kind = "status", at = "{at}s", for = "2h", monitors = ["shop"], share = {share} }}]
+        faults = [{{ kind = "status", at = "{at}s", for = "2h", monitors = ["shop"], share = {failure_rate} }}]
         "#
     );
     read(&text, "partial")

@@ -5,22 +5,22 @@ use std::collections::BTreeMap;
 
 /// A priority queue of scheduled events.
 #[derive(Debug)]
-pub(crate) struct Queue<E> {
+pub(crate) struct EventQueue<E> {
     events: BTreeMap<(i64, u64), E>,
-    next: u64,
+    next_sequence: u64,
 }
 
-impl<E> Default for Queue<E> {
+impl<E> Default for EventQueue<E> {
     fn default() -> Self {
-        Self { events: BTreeMap::new(), next: 0 }
+        Self { events: BTreeMap::new(), next_sequence: 0 }
     }
 }
 
-impl<E> Queue<E> {
+impl<E> EventQueue<E> {
     /// Schedules `event` for time `at`.
     pub(crate) fn push(&mut self, at: i64, event: E) {
-        self.events.insert((at, self.next), event);
-        self.next += 1;
+        self.events.insert((at, self.next_sequence), event);
+        self.next_sequence += 1;
     }
 
     /// Removes and returns the earliest event and its time.

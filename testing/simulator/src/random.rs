@@ -38,29 +38,29 @@ impl Random {
     }
 
     /// Returns a random number in `min..=max`.
-    pub fn between(&mut self, least: i64, most: i64) -> i64 {
-        if most <= least { least } else { self.0.random_range(least..=most) }
+    pub fn between(&mut self, min: i64, max: i64) -> i64 {
+        if max <= min { min } else { self.0.random_range(min..=max) }
     }
 
     /// Returns `true` with the given probability.
-    pub fn chance(&mut self, share: f64) -> bool {
-        share > 0.0 && (share >= 1.0 || self.0.random_bool(share))
+    pub fn chance(&mut self, probability: f64) -> bool {
+        probability > 0.0 && (probability >= 1.0 || self.0.random_bool(probability))
     }
 
     /// Returns a random element of `items`, or `None` if it is empty.
-    pub fn one<'a, T>(&mut self, of: &'a [T]) -> Option<&'a T> {
-        let last = i64::try_from(of.len()).unwrap_or(i64::MAX) - 1;
+    pub fn choose<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
+        let last = i64::try_from(items.len()).unwrap_or(i64::MAX) - 1;
         let index = usize::try_from(self.between(0, last)).unwrap_or(0);
-        of.get(index)
+        items.get(index)
     }
 
     /// Returns a random UUID.
-    pub fn id<I: Id>(&mut self) -> I {
+    pub fn uuid<I: Id>(&mut self) -> I {
         I::from_uuid(Uuid::from_u128(self.0.random()))
     }
 
     /// Returns the underlying generator.
-    pub fn generator(&mut self) -> &mut impl Rng {
+    pub fn rng(&mut self) -> &mut impl Rng {
         &mut self.0
     }
 }

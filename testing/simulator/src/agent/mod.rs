@@ -27,12 +27,12 @@ pub struct AgentSet {
     pub content_version: i64,
     /// When the set was issued, in milliseconds of control plane time.
     pub issued_at: i64,
-    pub places: Vec<Place>,
+    pub assignments: Vec<SetEntry>,
 }
 
 /// One monitor assignment within a set.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
+pub struct SetEntry {
     pub monitor: MonitorIndex,
     pub revision: i64,
     pub anchor_ms: i64,
@@ -44,7 +44,7 @@ pub struct Place {
 
 /// A message from an agent to the control plane.
 #[derive(Debug, Clone)]
-pub enum Up {
+pub enum UplinkMessage {
     Hello { boot_ms: i64, set_version: i64 },
     Heartbeat { boot_ms: i64 },
     Batch(Arc<ResultBatch>),
@@ -52,13 +52,13 @@ pub enum Up {
 
 /// A message from the control plane to an agent.
 #[derive(Debug, Clone)]
-pub enum Down {
+pub enum DownlinkMessage {
     Welcome(Welcome),
-    Reply(HeartbeatReply),
-    Acknowledged(BatchAcknowledged),
-    Refused(Refusal),
-    Set(Arc<AgentSet>),
-    Order(ConfirmationRound),
+    HeartbeatReply(HeartbeatReply),
+    BatchAcknowledged(BatchAcknowledged),
+    Rejected(Refusal),
+    AssignmentSet(Arc<AgentSet>),
+    ConfirmationRequest(ConfirmationRound),
     /// The connection was closed.
     Closed,
 }
@@ -66,15 +66,15 @@ pub enum Down {
 /// An operation that the simulated world performs on an agent's behalf.
 #[derive(Debug)]
 pub enum Action {
-    Send(Up),
+    Send(UplinkMessage),
     /// Starts a check, which completes when the target responds.
     Probe {
         ticket: Ticket,
-        due: Check,
+        check: Check,
     },
     /// Attempts to connect after a delay.
     Connect {
-        after: i64,
+        delay_ms: i64,
     },
     /// Closes the connection.
     Close,
@@ -92,7 +92,7 @@ pub struct Check {
     pub revision: u64,
     pub slot: i64,
     /// The confirmation round that this check belongs to, if any.
-    pub burst: Option<ConfirmationCheck>,
+    pub confirmation: Option<ConfirmationCheck>,
     pub due_ms: i64,
     /// Start time in microseconds, using the agent's estimate of control plane time, or the boot
     /// clock if `undated` is set.
@@ -120,13 +120,13 @@ pub struct Agent {
 pub struct Boot {
     pub id: [u8; 16],
     /// When the host booted, in milliseconds of virtual time.
-    pub at: i64,
+    pub booted_at: i64,
 }
 
 impl Boot {
     /// Returns the milliseconds since boot, including any time spent suspended.
-    pub fn clock(&self, now: i64) -> i64 {
-        now - self.at
+    pub fn uptime_ms(&self, now: i64) -> i64 {
+        now - self.booted_at
     }
 }
 
@@ -136,7 +136,7 @@ impl Agent {
         Self {
             index,
             disk: Disk::new(),
-            boot: boot(index, 0, 0),
+            boot: new_boot(index, 0, 0),
             process: None,
             epoch: 0,
             asleep_until: None,
@@ -147,7 +147,7 @@ impl Agent {
     pub fn start(&mut self, now: i64) -> Vec<Action> {
         self.epoch += 1;
         self.process = Some(Process::new(&self.disk, self.boot, now));
-        vec![Action::Connect { after: 0 }]
+        vec![Action::Connect { delay_ms: 0 }]
     }
 
     /// Kills the agent process immediately, optionally rebooting the host.
@@ -155,17 +155,17 @@ impl Agent {
         self.process = None;
         self.epoch += 1;
         if kind == FaultKind::AgentCrash && reboot {
-            self.boot = boot(self.index, self.epoch, now);
+            self.boot = new_boot(self.index, self.epoch, now);
         }
     }
 }
 
-fn boot(agent: AgentIndex, number: u64, at: i64) -> Boot {
+fn new_boot(agent: AgentIndex, number: u64, now: i64) -> Boot {
     let mut id = [0; 16];
     id[..8].copy_from_slice(&(agent as u64 + 1).to_be_bytes());
     id[8..].copy_from_slice(&number.to_be_bytes());
     // Backdate the boot, because a host has been up for a while before its agent starts.
-    Boot { id, at: at - 60_000 }
+    Boot { id, booted_at: now - 60_000 }
 }
 
 /// Returns the clock offset saved on disk, which a new process can reuse within the same boot.

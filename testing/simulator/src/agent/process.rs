@@ -10,7 +10,7 @@ use hyperverge_agent_core::schedule::{ConcurrencyLimits, Now, ResumeState, Sched
 use hyperverge_agent_core::session::Session;
 
 /// The production agent's default concurrency limits.
-const CAPS: ConcurrencyLimits = ConcurrencyLimits { in_flight: 2_000, per_target: 500 };
+const CONCURRENCY_LIMITS: ConcurrencyLimits = ConcurrencyLimits { in_flight: 2_000, per_target: 500 };
 
 /// A running agent process.
 #[derive(Debug)]
@@ -37,15 +37,15 @@ impl Process {
     pub(super) fn new(disk: &Disk, boot: Boot, now: i64) -> Self {
         let clock = ControlClock::resume(saved_offset(disk), &boot.id);
         let resume = disk.resume();
-        let known = if clock.is_synced() { resume.clone() } else { ResumeState::default() };
-        let waiting = |lane| disk.spool.unacked_numbers(lane).collect::<Vec<_>>();
+        let initial_resume = if clock.is_synced() { resume.clone() } else { ResumeState::default() };
+        let pending_batches = |lane| disk.spool.unacked_numbers(lane).collect::<Vec<_>>();
         Self {
-            schedule: Schedule::new(CAPS, known),
-            batcher: Batcher::new(boot.clock(now)),
+            schedule: Schedule::new(CONCURRENCY_LIMITS, initial_resume),
+            batcher: Batcher::new(boot.uptime_ms(now)),
             clock,
-            session: Session::new(waiting(Lane::Live), waiting(Lane::Backlog)),
+            session: Session::new(pending_batches(Lane::Live), pending_batches(Lane::Backlog)),
             set_version: disk.set.as_ref().map_or(0, |set| set.version),
-            persisted_ms: boot.clock(now),
+            persisted_ms: boot.uptime_ms(now),
             resume,
             started: false,
             reconnects: ReconnectBackoff::default(),
@@ -57,19 +57,19 @@ impl Process {
     /// Returns the current boot time and control plane time. Until the clock is synchronised, boot
     /// time is used for both.
     pub(super) fn now(&self, boot: Boot, now: i64) -> Now {
-        let boot_ms = boot.clock(now);
+        let boot_ms = boot.uptime_ms(now);
         let control_us = self.clock.control_us(boot_ms * 1_000).unwrap_or(boot_ms * 1_000);
         Now { control_ms: control_us.div_euclid(1_000), boot_ms }
     }
 
     /// Returns the virtual time of the process's next wakeup.
     pub(super) fn next_wake(&self, boot: Boot, now: i64) -> i64 {
-        let at = self.now(boot, now);
-        let due = self.schedule.next_wakeup().map_or(i64::MAX, |due| due - at.control_ms);
-        let seal = self.batcher.next_seal_ms().saturating_sub(at.boot_ms);
-        let session =
-            self.session.next_wakeup(at.boot_ms).map_or(i64::MAX, |wake| wake - at.boot_ms);
-        now + due.min(seal).min(session).clamp(1, TICK_MS)
+        let clocks = self.now(boot, now);
+        let due = self.schedule.next_wakeup().map_or(i64::MAX, |due| due - clocks.control_ms);
+        let seal_delay = self.batcher.next_seal_ms().saturating_sub(clocks.boot_ms);
+        let session_delay =
+            self.session.next_wakeup(clocks.boot_ms).map_or(i64::MAX, |wake| wake - clocks.boot_ms);
+        now + due.min(seal_delay).min(session_delay).clamp(1, TICK_MS)
     }
 }
 

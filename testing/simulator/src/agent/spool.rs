@@ -14,9 +14,9 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 /// The production agent's default spool limits.
-const LIMITS: SpoolLimits = SpoolLimits { bytes: 256 << 20, age_ms: 7 * 24 * 3_600_000 };
+const SPOOL_LIMITS: SpoolLimits = SpoolLimits { bytes: 256 << 20, age_ms: 7 * 24 * 3_600_000 };
 /// Number of batches in each segment file.
-const SEGMENT_BATCHES: u64 = 64;
+const BATCHES_PER_SEGMENT: u64 = 64;
 
 /// The agent state that survives a crash.
 #[derive(Debug)]
@@ -24,8 +24,8 @@ pub struct Disk {
     pub spool: Spool,
     pub batches: BTreeMap<(Lane, u64), Arc<ResultBatch>>,
     /// Sealed batches containing rows that are due after the spool's `complete_through` watermark.
-    beyond: Vec<Arc<ResultBatch>>,
-    sealed: u64,
+    batches_past_watermark: Vec<Arc<ResultBatch>>,
+    sealed_count: u64,
     pub set: Option<Arc<AgentSet>>,
     pub offset: Option<SavedOffset>,
 }
@@ -33,10 +33,10 @@ pub struct Disk {
 impl Disk {
     pub(super) fn new() -> Self {
         Self {
-            spool: Spool::new(LIMITS, 1, 1),
+            spool: Spool::new(SPOOL_LIMITS, 1, 1),
             batches: BTreeMap::new(),
-            beyond: Vec::new(),
-            sealed: 0,
+            batches_past_watermark: Vec::new(),
+            sealed_count: 0,
             set: None,
             offset: None,
         }
@@ -44,10 +44,10 @@ impl Disk {
 
     /// Returns the slots that earlier processes have already accounted for.
     pub(super) fn resume(&self) -> ResumeState {
-        let through = self.spool.complete_through_ms();
-        let mut resume = ResumeState { complete_through_ms: through, ..ResumeState::default() };
-        for row in self.beyond.iter().flat_map(|batch| &batch.rows) {
-            if Some(row.due_us / 1_000) > through && row.burst_id.is_empty() {
+        let complete_through = self.spool.complete_through_ms();
+        let mut resume = ResumeState { complete_through_ms: complete_through, ..ResumeState::default() };
+        for row in self.batches_past_watermark.iter().flat_map(|batch| &batch.rows) {
+            if Some(row.due_us / 1_000) > complete_through && row.burst_id.is_empty() {
                 let monitor = Uuid::from_slice(&row.monitor_id).unwrap_or_default();
                 resume.reported_slots.insert((monitor, row.revision, row.slot));
             }
@@ -60,10 +60,10 @@ impl Disk {
     pub(super) fn seal(
         &mut self,
         draft: DraftBatch,
-        order: &SealOrder,
+        context: &SealContext,
     ) -> (Option<(Lane, u64)>, Vec<MissedRange>) {
         let bytes = draft.rows_bytes;
-        let admission = self.spool.admit(bytes as u64, order.now_ms.unwrap_or(0));
+        let admission = self.spool.admit(bytes as u64, context.now_ms.unwrap_or(0));
         let mut missed = draft.missed;
         let mut gaps = Vec::new();
         let rows = match admission {
@@ -75,23 +75,23 @@ impl Disk {
             return (None, missed);
         }
 
-        let lane = self.spool.choose_lane(order.established, draft.complete_through_ms.is_some());
+        let lane = self.spool.choose_lane(context.established, draft.complete_through_ms.is_some());
         let number = self.spool.next_number(lane);
-        let through = draft.complete_through_ms;
+        let complete_through = draft.complete_through_ms;
         let batch = ResultBatch {
-            agent_id: Vec::from(order.boot_id).into(),
-            boot_id: Vec::from(order.boot_id).into(),
+            agent_id: Vec::from(context.boot_id).into(),
+            boot_id: Vec::from(context.boot_id).into(),
             lane: lane.to_wire().into(),
             number,
-            set_version: order.set_version.unsigned_abs(),
-            complete_through_ms: through
-                .and_then(|through| self.spool.complete_through(lane, through)),
+            set_version: context.set_version.unsigned_abs(),
+            complete_through_ms: complete_through
+                .and_then(|watermark| self.spool.complete_through(lane, watermark)),
             rows,
             missed: missed.iter().map(to_wire).collect(),
             undated: draft.undated,
             redacted: true,
         };
-        self.keep((lane, number), Arc::new(batch), bytes as u64, through, order);
+        self.store_batch((lane, number), Arc::new(batch), bytes as u64, complete_through, context);
         (Some((lane, number)), Vec::new())
     }
 
@@ -99,42 +99,42 @@ impl Disk {
     ///
     /// `complete_through_ms` is the time up to which all results are now sealed. It is passed
     /// separately because the batch itself may omit it while other batches are pending.
-    fn keep(
+    fn store_batch(
         &mut self,
         (lane, number): (Lane, u64),
         batch: Arc<ResultBatch>,
         bytes: u64,
         complete_through_ms: Option<i64>,
-        order: &SealOrder,
+        context: &SealContext,
     ) {
-        let due = batch.rows.iter().map(|row| row.due_us / 1_000).max();
+        let latest_due = batch.rows.iter().map(|row| row.due_us / 1_000).max();
         let sealed = SealedBatch {
             lane,
             number,
-            segment: 1 + self.sealed / SEGMENT_BATCHES,
+            segment: 1 + self.sealed_count / BATCHES_PER_SEGMENT,
             offset: 0,
             bytes: bytes + 64,
             rows: u32::try_from(batch.rows.len()).unwrap_or(u32::MAX),
-            sealed_ms: order.now_ms.unwrap_or(0),
-            max_due_ms: if batch.undated { i64::MIN } else { due.unwrap_or(i64::MIN) },
+            sealed_ms: context.now_ms.unwrap_or(0),
+            max_due_ms: if batch.undated { i64::MIN } else { latest_due.unwrap_or(i64::MIN) },
             complete_through_ms,
         };
 
-        self.sealed += 1;
+        self.sealed_count += 1;
         self.spool.handle_sealed(sealed, false);
         self.spool.handle_complete_through(complete_through_ms, sealed.sealed_ms);
         if sealed.max_due_ms > i64::MIN {
-            self.beyond.push(batch.clone());
+            self.batches_past_watermark.push(batch.clone());
         }
 
-        let through = self.spool.complete_through_ms().unwrap_or(i64::MIN);
-        self.beyond.retain(|batch| batch.rows.iter().any(|row| row.due_us / 1_000 > through));
+        let watermark = self.spool.complete_through_ms().unwrap_or(i64::MIN);
+        self.batches_past_watermark.retain(|batch| batch.rows.iter().any(|row| row.due_us / 1_000 > watermark));
         self.batches.insert((lane, number), batch);
         while self.spool.poll_deletable().is_some() {}
     }
 
     /// Removes and returns a batch that the control plane has acknowledged.
-    pub(super) fn acknowledged(&mut self, lane: Lane, number: u64) -> Option<Arc<ResultBatch>> {
+    pub(super) fn take_acknowledged(&mut self, lane: Lane, number: u64) -> Option<Arc<ResultBatch>> {
         self.spool.handle_acknowledged(lane, number);
         while self.spool.poll_deletable().is_some() {}
         self.batches.remove(&(lane, number))
@@ -153,7 +153,7 @@ impl Disk {
 
 /// The agent state needed to seal a batch.
 #[derive(Debug)]
-pub(super) struct SealOrder {
+pub(super) struct SealContext {
     pub(super) boot_id: [u8; 16],
     pub(super) set_version: i64,
     /// The current control plane time, or `None` until the clock is synchronised.

@@ -5,18 +5,18 @@
 //! fault from an outage. Examples are two of three regions failing almost simultaneously, a quorum
 //! of one or two, and a fleet with a single region.
 
-use super::kind::Draw;
+use super::kind::FaultGenerator;
 use serde_json::{Value, json};
 
 /// Fault kinds that make an agent report failures for healthy targets.
-const OWN_SIGHT: [&str; 3] = ["agent_dns", "agent_resolver", "agent_egress"];
+const FALSE_FAILURE_KINDS: [&str; 3] = ["agent_dns", "agent_resolver", "agent_egress"];
 /// Maximum delay between the first agent's fault and the second's.
-const NEARLY_MS: i64 = 20_000;
+const MAX_STAGGER_MS: i64 = 20_000;
 
-impl Draw<'_> {
+impl FaultGenerator<'_> {
     /// Breaks the process, host or link in one region, leaving the other regions healthy.
     pub(super) fn single_agent(mut self) -> Vec<Value> {
-        let kind = self.one(&[
+        let kind = self.pick_kind(&[
             "agent_crash",
             "agent_suspend",
             "agent_clock",
@@ -24,18 +24,18 @@ impl Draw<'_> {
             "link_loss",
             "link_delay",
         ]);
-        let (lasts, regions) = (self.lasts(), self.regions(1));
-        let by = format!("{}s", self.random.between(5, 3_600));
-        let mut more = json!({ "regions": regions });
+        let (duration_ms, regions) = (self.pick_duration_ms(), self.pick_regions(1));
+        let clock_skew = format!("{}s", self.random.between(5, 3_600));
+        let mut fields = json!({ "regions": regions });
         match kind {
-            "agent_clock" => more["by"] = by.into(),
-            "link_loss" => more["loss"] = 0.3.into(),
-            "link_delay" => more["delay"] = "2s".into(),
-            "agent_crash" => more["reboot"] = self.random.chance(0.5).into(),
+            "agent_clock" => fields["by"] = clock_skew.into(),
+            "link_loss" => fields["loss"] = 0.3.into(),
+            "link_delay" => fields["delay"] = "2s".into(),
+            "agent_crash" => fields["reboot"] = self.random.chance(0.5).into(),
             _ => {}
         }
 
-        let mut fault = self.fault(kind, lasts, more);
+        let mut fault = self.fault(kind, duration_ms, fields);
         if let (Value::Object(fault), "agent_clock") = (&mut fault, kind) {
             fault.remove("for");
         }
@@ -44,18 +44,18 @@ impl Draw<'_> {
 
     /// Makes the agents in less than a quorum of regions report false failures. In a quarter of
     /// cases, most other regions are partitioned at the same time.
-    pub(super) fn own_sight(mut self, kinds: &[&'static str]) -> Vec<Value> {
-        let count = self.fleet.count();
-        let most = (count / 2).max(1);
-        let many = if self.random.chance(0.3) { self.random.between(1, most) } else { 1 };
-        let (kind, lasts, blind) = (self.one(kinds), self.lasts(), self.regions(many));
-        let mut faults = vec![self.fault(kind, lasts, json!({ "regions": blind }))];
+    pub(super) fn false_failures(mut self, kinds: &[&'static str]) -> Vec<Value> {
+        let count = self.fleet.region_count();
+        let max_faulty = (count / 2).max(1);
+        let faulty_count = if self.random.chance(0.3) { self.random.between(1, max_faulty) } else { 1 };
+        let (kind, duration_ms, faulty_regions) = (self.pick_kind(kinds), self.pick_duration_ms(), self.pick_regions(faulty_count));
+        let mut faults = vec![self.fault(kind, duration_ms, json!({ "regions": faulty_regions }))];
 
         if self.random.chance(0.25) {
-            let others = self.fleet.regions.iter().filter(|region| !blind.contains(region));
-            let silent: Vec<&String> = others.skip(1).collect();
-            if !silent.is_empty() {
-                faults.push(self.fault("partition", lasts, json!({ "regions": silent })));
+            let others = self.fleet.region_names.iter().filter(|region| !faulty_regions.contains(region));
+            let partitioned: Vec<&String> = others.skip(1).collect();
+            if !partitioned.is_empty() {
+                faults.push(self.fault("partition", duration_ms, json!({ "regions": partitioned })));
             }
         }
         faults
@@ -64,29 +64,29 @@ impl Draw<'_> {
     /// Breaks the agents in a quorum of regions in quick succession, with the same or different
     /// causes.
     pub(super) fn quorum_of_agents(mut self) -> Vec<Value> {
-        let (regions, begin) = (self.regions(self.fleet.blinded), self.at);
-        let mut kind = self.one(&OWN_SIGHT);
+        let (regions, first_start) = (self.pick_regions(self.fleet.faulty_regions), self.start_ms);
+        let mut kind = self.pick_kind(&FALSE_FAILURE_KINDS);
         let mut faults = Vec::new();
         for region in regions {
-            let lasts = self.lasts();
-            faults.push(self.fault(kind, lasts, json!({ "regions": [region] })));
-            self.at = begin + self.random.between(0, NEARLY_MS);
+            let duration_ms = self.pick_duration_ms();
+            faults.push(self.fault(kind, duration_ms, json!({ "regions": [region] })));
+            self.start_ms = first_start + self.random.between(0, MAX_STAGGER_MS);
             if self.random.chance(0.5) {
-                kind = self.one(&OWN_SIGHT);
+                kind = self.pick_kind(&FALSE_FAILURE_KINDS);
             }
         }
         faults
     }
 
     /// Breaks one or all of the agents in a single-region fleet.
-    pub(super) fn lone_region(mut self) -> Vec<Value> {
-        let (kind, lasts, regions) = (self.one(&OWN_SIGHT), self.lasts(), self.regions(1));
-        let first: Vec<String> = regions.iter().map(|region| format!("{region}-1")).collect();
-        let whom = if self.random.chance(0.5) {
+    pub(super) fn single_region(mut self) -> Vec<Value> {
+        let (kind, duration_ms, regions) = (self.pick_kind(&FALSE_FAILURE_KINDS), self.pick_duration_ms(), self.pick_regions(1));
+        let first_agents: Vec<String> = regions.iter().map(|region| format!("{region}-1")).collect();
+        let selector = if self.random.chance(0.5) {
             json!({ "regions": regions })
         } else {
-            json!({ "agents": first })
+            json!({ "agents": first_agents })
         };
-        vec![self.fault(kind, lasts, whom)]
+        vec![self.fault(kind, duration_ms, selector)]
     }
 }

@@ -16,109 +16,109 @@
 //! To add a contender, implement its rule in `crate::rules`, then list it under the appropriate
 //! mode here and in `shown.rs`.
 
-use super::case::{Case, Probing};
-use super::judge::{Page, of_product, of_rule};
-use super::shown::Watchers;
+use super::case::{Case, ProbeConfig};
+use super::judge::{SentAlert, hyperverge_alerts, rule_alerts};
+use super::shown::AttachedRules;
 use crate::rule::Rule;
-use crate::rules::{Agreement, Half, InARow, Prometheus, Reporting};
-use crate::scenario::{Scenario, Unreadable, ms};
-use crate::world::{Options, Retries, World};
+use crate::rules::{ProbeAgreement, HalfOfRegions, ConsecutiveFailures, Prometheus, ReportingMajority};
+use crate::scenario::{Scenario, ScenarioError, to_millis};
+use crate::world::{Options, RetryPolicy, World};
 
 /// The alerts that one contender sent in a case, and the probes it used.
 #[derive(Debug)]
-pub(super) struct Conduct {
+pub(super) struct ContenderRun {
     pub(super) name: String,
     /// Describes the observations that the contender was given, if it didn't run its own probes.
-    pub(super) saw: Option<&'static str>,
-    pub(super) pages: Vec<Page>,
+    pub(super) observation_source: Option<&'static str>,
+    pub(super) pages: Vec<SentAlert>,
     /// Number of probes that the contender ran or whose results it used.
     pub(super) probes: u64,
 }
 
 /// openstatus makes four attempts, with a delay that starts at 500 ms and grows by 50% each time.
-const OPENSTATUS: Retries = Retries { attempts: 4, wait: 500, growth: 50 };
+const OPENSTATUS_RETRIES: RetryPolicy = RetryPolicy { max_attempts: 4, initial_delay_ms: 500, backoff_percent: 50 };
 /// OneUptime makes three attempts, one second apart.
-const ONEUPTIME: Retries = Retries { attempts: 3, wait: 1_000, growth: 0 };
+const ONEUPTIME_RETRIES: RetryPolicy = RetryPolicy { max_attempts: 3, initial_delay_ms: 1_000, backoff_percent: 0 };
 
 /// Runs the case with HyperVerge. Returns the final world, HyperVerge's result, and the other
 /// rules' results on the same observations.
-pub(super) fn product(case: &Case) -> (World, Conduct, Vec<Conduct>) {
-    let mut world = World::new(&case.scenario, Options { seed: case.scenario.seed, decides: true });
-    let watchers = Watchers::of(&mut world);
+pub(super) fn run_hyperverge(case: &Case) -> (World, ContenderRun, Vec<ContenderRun>) {
+    let mut world = World::new(&case.scenario, Options { seed: case.scenario.seed, alerting_enabled: true });
+    let watchers = AttachedRules::attach(&mut world);
     world.run();
     let name = "HyperVerge".to_owned();
-    let (pages, probes) = (of_product(&world), world.counts.checks);
-    let shown = watchers.conducts(&world);
-    (world, Conduct { name, saw: None, pages, probes }, shown)
+    let (pages, probes) = (hyperverge_alerts(&world), world.counts.checks);
+    let shared_probe_runs = watchers.outcomes(&world);
+    (world, ContenderRun { name, observation_source: None, pages, probes }, shared_probe_runs)
 }
 
-fn places() -> Vec<Box<dyn Rule>> {
-    vec![Box::new(InARow::uptime_kuma()), Box::new(InARow::gatus())]
+fn single_location_rules() -> Vec<Box<dyn Rule>> {
+    vec![Box::new(ConsecutiveFailures::uptime_kuma()), Box::new(ConsecutiveFailures::gatus())]
 }
 
-fn halves() -> Vec<Box<dyn Rule>> {
-    vec![Box::new(Half::default())]
+fn openstatus_rules() -> Vec<Box<dyn Rule>> {
+    vec![Box::new(HalfOfRegions::default())]
 }
 
-fn agreements() -> Vec<Box<dyn Rule>> {
-    vec![Box::new(Agreement::of_majority()), Box::new(Agreement::of_all())]
+fn oneuptime_rules() -> Vec<Box<dyn Rule>> {
+    vec![Box::new(ProbeAgreement::majority()), Box::new(ProbeAgreement::unanimous())]
 }
 
-fn slots() -> Vec<Box<dyn Rule>> {
-    vec![Box::new(Reporting::default()), Box::new(Prometheus::default())]
+fn scheduled_rules() -> Vec<Box<dyn Rule>> {
+    vec![Box::new(ReportingMajority::default()), Box::new(Prometheus::default())]
 }
 
 /// Runs the other contenders, each with its own probes. `scheduled_fraction` is the fraction of
 /// HyperVerge's probes that were scheduled checks.
-pub(super) fn others(case: &Case, share: f64) -> Result<Vec<Conduct>, Unreadable> {
-    let shorter = |interval: i64| shorter(interval, share);
-    let everywhere = case.with_intervals(|monitor| {
-        let least = ms(monitor.spec.timeout());
-        Probing { interval: shorter(ms(monitor.spec.interval)).max(least), only_from: None }
+pub(super) fn run_competitors(case: &Case, scheduled_fraction: f64) -> Result<Vec<ContenderRun>, ScenarioError> {
+    let scale = |interval: i64| scale_interval(interval, scheduled_fraction);
+    let all_regions = case.with_intervals(|monitor| {
+        let min_interval = to_millis(monitor.spec.timeout());
+        ProbeConfig { interval_ms: scale(to_millis(monitor.spec.interval)).max(min_interval), single_region: None }
     })?;
 
     let regions = case.scenario.regions.len();
     let count = i64::try_from(regions).unwrap_or(1).max(1);
-    let first = case.scenario.regions.first().map(|region| region.name.clone());
-    let from_one_place = case.with_intervals(|monitor| {
-        let least = ms(monitor.spec.timeout());
-        let interval = shorter(ms(monitor.spec.interval) / count).max(least);
-        Probing { interval, only_from: first.clone() }
+    let first_region = case.scenario.regions.first().map(|region| region.name.clone());
+    let single_location = case.with_intervals(|monitor| {
+        let min_interval = to_millis(monitor.spec.timeout());
+        let interval_ms = scale(to_millis(monitor.spec.interval) / count).max(min_interval);
+        ProbeConfig { interval_ms, single_region: first_region.clone() }
     })?;
 
-    let mut conducts = watched(&from_one_place, places(), None);
-    conducts.extend(watched(&everywhere, halves(), Some(OPENSTATUS)));
-    conducts.extend(watched(&everywhere, agreements(), Some(ONEUPTIME)));
-    conducts.extend(watched(&everywhere, slots(), None));
-    Ok(conducts)
+    let mut runs = run_rules(&single_location, single_location_rules(), None);
+    runs.extend(run_rules(&all_regions, openstatus_rules(), Some(OPENSTATUS_RETRIES)));
+    runs.extend(run_rules(&all_regions, oneuptime_rules(), Some(ONEUPTIME_RETRIES)));
+    runs.extend(run_rules(&all_regions, scheduled_rules(), None));
+    Ok(runs)
 }
 
 #[expect(clippy::cast_possible_truncation, clippy::cast_precision_loss, reason = "whole ms")]
-fn shorter(interval: i64, share: f64) -> i64 {
-    (interval as f64 * share).floor() as i64
+fn scale_interval(interval: i64, factor: f64) -> i64 {
+    (interval as f64 * factor).floor() as i64
 }
 
-fn watched(
+fn run_rules(
     scenario: &Scenario,
     rules: Vec<Box<dyn Rule>>,
-    retries: Option<Retries>,
-) -> Vec<Conduct> {
-    let mut world = World::new(scenario, Options { seed: scenario.seed, decides: false });
-    rules.into_iter().for_each(|rule| world.watch(rule));
+    retries: Option<RetryPolicy>,
+) -> Vec<ContenderRun> {
+    let mut world = World::new(scenario, Options { seed: scenario.seed, alerting_enabled: false });
+    rules.into_iter().for_each(|rule| world.attach_rule(rule));
     if let Some(retries) = retries {
-        world.retry(retries);
+        world.set_retry_policy(retries);
     }
     world.run();
-    conducts(&world)
+    collect_runs(&world)
 }
 
-fn conducts(world: &World) -> Vec<Conduct> {
+fn collect_runs(world: &World) -> Vec<ContenderRun> {
     let rules = world.rules().iter().map(Box::as_ref).enumerate();
-    let conduct = |(index, rule): (usize, &dyn Rule)| Conduct {
+    let to_run = |(index, rule): (usize, &dyn Rule)| ContenderRun {
         name: rule.name().to_owned(),
-        saw: None,
-        pages: of_rule(world, index),
+        observation_source: None,
+        pages: rule_alerts(world, index),
         probes: world.counts.checks,
     };
-    rules.map(conduct).collect()
+    rules.map(to_run).collect()
 }

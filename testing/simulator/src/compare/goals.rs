@@ -1,33 +1,34 @@
 //! The goals that HyperVerge must meet in every case.
 
 use super::case::Case;
-use super::label::{Due, Label};
-use super::summary::Scored;
+use super::label::{AlertExpectation, Label};
+use super::summary::RuleScore;
 use serde::Serialize;
 
 /// A case in which HyperVerge missed a goal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Miss {
+pub struct MissedGoal {
     /// The index of the case.
     pub number: u64,
     pub kind: &'static str,
-    pub what: &'static str,
+    #[serde(rename = "what")]
+pub description: &'static str,
     /// Number of alerts involved, or 0 if the alert was missing.
     pub pages: u64,
 }
 
 /// Returns the goals missed by HyperVerge, whose score is first in `scores`. The delay goal applies
 /// to the whole campaign, so it isn't checked here.
-pub(super) fn misses(number: u64, case: &Case, label: &Label, scores: &[Scored]) -> Vec<Miss> {
-    let Some(Scored { score, .. }) = scores.first() else { return Vec::new() };
-    let due = label.due == Due::Page;
+pub(super) fn missed_goals(number: u64, case: &Case, label: &Label, scores: &[RuleScore]) -> Vec<MissedGoal> {
+    let Some(RuleScore { score, .. }) = scores.first() else { return Vec::new() };
+    let alert_required = label.expectation == AlertExpectation::Required;
     let rules = [
-        (due && score.right == 0, "no alert", 0),
-        (due && score.late(), "first alert too late", score.right),
-        (score.right > 1, "more than one alert", score.right),
-        (score.wrong > 0, "wrong alert", score.wrong),
+        (alert_required && score.correct_alerts == 0, "no alert", 0),
+        (alert_required && score.is_late(), "first alert too late", score.correct_alerts),
+        (score.correct_alerts > 1, "more than one alert", score.correct_alerts),
+        (score.false_alerts > 0, "wrong alert", score.false_alerts),
     ];
     let kind = case.kind.name();
     let missed = rules.into_iter().filter(|(missed, _, _)| *missed);
-    missed.map(|(_, what, pages)| Miss { number, kind, what, pages }).collect()
+    missed.map(|(_, description, pages)| MissedGoal { number, kind, description, pages }).collect()
 }

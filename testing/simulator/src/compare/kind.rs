@@ -6,14 +6,14 @@
 //! To add a kind, add a variant, list it in [`Kind::ALL`], and give it a name and a script. Also
 //! specify a fleet shape if the default doesn't fit.
 
-use super::fleet::{Fleet, PROVIDER_NETWORK, Shape};
+use super::fleet::{Fleet, PROVIDER_NETWORK, FleetShape};
 use crate::random::Random;
 use serde_json::{Map, Value, json};
 
 /// A category of generated fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
-    GlobalAtOnce,
+    GlobalImmediate,
     GlobalHanging,
     Regional,
     Provider,
@@ -21,20 +21,20 @@ pub enum Kind {
     AgentDns,
     AgentEgress,
     TwoAgents,
-    FewVotes,
-    LoneRegion,
+    SmallQuorum,
+    SingleRegion,
     Slow,
     Flapping,
     Certificate,
     Partial,
-    Ours,
+    ControlPlane,
     Blip,
 }
 
 impl Kind {
     /// All fault kinds, in the order that cases cycle through them.
     pub const ALL: [Self; 16] = [
-        Self::GlobalAtOnce,
+        Self::GlobalImmediate,
         Self::GlobalHanging,
         Self::Regional,
         Self::Provider,
@@ -42,20 +42,20 @@ impl Kind {
         Self::AgentDns,
         Self::AgentEgress,
         Self::TwoAgents,
-        Self::FewVotes,
-        Self::LoneRegion,
+        Self::SmallQuorum,
+        Self::SingleRegion,
         Self::Slow,
         Self::Flapping,
         Self::Certificate,
         Self::Partial,
-        Self::Ours,
+        Self::ControlPlane,
         Self::Blip,
     ];
 
     /// Returns the name shown in result tables.
     pub fn name(self) -> &'static str {
         match self {
-            Self::GlobalAtOnce => "global, fails at once",
+            Self::GlobalImmediate => "global, fails at once",
             Self::GlobalHanging => "global, hangs",
             Self::Regional => "regional",
             Self::Provider => "one provider",
@@ -63,200 +63,200 @@ impl Kind {
             Self::AgentDns => "agent's DNS",
             Self::AgentEgress => "agent's egress",
             Self::TwoAgents => "two agents of three",
-            Self::FewVotes => "agents, quorum of 1 or 2",
-            Self::LoneRegion => "the only region's agent",
+            Self::SmallQuorum => "agents, quorum of 1 or 2",
+            Self::SingleRegion => "the only region's agent",
             Self::Slow => "slow",
             Self::Flapping => "flapping",
             Self::Certificate => "certificate",
             Self::Partial => "partial",
-            Self::Ours => "control plane lost",
+            Self::ControlPlane => "control plane lost",
             Self::Blip => "blip",
         }
     }
 
     /// Returns `true` if the fault is in an agent, its host or its network.
-    pub fn is_agents(self) -> bool {
+    pub fn is_agent_fault(self) -> bool {
         matches!(self, Self::SingleAgent | Self::AgentDns | Self::AgentEgress)
-            || self.is_quorum_of_agents()
+            || self.affects_agent_quorum()
     }
 
     /// Returns `true` if the faulty agents are enough to form a quorum.
-    pub fn is_quorum_of_agents(self) -> bool {
-        matches!(self, Self::TwoAgents | Self::FewVotes | Self::LoneRegion)
+    pub fn affects_agent_quorum(self) -> bool {
+        matches!(self, Self::TwoAgents | Self::SmallQuorum | Self::SingleRegion)
     }
 
     /// Returns the fleet shape that this kind of fault requires.
-    pub(super) fn shape(self, random: &mut Random) -> Shape {
+    pub(super) fn shape(self, random: &mut Random) -> FleetShape {
         match self {
-            Self::TwoAgents => Shape { regions: (3, 3), quorum: json!("majority"), blinded: 2 },
-            Self::FewVotes if random.chance(0.5) => {
-                Shape { regions: (3, 5), quorum: json!("any"), blinded: 1 }
+            Self::TwoAgents => FleetShape { region_range: (3, 3), quorum: json!("majority"), faulty_regions: 2 },
+            Self::SmallQuorum if random.chance(0.5) => {
+                FleetShape { region_range: (3, 5), quorum: json!("any"), faulty_regions: 1 }
             }
-            Self::FewVotes => Shape { regions: (3, 5), quorum: json!({ "count": 2 }), blinded: 2 },
-            Self::LoneRegion => Shape { regions: (1, 1), quorum: json!("majority"), blinded: 1 },
-            _ => Shape::default(),
+            Self::SmallQuorum => FleetShape { region_range: (3, 5), quorum: json!({ "count": 2 }), faulty_regions: 2 },
+            Self::SingleRegion => FleetShape { region_range: (1, 1), quorum: json!("majority"), faulty_regions: 1 },
+            _ => FleetShape::default(),
         }
     }
 }
 
 /// Generates the scenario entries for a fault of `kind` in `fleet`, starting at `start_ms`.
-pub(super) fn script(kind: Kind, fleet: &Fleet, at: i64, random: &mut Random) -> Vec<Value> {
-    let draw = Draw { fleet, at, random };
+pub(super) fn generate_faults(kind: Kind, fleet: &Fleet, start_ms: i64, random: &mut Random) -> Vec<Value> {
+    let generator = FaultGenerator { fleet, start_ms, random };
     match kind {
-        Kind::GlobalAtOnce => draw.global_at_once(),
-        Kind::GlobalHanging => draw.global_hanging(),
-        Kind::Regional => draw.regional(),
-        Kind::Provider => draw.provider(),
-        Kind::SingleAgent => draw.single_agent(),
-        Kind::AgentDns => draw.own_sight(&["agent_dns", "agent_resolver"]),
-        Kind::AgentEgress => draw.own_sight(&["agent_egress"]),
-        Kind::TwoAgents | Kind::FewVotes => draw.quorum_of_agents(),
-        Kind::LoneRegion => draw.lone_region(),
-        Kind::Slow => draw.slow(),
-        Kind::Flapping => draw.flapping(),
-        Kind::Certificate => draw.certificate(),
-        Kind::Partial => draw.partial(),
-        Kind::Ours => draw.ours(),
-        Kind::Blip => draw.blip(),
+        Kind::GlobalImmediate => generator.global_immediate(),
+        Kind::GlobalHanging => generator.global_hanging(),
+        Kind::Regional => generator.regional(),
+        Kind::Provider => generator.provider(),
+        Kind::SingleAgent => generator.single_agent(),
+        Kind::AgentDns => generator.false_failures(&["agent_dns", "agent_resolver"]),
+        Kind::AgentEgress => generator.false_failures(&["agent_egress"]),
+        Kind::TwoAgents | Kind::SmallQuorum => generator.quorum_of_agents(),
+        Kind::SingleRegion => generator.single_region(),
+        Kind::Slow => generator.slow(),
+        Kind::Flapping => generator.flapping(),
+        Kind::Certificate => generator.certificate(),
+        Kind::Partial => generator.partial(),
+        Kind::ControlPlane => generator.control_plane(),
+        Kind::Blip => generator.blip(),
     }
 }
 
-const AT_ONCE: [&str; 4] = ["refuse", "reset", "status", "name"];
+const IMMEDIATE_FAILURE_KINDS: [&str; 4] = ["refuse", "reset", "status", "name"];
 
 /// Generates random faults for a fleet.
-pub(super) struct Draw<'a> {
+pub(super) struct FaultGenerator<'a> {
     pub(super) fleet: &'a Fleet,
     /// When the fault starts, relative to the start of the run.
-    pub(super) at: i64,
+    pub(super) start_ms: i64,
     pub(super) random: &'a mut Random,
 }
 
-impl Draw<'_> {
+impl FaultGenerator<'_> {
     /// Builds a fault entry with the given duration and extra fields.
-    pub(super) fn fault(&self, kind: &str, lasts: i64, more: Value) -> Value {
+    pub(super) fn fault(&self, kind: &str, duration_ms: i64, extra_fields: Value) -> Value {
         let mut fault = Map::new();
         fault.insert("kind".to_owned(), kind.into());
-        fault.insert("at".to_owned(), format!("{}ms", self.at).into());
-        fault.insert("for".to_owned(), format!("{lasts}ms").into());
-        if let Value::Object(more) = more {
-            fault.extend(more);
+        fault.insert("at".to_owned(), format!("{}ms", self.start_ms).into());
+        fault.insert("for".to_owned(), format!("{duration_ms}ms").into());
+        if let Value::Object(fields) = extra_fields {
+            fault.extend(fields);
         }
         Value::Object(fault)
     }
 
-    pub(super) fn one(&mut self, of: &[&'static str]) -> &'static str {
-        self.random.one(of).copied().unwrap_or("refuse")
+    pub(super) fn pick_kind(&mut self, kinds: &[&'static str]) -> &'static str {
+        self.random.choose(kinds).copied().unwrap_or("refuse")
     }
 
     /// Picks a duration between five seconds and ten minutes, with short, medium and long faults
     /// equally likely.
-    pub(super) fn lasts(&mut self) -> i64 {
-        let (least, most) = [(5_000, 60_000), (60_000, 240_000), (240_000, 600_000)]
+    pub(super) fn pick_duration_ms(&mut self) -> i64 {
+        let (min, max) = [(5_000, 60_000), (60_000, 240_000), (240_000, 600_000)]
             [usize::try_from(self.random.between(0, 2)).unwrap_or(0)];
-        self.random.between(least, most)
+        self.random.between(min, max)
     }
 
-    fn monitors(&mut self, most: i64) -> Vec<String> {
-        let many = self.random.between(1, most);
-        let mut left = self.fleet.monitors.clone();
-        let mut taken = Vec::new();
-        for _ in 0..many {
-            let Some(name) = self.random.one(&left).cloned() else { break };
-            left.retain(|other| *other != name);
-            taken.push(name);
+    fn pick_monitors(&mut self, max_count: i64) -> Vec<String> {
+        let count = self.random.between(1, max_count);
+        let mut remaining = self.fleet.monitor_names.clone();
+        let mut picked = Vec::new();
+        for _ in 0..count {
+            let Some(name) = self.random.choose(&remaining).cloned() else { break };
+            remaining.retain(|other| *other != name);
+            picked.push(name);
         }
-        taken
+        picked
     }
 
-    pub(super) fn regions(&mut self, many: i64) -> Vec<String> {
-        let mut left = self.fleet.regions.clone();
-        let mut taken = Vec::new();
-        for _ in 0..many {
-            let Some(name) = self.random.one(&left).cloned() else { break };
-            left.retain(|other| *other != name);
-            taken.push(name);
+    pub(super) fn pick_regions(&mut self, count: i64) -> Vec<String> {
+        let mut remaining = self.fleet.region_names.clone();
+        let mut picked = Vec::new();
+        for _ in 0..count {
+            let Some(name) = self.random.choose(&remaining).cloned() else { break };
+            remaining.retain(|other| *other != name);
+            picked.push(name);
         }
-        taken
+        picked
     }
 
-    fn global_at_once(mut self) -> Vec<Value> {
-        let (kind, lasts, monitors) = (self.one(&AT_ONCE), self.lasts(), self.monitors(1));
-        vec![self.fault(kind, lasts, json!({ "monitors": monitors }))]
+    fn global_immediate(mut self) -> Vec<Value> {
+        let (kind, duration_ms, monitors) = (self.pick_kind(&IMMEDIATE_FAILURE_KINDS), self.pick_duration_ms(), self.pick_monitors(1));
+        vec![self.fault(kind, duration_ms, json!({ "monitors": monitors }))]
     }
 
     fn global_hanging(mut self) -> Vec<Value> {
-        let (lasts, monitors) = (self.lasts(), self.monitors(1));
-        vec![self.fault("hang", lasts, json!({ "monitors": monitors }))]
+        let (duration_ms, monitors) = (self.pick_duration_ms(), self.pick_monitors(1));
+        vec![self.fault("hang", duration_ms, json!({ "monitors": monitors }))]
     }
 
     /// Breaks a target in at least one region, but not in all of them.
     fn regional(mut self) -> Vec<Value> {
-        let kind = self.one(&["refuse", "reset", "status", "hang"]);
-        let many = self.random.between(1, self.fleet.count() - 1);
-        let (lasts, regions, monitors) = (self.lasts(), self.regions(many), self.monitors(1));
-        vec![self.fault(kind, lasts, json!({ "monitors": monitors, "regions": regions }))]
+        let kind = self.pick_kind(&["refuse", "reset", "status", "hang"]);
+        let region_count = self.random.between(1, self.fleet.region_count() - 1);
+        let (duration_ms, regions, monitors) = (self.pick_duration_ms(), self.pick_regions(region_count), self.pick_monitors(1));
+        vec![self.fault(kind, duration_ms, json!({ "monitors": monitors, "regions": regions }))]
     }
 
     /// Breaks the provider network that several targets share.
     fn provider(mut self) -> Vec<Value> {
-        let (kind, lasts) = (self.one(&["refuse", "hang", "reset"]), self.lasts());
-        vec![self.fault(kind, lasts, json!({ "networks": [PROVIDER_NETWORK] }))]
+        let (kind, duration_ms) = (self.pick_kind(&["refuse", "hang", "reset"]), self.pick_duration_ms());
+        vec![self.fault(kind, duration_ms, json!({ "networks": [PROVIDER_NETWORK] }))]
     }
 
     /// Slows a target enough to degrade its checks, fail them or exceed their timeout.
     fn slow(mut self) -> Vec<Value> {
-        let (least, most) = [(1_200, 2_400), (1_200, 2_400), (3_500, 4_500), (12_000, 20_000)]
+        let (min, max) = [(1_200, 2_400), (1_200, 2_400), (3_500, 4_500), (12_000, 20_000)]
             [usize::try_from(self.random.between(0, 3)).unwrap_or(0)];
-        let latency = format!("{}ms", self.random.between(least, most));
-        let (lasts, monitors) = (self.lasts(), self.monitors(1));
-        vec![self.fault("slow", lasts, json!({ "monitors": monitors, "latency": latency }))]
+        let latency = format!("{}ms", self.random.between(min, max));
+        let (duration_ms, monitors) = (self.pick_duration_ms(), self.pick_monitors(1));
+        vec![self.fault("slow", duration_ms, json!({ "monitors": monitors, "latency": latency }))]
     }
 
     fn flapping(mut self) -> Vec<Value> {
         let down = format!("{}ms", self.random.between(5_000, 120_000));
         let up = format!("{}ms", self.random.between(5_000, 120_000));
-        let lasts = self.random.between(240_000, 900_000);
-        let monitors = self.monitors(1);
-        vec![self.fault("flap", lasts, json!({ "monitors": monitors, "down": down, "up": up }))]
+        let duration_ms = self.random.between(240_000, 900_000);
+        let monitors = self.pick_monitors(1);
+        vec![self.fault("flap", duration_ms, json!({ "monitors": monitors, "down": down, "up": up }))]
     }
 
     fn certificate(mut self) -> Vec<Value> {
-        let (lasts, monitors) = (self.lasts(), self.monitors(1));
-        vec![self.fault("certificate", lasts, json!({ "monitors": monitors }))]
+        let (duration_ms, monitors) = (self.pick_duration_ms(), self.pick_monitors(1));
+        vec![self.fault("certificate", duration_ms, json!({ "monitors": monitors }))]
     }
 
     /// Makes a percentage of a target's requests fail.
     fn partial(mut self) -> Vec<Value> {
-        let (least, most) =
+        let (min, max) =
             [(1, 5), (10, 60), (75, 95)][usize::try_from(self.random.between(0, 2)).unwrap_or(0)];
-        let share = f64::from(i32::try_from(self.random.between(least, most)).unwrap_or(1)) / 100.0;
-        let lasts = self.random.between(300_000, 900_000);
-        let (kind, monitors) = (self.one(&["status", "reset"]), self.monitors(1));
-        vec![self.fault(kind, lasts, json!({ "monitors": monitors, "share": share }))]
+        let failure_rate = f64::from(i32::try_from(self.random.between(min, max)).unwrap_or(1)) / 100.0;
+        let duration_ms = self.random.between(300_000, 900_000);
+        let (kind, monitors) = (self.pick_kind(&["status", "reset"]), self.pick_monitors(1));
+        vec![self.fault(kind, duration_ms, json!({ "monitors": monitors, "share": failure_rate }))]
     }
 
     /// Pauses or restarts the control plane, or cuts off its database or agent links. In a quarter
     /// of cases, a target also goes down during the fault.
-    fn ours(mut self) -> Vec<Value> {
-        let kind = self.one(&["control_crash", "control_pause", "database", "partition"]);
-        let lasts = self.random.between(3_000, 240_000);
-        let mut faults = vec![self.fault(kind, lasts, json!({}))];
+    fn control_plane(mut self) -> Vec<Value> {
+        let kind = self.pick_kind(&["control_crash", "control_pause", "database", "partition"]);
+        let duration_ms = self.random.between(3_000, 240_000);
+        let mut faults = vec![self.fault(kind, duration_ms, json!({}))];
         if self.random.chance(0.25) {
-            self.at += self.random.between(0, lasts);
-            let (lasts, monitors) = (lasts + self.lasts(), self.monitors(1));
-            faults.push(self.fault("refuse", lasts, json!({ "monitors": monitors })));
+            self.start_ms += self.random.between(0, duration_ms);
+            let (outage_ms, monitors) = (duration_ms + self.pick_duration_ms(), self.pick_monitors(1));
+            faults.push(self.fault("refuse", outage_ms, json!({ "monitors": monitors })));
         }
         faults
     }
 
     /// Breaks targets very briefly in all regions, or for up to 40 seconds in one region.
     fn blip(mut self) -> Vec<Value> {
-        let (kind, monitors) = (self.one(&AT_ONCE), self.monitors(3));
+        let (kind, monitors) = (self.pick_kind(&IMMEDIATE_FAILURE_KINDS), self.pick_monitors(3));
         if self.random.chance(0.5) {
-            let lasts = self.random.between(300, 3_000);
-            return vec![self.fault(kind, lasts, json!({ "monitors": monitors }))];
+            let duration_ms = self.random.between(300, 3_000);
+            return vec![self.fault(kind, duration_ms, json!({ "monitors": monitors }))];
         }
-        let (lasts, regions) = (self.random.between(3_000, 40_000), self.regions(1));
-        vec![self.fault(kind, lasts, json!({ "monitors": monitors, "regions": regions }))]
+        let (duration_ms, regions) = (self.random.between(3_000, 40_000), self.pick_regions(1));
+        vec![self.fault(kind, duration_ms, json!({ "monitors": monitors, "regions": regions }))]
     }
 }

@@ -8,36 +8,36 @@
 //! | Reaches the quorum for longer than the interval plus the required consecutive checks | Required |
 //! | Anything in between | Optional |
 
-use crate::scenario::{FaultKind, Side, ms};
+use crate::scenario::{FaultKind, Component, to_millis};
 use crate::world::World;
-use crate::world::cast::{CastMonitor, MonitorIndex};
-use crate::world::truth::{Extent, Failure};
+use crate::world::cast::{MonitorConfig, MonitorIndex};
+use crate::world::truth::{FaultEffect, FailureLevel};
 
 /// Longest outage that a user would mistake for packet loss.
-const BLIP_MS: i64 = 3_000;
+const MAX_BLIP_MS: i64 = 3_000;
 /// Highest failure rate that counts as normal background noise.
-const RARE: f64 = 0.05;
+const MAX_BACKGROUND_FAILURE_RATE: f64 = 0.05;
 /// Failure rate at which nearly every user is affected.
-const MOST: f64 = 0.75;
+const SEVERE_FAILURE_RATE: f64 = 0.75;
 /// Number of intervals that a partial outage must exceed before an alert is required.
-const PARTIAL_INTERVALS: i64 = 5;
+const MIN_PARTIAL_OUTAGE_INTERVALS: i64 = 5;
 /// Gap between consecutive checks when a failure is confirmed immediately.
-const BETWEEN_MS: i64 = 1_000;
+const CONFIRMATION_GAP_MS: i64 = 1_000;
 /// Time allowed for an alert on top of the interval and the checks themselves.
-const ALLOWED_MS: i64 = 2_000;
+const ALERT_OVERHEAD_MS: i64 = 2_000;
 
 /// Whether a fault should cause an alert.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Due {
-    Page,
-    NoPage,
-    Either,
+pub enum AlertExpectation {
+    Required,
+    Forbidden,
+    Optional,
 }
 
 /// The ground truth for a case, against which alerts are scored.
 #[derive(Debug, Clone)]
 pub struct Label {
-    pub due: Due,
+    pub expectation: AlertExpectation,
     /// Monitors whose targets actually fail in a quorum of regions.
     pub failing: Vec<MonitorIndex>,
     /// When the fault starts, in milliseconds since the start of the run.
@@ -45,9 +45,9 @@ pub struct Label {
     /// When the fault ends, in milliseconds since the start of the run.
     pub until: i64,
     /// The target alert delay. Only set if this is the only fault and it affects every check.
-    pub wanted: Option<Wanted>,
+    pub target_delay: Option<TargetDelay>,
     /// Whether checks fail immediately, rather than after a timeout or a slow response.
-    pub at_once: bool,
+    pub fails_immediately: bool,
 }
 
 /// The target delay for an alert, in milliseconds: one region's share of the interval, plus two
@@ -58,45 +58,45 @@ pub struct Label {
 /// achieve a fifth, because most fifths pass before any failure has been observed. The target still
 /// assumes that the failing regions are evenly spaced, although healthy regions leave gaps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Wanted {
+pub struct TargetDelay {
     /// The target when the interval is divided among the failing regions.
-    pub of_failing: i64,
+    pub failing_regions_ms: i64,
     /// The target when the interval is divided among all of the monitor's regions, as if each could
     /// see the fault.
-    pub all: i64,
+    pub all_regions_ms: i64,
 }
 
 /// Computes the label for the faults in `world`.
-pub(super) fn of(world: &World) -> Label {
-    let extents = &world.truth.extents;
+pub(super) fn from_world(world: &World) -> Label {
+    let extents = &world.truth.effects;
     let from = extents.iter().map(|extent| extent.from).min().unwrap_or(0);
     let until = extents.iter().map(|extent| extent.until).max().unwrap_or(0);
-    let nobody =
-        Label { due: Due::NoPage, failing: Vec::new(), from, until, wanted: None, at_once: true };
-    let Some(extent) = extents.iter().find(|extent| extent.kind.side() == Side::Target) else {
-        return nobody;
+    let no_alert =
+        Label { expectation: AlertExpectation::Forbidden, failing: Vec::new(), from, until, target_delay: None, fails_immediately: true };
+    let Some(extent) = extents.iter().find(|extent| extent.kind.component() == Component::Target) else {
+        return no_alert;
     };
 
-    let reaches = |monitor: &MonitorIndex| {
-        let watched = &world.cast.monitors[*monitor];
-        extent.failure == Failure::Down && failing_regions(extent, watched) >= watched.needed
+    let reaches_quorum = |monitor: &MonitorIndex| {
+        let config = &world.topology.monitors[*monitor];
+        extent.failure == FailureLevel::Down && count_failing_regions(extent, config) >= config.quorum
     };
-    let failing: Vec<MonitorIndex> = extent.monitors.iter().copied().filter(reaches).collect();
-    let dues = failing.iter().map(|monitor| due(world, extent, &world.cast.monitors[*monitor]));
-    let Some(due) = dues.min() else { return Label { from: extent.from, ..nobody } };
+    let failing: Vec<MonitorIndex> = extent.monitors.iter().copied().filter(reaches_quorum).collect();
+    let expectations = failing.iter().map(|monitor| alert_expectation(world, extent, &world.topology.monitors[*monitor]));
+    let Some(expectation) = expectations.min() else { return Label { from: extent.from, ..no_alert } };
 
-    let alone = extents.len() == 1 && extent.share >= 1.0;
-    let wanted = failing.iter().map(|it| wanted(world, extent, &world.cast.monitors[*it]));
+    let is_only_total_fault = extents.len() == 1 && extent.failure_rate >= 1.0;
+    let targets = failing.iter().map(|monitor| target_delay(world, extent, &world.topology.monitors[*monitor]));
     // An alert for any affected monitor covers them all, so use the shortest target delay.
-    let soonest = wanted.reduce(|one, other| Wanted {
-        of_failing: one.of_failing.min(other.of_failing),
-        all: one.all.min(other.all),
+    let soonest = targets.reduce(|a, b| TargetDelay {
+        failing_regions_ms: a.failing_regions_ms.min(b.failing_regions_ms),
+        all_regions_ms: a.all_regions_ms.min(b.all_regions_ms),
     });
 
     Label {
-        due,
-        wanted: if alone { soonest } else { None },
-        at_once: failing.iter().all(|it| takes(world, extent, &world.cast.monitors[*it]) == 0),
+        expectation,
+        target_delay: if is_only_total_fault { soonest } else { None },
+        fails_immediately: failing.iter().all(|monitor| time_to_fail_ms(world, extent, &world.topology.monitors[*monitor]) == 0),
         failing,
         from: extent.from,
         until: extent.until,
@@ -104,47 +104,47 @@ pub(super) fn of(world: &World) -> Label {
 }
 
 /// Returns the number of the monitor's regions that the fault affects.
-fn failing_regions(extent: &Extent, watched: &CastMonitor) -> usize {
-    watched.seats.iter().filter(|region| extent.regions.contains(region)).count()
+fn count_failing_regions(extent: &FaultEffect, monitor: &MonitorConfig) -> usize {
+    monitor.regions.iter().filter(|region| extent.regions.contains(region)).count()
 }
 
-fn wanted(world: &World, extent: &Extent, watched: &CastMonitor) -> Wanted {
-    let taken = ALLOWED_MS + checks(watched) * takes(world, extent, watched);
-    let turn = |regions: usize| watched.interval / i64::try_from(regions).unwrap_or(1).max(1);
-    Wanted {
-        of_failing: turn(failing_regions(extent, watched)) + taken,
-        all: turn(watched.seats.len()) + taken,
+fn target_delay(world: &World, extent: &FaultEffect, monitor: &MonitorConfig) -> TargetDelay {
+    let fixed_delay = ALERT_OVERHEAD_MS + required_failures(monitor) * time_to_fail_ms(world, extent, monitor);
+    let stagger = |regions: usize| monitor.interval / i64::try_from(regions).unwrap_or(1).max(1);
+    TargetDelay {
+        failing_regions_ms: stagger(count_failing_regions(extent, monitor)) + fixed_delay,
+        all_regions_ms: stagger(monitor.regions.len()) + fixed_delay,
     }
 }
 
-fn checks(watched: &CastMonitor) -> i64 {
-    i64::from(watched.thresholds.fail_after)
+fn required_failures(monitor: &MonitorConfig) -> i64 {
+    i64::from(monitor.thresholds.fail_after)
 }
 
 /// Returns how long a check takes to fail during the fault.
-fn takes(world: &World, extent: &Extent, watched: &CastMonitor) -> i64 {
-    let latency = world.scenario.faults[extent.fault].latency.map_or(0, ms);
+fn time_to_fail_ms(world: &World, extent: &FaultEffect, monitor: &MonitorConfig) -> i64 {
+    let latency = world.scenario.faults[extent.fault_index].latency.map_or(0, to_millis);
     match extent.kind {
-        FaultKind::Hang => watched.timeout,
-        FaultKind::Slow => latency.min(watched.timeout),
+        FaultKind::Hang => monitor.timeout,
+        FaultKind::Slow => latency.min(monitor.timeout),
         _ => 0,
     }
 }
 
-fn due(world: &World, extent: &Extent, watched: &CastMonitor) -> Due {
-    let fault = &world.scenario.faults[extent.fault];
-    let whole = extent.until - extent.from;
-    let lasts = fault.down.map_or(whole, |down| ms(down).min(whole));
-    let checks = checks(watched) * (takes(world, extent, watched) + BETWEEN_MS);
+fn alert_expectation(world: &World, extent: &FaultEffect, monitor: &MonitorConfig) -> AlertExpectation {
+    let fault = &world.scenario.faults[extent.fault_index];
+    let total_ms = extent.until - extent.from;
+    let outage_ms = fault.down.map_or(total_ms, |down| to_millis(down).min(total_ms));
+    let confirmation_ms = required_failures(monitor) * (time_to_fail_ms(world, extent, monitor) + CONFIRMATION_GAP_MS);
 
-    if lasts <= BLIP_MS || extent.share <= RARE {
-        Due::NoPage
-    } else if extent.share < 1.0 {
-        let long = lasts > PARTIAL_INTERVALS * watched.interval;
-        if extent.share >= MOST && long { Due::Page } else { Due::Either }
-    } else if lasts > watched.interval + checks {
-        Due::Page
+    if outage_ms <= MAX_BLIP_MS || extent.failure_rate <= MAX_BACKGROUND_FAILURE_RATE {
+        AlertExpectation::Forbidden
+    } else if extent.failure_rate < 1.0 {
+        let is_long = outage_ms > MIN_PARTIAL_OUTAGE_INTERVALS * monitor.interval;
+        if extent.failure_rate >= SEVERE_FAILURE_RATE && is_long { AlertExpectation::Required } else { AlertExpectation::Optional }
+    } else if outage_ms > monitor.interval + confirmation_ms {
+        AlertExpectation::Required
     } else {
-        Due::Either
+        AlertExpectation::Optional
     }
 }

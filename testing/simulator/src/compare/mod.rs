@@ -24,21 +24,21 @@ mod table_goals;
 #[cfg(test)]
 mod tests;
 
-use crate::scenario::Unreadable;
+use crate::scenario::ScenarioError;
 use case::Case;
-use contenders::{Conduct, others, product};
+use contenders::{ContenderRun, run_competitors, run_hyperverge};
 use judge::score;
 use label::Label;
 use serde::Serialize;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
-use summary::{Scored, Standing};
+use summary::{RuleScore, RuleSummary};
 
-pub use goals::Miss;
-pub use table::table;
+pub use goals::MissedGoal;
+pub use table::render_tables;
 
 /// Number of faults generated from each seed, divided equally among the fault kinds.
-pub const CAMPAIGN: u64 = 640;
+pub const CAMPAIGN_SIZE: u64 = 640;
 
 /// The results of one or more comparison campaigns.
 #[derive(Debug, Clone, Serialize)]
@@ -51,124 +51,125 @@ pub struct Comparison {
     #[serde(rename = "burst_probes")]
     pub confirmation_probes: u64,
     /// Results for each contender when it runs its own probes, with HyperVerge first.
-    pub standings: Vec<Standing>,
+    pub standings: Vec<RuleSummary>,
     /// Results for the other contenders when given HyperVerge's observations, including
     /// confirmation checks.
-    pub shown: Vec<Standing>,
+    #[serde(rename = "shown")]
+pub shared_probe_standings: Vec<RuleSummary>,
     /// The cases in which HyperVerge missed a goal.
-    pub misses: Vec<Miss>,
+    pub misses: Vec<MissedGoal>,
 }
 
 impl Comparison {
     /// Returns `true` if HyperVerge missed a required alert, or alerted on an agent fault that
     /// affected less than a quorum.
-    pub fn misses_a_goal(&self) -> bool {
-        let own = self.standings.first();
-        own.is_some_and(|own| own.total.paged < own.total.due || own.agents_pages > 0)
+    pub fn has_missed_goal(&self) -> bool {
+        let hyperverge = self.standings.first();
+        hyperverge.is_some_and(|standing| standing.total.detected < standing.total.alert_required || standing.agent_fault_alerts > 0)
     }
 }
 
 /// One case and every contender's score for it.
 #[derive(Debug)]
-struct Judged {
+struct ScoredCase {
     case: Case,
     label: Label,
     confirmation_probes: u64,
-    scores: Vec<Scored>,
-    shown: Vec<Scored>,
+    scores: Vec<RuleScore>,
+    shared_probe_scores: Vec<RuleScore>,
 }
 
 /// Selects which contenders run the cases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Field {
-    Everybody,
+pub enum ContenderSet {
+    All,
     /// Only HyperVerge, which is faster than running all contenders.
-    Product,
+    HyperVergeOnly,
 }
 
 /// Runs `faults` cases in parallel, starting with the campaign for `seed`.
-pub fn run(seed: u64, faults: u64, field: Field) -> Result<Comparison, Unreadable> {
-    let next = AtomicU64::new(0);
-    let all = Mutex::new(Vec::new());
+pub fn run(seed: u64, faults: u64, contenders: ContenderSet) -> Result<Comparison, ScenarioError> {
+    let next_case = AtomicU64::new(0);
+    let results = Mutex::new(Vec::new());
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
 
     std::thread::scope(|scope| {
         for _ in 0..cores {
             scope.spawn(|| {
                 loop {
-                    let number = next.fetch_add(1, Ordering::Relaxed);
+                    let number = next_case.fetch_add(1, Ordering::Relaxed);
                     if number >= faults {
                         return;
                     }
-                    let judged =
-                        Case::made_up(seed, number).and_then(|case| judge_case(case, field));
-                    match all.lock() {
-                        Ok(mut all) => all.push((number, judged)),
-                        Err(poisoned) => poisoned.into_inner().push((number, judged)),
+                    let scored =
+                        Case::generate(seed, number).and_then(|case| score_case(case, contenders));
+                    match results.lock() {
+                        Ok(mut guard) => guard.push((number, scored)),
+                        Err(poisoned) => poisoned.into_inner().push((number, scored)),
                     }
                 }
             });
         }
     });
 
-    let mut all = match all.into_inner() {
-        Ok(all) => all,
+    let mut results = match results.into_inner() {
+        Ok(results) => results,
         Err(poisoned) => poisoned.into_inner(),
     };
-    all.sort_by_key(|(number, _)| *number);
-    let judged: Result<Vec<Judged>, Unreadable> = all.into_iter().map(|(_, it)| it).collect();
-    Ok(summarise(seed, &judged?))
+    results.sort_by_key(|(number, _)| *number);
+    let cases: Result<Vec<ScoredCase>, ScenarioError> = results.into_iter().map(|(_, result)| result).collect();
+    Ok(summarise(seed, &cases?))
 }
 
-fn judge_case(case: Case, field: Field) -> Result<Judged, Unreadable> {
-    let (world, own, shown) = product(&case);
-    let label = label::of(&world);
+fn score_case(case: Case, contenders: ContenderSet) -> Result<ScoredCase, ScenarioError> {
+    let (world, hyperverge, shared_probe_runs) = run_hyperverge(&case);
+    let label = label::from_world(&world);
     let counts = world.counts;
-    let slots = counts.checks.saturating_sub(counts.confirmation_checks);
-    let share = summary::share(slots, counts.checks).unwrap_or(1.0);
+    let scheduled_checks = counts.checks.saturating_sub(counts.confirmation_checks);
+    let scheduled_fraction = summary::ratio(scheduled_checks, counts.checks).unwrap_or(1.0);
 
-    let judge = |it: Conduct| Scored {
-        name: it.name,
-        saw: it.saw,
-        score: score(&it.pages, &label),
-        probes: it.probes,
+    let score_run = |contender: ContenderRun| RuleScore {
+        name: contender.name,
+        input_description: contender.observation_source,
+        score: score(&contender.pages, &label),
+        probes: contender.probes,
     };
-    let others = match field {
-        Field::Everybody => others(&case, share)?,
-        Field::Product => Vec::new(),
+    let others = match contenders {
+        ContenderSet::All => run_competitors(&case, scheduled_fraction)?,
+        ContenderSet::HyperVergeOnly => Vec::new(),
     };
-    let scores = std::iter::once(own).chain(others).map(judge).collect();
-    let shown = shown.into_iter().map(judge).collect();
-    Ok(Judged { scores, shown, confirmation_probes: counts.confirmation_checks, label, case })
+    let scores = std::iter::once(hyperverge).chain(others).map(score_run).collect();
+    let shared_probe_scores = shared_probe_runs.into_iter().map(score_run).collect();
+    Ok(ScoredCase { scores, shared_probe_scores, confirmation_probes: counts.confirmation_checks, label, case })
 }
 
-fn summarise(seed: u64, all: &[Judged]) -> Comparison {
+fn summarise(seed: u64, cases: &[ScoredCase]) -> Comparison {
     Comparison {
         seed,
-        seeds: (all.len() as u64).div_ceil(CAMPAIGN),
-        faults: all.len() as u64,
-        confirmation_probes: all.iter().map(|judged| judged.confirmation_probes).sum(),
-        standings: standings(all, |judged| &judged.scores),
-        shown: standings(all, |judged| &judged.shown),
-        misses: all
+        seeds: (cases.len() as u64).div_ceil(CAMPAIGN_SIZE),
+        faults: cases.len() as u64,
+        confirmation_probes: cases.iter().map(|case| case.confirmation_probes).sum(),
+        standings: compute_standings(cases, |case| &case.scores),
+        shared_probe_standings: compute_standings(cases, |case| &case.shared_probe_scores),
+        misses: cases
             .iter()
-            .flat_map(|it| goals::misses(it.case.number, &it.case, &it.label, &it.scores))
+            .flat_map(|scored| goals::missed_goals(scored.case.number, &scored.case, &scored.label, &scored.scores))
             .collect(),
     }
 }
 
-fn standings(all: &[Judged], of: impl Fn(&Judged) -> &Vec<Scored>) -> Vec<Standing> {
-    let first = all.first().map(|judged| of(judged).iter().map(Standing::new));
-    let mut standings: Vec<Standing> = first.into_iter().flatten().collect();
+fn compute_standings(cases: &[ScoredCase], select_scores: impl Fn(&ScoredCase) -> &Vec<RuleScore>) -> Vec<RuleSummary> {
+    let first = cases.first().map(|case| select_scores(case).iter().map(RuleSummary::new));
+    let mut standings: Vec<RuleSummary> = first.into_iter().flatten().collect();
 
-    let whole = all.len() as u64 / CAMPAIGN;
-    for (judged, number) in all.iter().zip(0..) {
-        let campaign = Some(number / CAMPAIGN).filter(|campaign| *campaign < whole);
+    let complete_campaigns = cases.len() as u64 / CAMPAIGN_SIZE;
+    for (result, number) in cases.iter().zip(0..) {
+        let campaign = Some(number / CAMPAIGN_SIZE).filter(|campaign| *campaign < complete_campaigns);
         let campaign = campaign.and_then(|campaign| usize::try_from(campaign).ok());
-        for (standing, scored) in standings.iter_mut().zip(of(judged)) {
-            standing.add(judged.case.kind, &judged.label, scored, campaign);
+        for (standing, scored) in standings.iter_mut().zip(select_scores(result)) {
+            standing.add(result.case.kind, &result.label, scored, campaign);
         }
     }
-    standings.iter_mut().for_each(Standing::finish);
+    standings.iter_mut().for_each(RuleSummary::finish);
     standings
 }

@@ -4,41 +4,41 @@
 //! A single-location rule only uses that location's results, and no rule uses late results. Each
 //! rule is therefore charged for the checks it evaluated, rather than for all checks that ran.
 
-use super::contenders::Conduct;
-use super::judge::of_rule;
+use super::contenders::ContenderRun;
+use super::judge::rule_alerts;
 use crate::control::note::StoredResult;
-use crate::rule::{Fleet, Rule, RulePage};
-use crate::rules::{Agreement, CheckReport, Half, InARow, Prometheus, Reporting};
+use crate::rule::{Fleet, Rule, RuleAlert};
+use crate::rules::{ProbeAgreement, ResultFilter, HalfOfRegions, ConsecutiveFailures, Prometheus, ReportingMajority};
 use crate::world::World;
 use std::cell::Cell;
 use std::rc::Rc;
 
 /// Wraps a rule to count the check results that it uses.
 #[derive(Debug)]
-struct Shown {
+struct CountingRule {
     rule: Box<dyn Rule>,
-    sight: CheckReport,
-    used: Rc<Cell<u64>>,
+    result_filter: ResultFilter,
+    results_used: Rc<Cell<u64>>,
 }
 
-impl Rule for Shown {
+impl Rule for CountingRule {
     fn name(&self) -> &str {
         self.rule.name()
     }
 
     fn observe(
         &mut self,
-        seen: &StoredResult,
+        result: &StoredResult,
         fleet: &Fleet<'_>,
         now: i64,
-        pages: &mut Vec<RulePage>,
+        pages: &mut Vec<RuleAlert>,
     ) {
-        let used = u64::from(self.sight.failed(seen, fleet, now).is_some());
-        self.used.set(self.used.get() + used);
-        self.rule.observe(seen, fleet, now, pages);
+        let used = u64::from(self.result_filter.is_failure(result, fleet, now).is_some());
+        self.results_used.set(self.results_used.get() + used);
+        self.rule.observe(result, fleet, now, pages);
     }
 
-    fn tick(&mut self, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>) {
+    fn tick(&mut self, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RuleAlert>) {
         self.rule.tick(fleet, now, pages);
     }
 }
@@ -46,42 +46,42 @@ impl Rule for Shown {
 /// The rules attached to a simulation, each as a description of its input and a count of the
 /// results it used.
 #[derive(Debug)]
-pub(super) struct Watchers(Vec<(&'static str, Rc<Cell<u64>>)>);
+pub(super) struct AttachedRules(Vec<(&'static str, Rc<Cell<u64>>)>);
 
-impl Watchers {
+impl AttachedRules {
     /// Attaches all competing rules to `world`.
-    pub(super) fn of(world: &mut World) -> Self {
-        let mut watchers = Vec::new();
-        for (rule, sight, saw) in everybody() {
-            let used = Rc::new(Cell::new(0));
-            watchers.push((saw, Rc::clone(&used)));
-            world.watch(Box::new(Shown { rule, sight, used }));
+    pub(super) fn attach(world: &mut World) -> Self {
+        let mut counters = Vec::new();
+        for (rule, result_filter, input_description) in competing_rules() {
+            let results_used = Rc::new(Cell::new(0));
+            counters.push((input_description, Rc::clone(&results_used)));
+            world.attach_rule(Box::new(CountingRule { rule, result_filter, results_used }));
         }
-        Self(watchers)
+        Self(counters)
     }
 
     /// Returns each rule's alerts and check count. Call this after the simulation has finished.
-    pub(super) fn conducts(&self, world: &World) -> Vec<Conduct> {
-        let mut conducts = Vec::new();
-        for ((index, rule), (saw, used)) in world.rules().iter().enumerate().zip(&self.0) {
-            let (name, pages) = (rule.name().to_owned(), of_rule(world, index));
-            conducts.push(Conduct { name, saw: Some(saw), pages, probes: used.get() });
+    pub(super) fn outcomes(&self, world: &World) -> Vec<ContenderRun> {
+        let mut outcomes = Vec::new();
+        for ((index, rule), (input_description, results_used)) in world.rules().iter().enumerate().zip(&self.0) {
+            let (name, pages) = (rule.name().to_owned(), rule_alerts(world, index));
+            outcomes.push(ContenderRun { name, observation_source: Some(input_description), pages, probes: results_used.get() });
         }
-        conducts
+        outcomes
     }
 }
 
-fn everybody() -> Vec<(Box<dyn Rule>, CheckReport, &'static str)> {
-    let one_place = "all of the first region";
-    let newest = "the latest of each region";
-    let (one, all) = (CheckReport::OnePlace, CheckReport::Everywhere);
+fn competing_rules() -> Vec<(Box<dyn Rule>, ResultFilter, &'static str)> {
+    let first_region_input = "all of the first region";
+    let latest_input = "the latest of each region";
+    let (single_region, all_regions) = (ResultFilter::FirstRegion, ResultFilter::AllRegions);
     vec![
-        (Box::new(InARow::uptime_kuma()), one, one_place),
-        (Box::new(InARow::gatus()), one, one_place),
-        (Box::new(Half::default()), all, newest),
-        (Box::new(Agreement::of_majority()), all, newest),
-        (Box::new(Agreement::of_all()), all, newest),
-        (Box::new(Reporting::default()), all, "all of each region"),
-        (Box::new(Prometheus::default()), all, "the latest of each agent, every 15 s"),
+        (Box::new(ConsecutiveFailures::uptime_kuma()), single_region, first_region_input),
+        (Box::new(ConsecutiveFailures::gatus()), single_region, first_region_input),
+        (Box::new(HalfOfRegions::default()), all_regions, latest_input),
+        (Box::new(ProbeAgreement::majority()), all_regions, latest_input),
+        (Box::new(ProbeAgreement::unanimous()), all_regions, latest_input),
+        (Box::new(ReportingMajority::default()), all_regions, "all of each region"),
+        (Box::new(Prometheus::default()), all_regions, "the latest of each agent, every 15 s"),
     ]
 }

@@ -2,39 +2,44 @@
 
 use super::judge::Score;
 use super::kind::Kind;
-use super::label::{Due, Label};
-use super::punctual::Punctuality;
+use super::label::{AlertExpectation, Label};
+use super::punctual::Timeliness;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// The results of one alerting rule across all cases.
 #[derive(Debug, Clone, Serialize)]
-pub struct Standing {
+pub struct RuleSummary {
     pub name: String,
     /// Describes which of HyperVerge's results the rule was given, or `None` if it ran its own
     /// checks.
-    pub saw: Option<&'static str>,
+    #[serde(rename = "saw")]
+pub input_description: Option<&'static str>,
     /// Number of checks that the rule ran or whose results it used.
     pub probes: u64,
     /// Totals over all faults, except those in which faulty agents form a quorum on their own.
     pub total: Tally,
     /// A breakdown of `total` by campaign. Incomplete campaigns are omitted.
     pub campaigns: Vec<Tally>,
-    pub kinds: BTreeMap<&'static str, Tally>,
+    #[serde(rename = "kinds")]
+pub by_kind: BTreeMap<&'static str, Tally>,
     /// Number of false alerts caused by agent faults.
-    pub agents_pages: u64,
+    #[serde(rename = "agents_pages")]
+pub agent_fault_alerts: u64,
     /// Number of false alerts caused by a quorum of faulty agents, which voting can't distinguish
     /// from an outage.
-    pub quorum_pages: u64,
+    #[serde(rename = "quorum_pages")]
+pub faulty_quorum_alerts: u64,
     /// Number of false alerts caused by control plane faults.
-    pub our_pages: u64,
+    #[serde(rename = "our_pages")]
+pub control_plane_fault_alerts: u64,
 }
 
 /// The score of one alerting rule in one case.
 #[derive(Debug, Clone)]
-pub(super) struct Scored {
+pub(super) struct RuleScore {
     pub(super) name: String,
-    pub(super) saw: Option<&'static str>,
+    pub(super) input_description: Option<&'static str>,
     pub(super) score: Score,
     /// Number of checks that the rule ran or whose results it used.
     pub(super) probes: u64,
@@ -44,21 +49,30 @@ pub(super) struct Scored {
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Tally {
     /// Number of faults that require an alert.
-    pub due: u64,
+    #[serde(rename = "due")]
+pub alert_required: u64,
     /// Number of required alerts that arrived in time.
-    pub paged: u64,
+    #[serde(rename = "paged")]
+pub detected: u64,
     /// Number of faults that require an alert, but whose first alert arrived too late.
-    pub late: u64,
+    #[serde(rename = "late")]
+pub detected_late: u64,
     /// Number of faults that must not trigger an alert.
-    pub not_due: u64,
+    #[serde(rename = "not_due")]
+pub alert_forbidden: u64,
     /// Number of faults of any kind that triggered a false alert.
-    pub wronged: u64,
-    pub wrong: u64,
+    #[serde(rename = "wronged")]
+pub faults_with_false_alerts: u64,
+    #[serde(rename = "wrong")]
+pub false_alerts: u64,
     /// Number of faults for which an alert is optional.
-    pub between: u64,
-    pub between_paged: u64,
+    #[serde(rename = "between")]
+pub alert_optional: u64,
+    #[serde(rename = "between_paged")]
+pub optional_detected: u64,
     /// Number of correct alerts for the faults counted in `detected`.
-    pub right: u64,
+    #[serde(rename = "right")]
+pub correct_alerts: u64,
     /// Total number of notifications of any kind, across all faults.
     pub notices: u64,
     /// Number of notifications that are warnings about monitors not confirmed down by a quorum.
@@ -68,25 +82,25 @@ pub struct Tally {
     #[serde(skip)]
     pub delays: Vec<i64>,
     #[serde(skip)]
-    pub waits: Vec<i64>,
-    pub punctuality: Punctuality,
+    pub group_waits: Vec<i64>,
+    pub punctuality: Timeliness,
     pub delay_median_ms: Option<i64>,
     pub delay_p95_ms: Option<i64>,
     pub wait_median_ms: Option<i64>,
 }
 
-impl Standing {
-    pub(super) fn new(of: &Scored) -> Self {
+impl RuleSummary {
+    pub(super) fn new(score: &RuleScore) -> Self {
         Self {
-            name: of.name.clone(),
-            saw: of.saw,
+            name: score.name.clone(),
+            input_description: score.input_description,
             probes: 0,
             total: Tally::default(),
             campaigns: Vec::new(),
-            kinds: BTreeMap::new(),
-            agents_pages: 0,
-            quorum_pages: 0,
-            our_pages: 0,
+            by_kind: BTreeMap::new(),
+            agent_fault_alerts: 0,
+            faulty_quorum_alerts: 0,
+            control_plane_fault_alerts: 0,
         }
     }
 
@@ -96,93 +110,93 @@ impl Standing {
         &mut self,
         kind: Kind,
         label: &Label,
-        scored: &Scored,
+        rule_score: &RuleScore,
         campaign: Option<usize>,
     ) {
-        let score = &scored.score;
-        self.probes += scored.probes;
-        self.kinds.entry(kind.name()).or_default().add(label, score);
-        if kind.is_quorum_of_agents() {
-            self.quorum_pages += score.wrong;
+        let score = &rule_score.score;
+        self.probes += rule_score.probes;
+        self.by_kind.entry(kind.name()).or_default().add(label, score);
+        if kind.affects_agent_quorum() {
+            self.faulty_quorum_alerts += score.false_alerts;
             return;
         }
 
         self.total.add(label, score);
         if let Some(campaign) = campaign {
-            let many = self.campaigns.len().max(campaign + 1);
-            self.campaigns.resize(many, Tally::default());
+            let len = self.campaigns.len().max(campaign + 1);
+            self.campaigns.resize(len, Tally::default());
             self.campaigns[campaign].add(label, score);
         }
 
-        if kind.is_agents() {
-            self.agents_pages += score.wrong;
+        if kind.is_agent_fault() {
+            self.agent_fault_alerts += score.false_alerts;
         }
-        if kind == Kind::Ours {
-            self.our_pages += score.wrong;
+        if kind == Kind::ControlPlane {
+            self.control_plane_fault_alerts += score.false_alerts;
         }
     }
 
     pub(super) fn finish(&mut self) {
         self.total.finish();
-        self.kinds.values_mut().for_each(Tally::finish);
+        self.by_kind.values_mut().for_each(Tally::finish);
         self.campaigns.iter_mut().for_each(Tally::finish);
     }
 }
 
 impl Tally {
     fn add(&mut self, label: &Label, score: &Score) {
-        let came = u64::from(score.found());
-        match label.due {
-            Due::Page => {
-                self.due += 1;
-                self.paged += came;
-                self.late += u64::from(score.late());
-                self.time(label, score);
+        let detected = u64::from(score.is_detected());
+        match label.expectation {
+            AlertExpectation::Required => {
+                self.alert_required += 1;
+                self.detected += detected;
+                self.detected_late += u64::from(score.is_late());
+                self.record_delay(label, score);
             }
-            Due::NoPage => self.not_due += 1,
-            Due::Either => {
-                self.between += 1;
-                self.between_paged += came;
+            AlertExpectation::Forbidden => self.alert_forbidden += 1,
+            AlertExpectation::Optional => {
+                self.alert_optional += 1;
+                self.optional_detected += detected;
             }
         }
 
-        self.wronged += u64::from(score.wrong > 0);
-        self.wrong += score.wrong;
+        self.faults_with_false_alerts += u64::from(score.false_alerts > 0);
+        self.false_alerts += score.false_alerts;
         self.notices += score.notices;
         self.warnings += score.warnings;
     }
 
-    fn time(&mut self, label: &Label, score: &Score) {
+    fn record_delay(&mut self, label: &Label, score: &Score) {
         let Some(delay) = score.delay else { return };
-        self.right += score.right;
+        self.correct_alerts += score.correct_alerts;
         self.delays.push(delay);
-        self.waits.push(score.waited);
+        self.group_waits.push(score.group_wait_ms);
         self.punctuality.add(label, score);
     }
 
     fn finish(&mut self) {
         self.delays.sort_unstable();
-        self.waits.sort_unstable();
+        self.group_waits.sort_unstable();
         self.punctuality.finish();
         self.delay_median_ms = quantile(&self.delays, 50);
         self.delay_p95_ms = quantile(&self.delays, 95);
-        self.wait_median_ms = quantile(&self.waits, 50);
+        self.wait_median_ms = quantile(&self.group_waits, 50);
     }
 
     /// Returns the fraction of alerted faults that required an alert, or `None` if there were no
     /// alerts.
     pub fn precision(&self) -> Option<f64> {
-        share(self.paged, self.paged + self.wronged)
+        ratio(self.detected, self.detected + self.faults_with_false_alerts)
     }
 
     /// Returns the fraction of required alerts that arrived in time.
     pub fn recall(&self) -> Option<f64> {
-        share(self.paged, self.due)
+        ratio(self.detected, self.alert_required)
     }
 
     /// Returns the mean number of correct alerts per detected fault.
-    pub fn pages_per_fault(&self) -> Option<f64> {
-        share(self.right, self.paged)
+    pub fn alerts_per_fault(&self) -> Option<f64> {
+        ratio(self.correct_alerts, self.detected)
     }
 }
 
@@ -193,8 +207,8 @@ pub(super) fn quantile(sorted: &[i64], percent: usize) -> Option<i64> {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of cases")]
-pub(super) fn share(part: u64, whole: u64) -> Option<f64> {
-    (whole > 0).then(|| part as f64 / whole as f64)
+pub(super) fn ratio(part: u64, total: u64) -> Option<f64> {
+    (total > 0).then(|| part as f64 / total as f64)
 }
 
 #[cfg(test)]
@@ -202,10 +216,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantiles_are_values_that_occurred() {
+    fn quantile_uses_nearest_rank() {
         assert_eq!(quantile(&[], 50), None);
         assert_eq!(quantile(&[7], 95), Some(7));
-        let ten: Vec<i64> = (1..=10).collect();
-        assert_eq!((quantile(&ten, 50), quantile(&ten, 95)), (Some(5), Some(10)));
+        let values: Vec<i64> = (1..=10).collect();
+        assert_eq!((quantile(&values, 50), quantile(&values, 95)), (Some(5), Some(10)));
     }
 }

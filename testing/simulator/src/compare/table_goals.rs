@@ -1,63 +1,63 @@
 //! Renders HyperVerge's alerting goals and its measured results as Markdown.
 
-use super::goals::Miss;
+use super::goals::MissedGoal;
 use super::kind::Kind;
-use super::punctual::Punctual;
-use super::summary::{Standing, share};
-use super::table::{percent, seconds};
+use super::punctual::DelayStats;
+use super::summary::{RuleSummary, ratio};
+use super::table::{format_percent, format_seconds};
 use std::collections::BTreeMap;
 use std::fmt::{Result, Write};
 
 /// Maximum number of faults listed in each row of missed goals.
-const NAMED: usize = 5;
+const MAX_LISTED_FAULTS: usize = 5;
 
-pub(super) fn write(text: &mut String, own: &Standing, misses: &[Miss]) -> Result {
-    goals(text, own)?;
-    delays(text, own)?;
-    missed(text, misses)
+pub(super) fn write(text: &mut String, summary: &RuleSummary, misses: &[MissedGoal]) -> Result {
+    write_goals(text, summary)?;
+    write_delays(text, summary)?;
+    write_missed_goals(text, misses)
 }
 
-fn goals(text: &mut String, own: &Standing) -> Result {
-    let of_agents = |quorum: bool| {
+fn write_goals(text: &mut String, summary: &RuleSummary) -> Result {
+    let format_agent_faults = |reaches_quorum: bool| {
         let kinds = Kind::ALL
             .into_iter()
-            .filter(move |kind| kind.is_agents() && kind.is_quorum_of_agents() == quorum);
-        let tallies = kinds.filter_map(|kind| own.kinds.get(kind.name()));
-        let (wronged, all) = tallies
-            .fold((0, 0), |(wronged, all), tally| (wronged + tally.wronged, all + tally.not_due));
-        format!("alerts for {wronged} of {all} faults")
+            .filter(move |kind| kind.is_agent_fault() && kind.affects_agent_quorum() == reaches_quorum);
+        let tallies = kinds.filter_map(|kind| summary.by_kind.get(kind.name()));
+        let (alerted, total) = tallies
+            .fold((0, 0), |(alerted, total), tally| (alerted + tally.faults_with_false_alerts, total + tally.alert_forbidden));
+        format!("alerts for {alerted} of {total} faults")
     };
-    let total = &own.total;
-    let again = (total.right.saturating_sub(total.paged)).to_string();
+    let total = &summary.total;
+    let extra_alerts = (total.correct_alerts.saturating_sub(total.detected)).to_string();
 
     writeln!(text, "\nHyperVerge has these goals:\n")?;
     writeln!(text, "| goal | result |\n|---|---|")?;
-    let came = |what: &Punctual| {
-        format!("{} of {} ({})", what.within, what.pages, portion(what.within, what.pages))
+    let format_within_goal = |stats: &DelayStats| {
+        format!("{} of {} ({})", stats.within_target, stats.pages, format_ratio(stats.within_target, stats.pages))
     };
     let rows = [
-        ("no alert if faulty agents are below quorum", of_agents(false)),
-        ("no alert if faulty agents reach the quorum", of_agents(true)),
+        ("no alert if faulty agents are below quorum", format_agent_faults(false)),
+        ("no alert if faulty agents reach the quorum", format_agent_faults(true)),
         (
             "an alert for every due fault",
-            format!("{} of {} ({})", total.paged, total.due, percent(total.recall())),
+            format!("{} of {} ({})", total.detected, total.alert_required, format_percent(total.recall())),
         ),
         (
             "only one alert for each due fault",
-            format!("{again} extra alerts for {} faults", total.paged),
+            format!("{extra_alerts} extra alerts for {} faults", total.detected),
         ),
-        ("within the delay goal, if checks fail at once", came(&total.punctuality.at_once)),
-        ("within the delay goal, if checks fail slowly", came(&total.punctuality.hanging)),
+        ("within the delay goal, if checks fail at once", format_within_goal(&total.punctuality.immediate)),
+        ("within the delay goal, if checks fail slowly", format_within_goal(&total.punctuality.hanging)),
     ];
-    rows.into_iter().try_for_each(|(wanted, came)| writeln!(text, "| {wanted} | {came} |"))
+    rows.into_iter().try_for_each(|(goal, result)| writeln!(text, "| {goal} | {result} |"))
 }
 
-fn portion(part: usize, whole: usize) -> String {
-    percent(share(part as u64, whole as u64))
+fn format_ratio(part: usize, total: usize) -> String {
+    format_percent(ratio(part as u64, total as u64))
 }
 
 /// Writes a table comparing alert delays with their goals.
-fn delays(text: &mut String, own: &Standing) -> Result {
+fn write_delays(text: &mut String, summary: &RuleSummary) -> Result {
     writeln!(
         text,
         "\n*Median* and *p95* show the delay minus the goal. The goal is interval/failing regions + 2 s, \
@@ -70,46 +70,46 @@ fn delays(text: &mut String, own: &Standing) -> Result {
     )?;
     writeln!(text, "|---|---|---|---|---|---|---|")?;
 
-    let every = |sort: &'static str, of: fn(&Standing, Option<Kind>) -> Option<&Punctual>| {
+    let rows_for = |failure_mode: &'static str, select_stats: fn(&RuleSummary, Option<Kind>) -> Option<&DelayStats>| {
         let kinds = Kind::ALL.into_iter().map(Some).chain([None]);
-        kinds.filter_map(move |kind| Some((sort, kind, of(own, kind).filter(|it| it.pages > 0)?)))
+        kinds.filter_map(move |kind| Some((failure_mode, kind, select_stats(summary, kind).filter(|stats| stats.pages > 0)?)))
     };
-    let at_once = every("at once", |own, kind| {
-        punctuality(own, kind).map(|punctuality| &punctuality.at_once)
+    let fast_rows = rows_for("at once", |summary, kind| {
+        delay_stats(summary, kind).map(|punctuality| &punctuality.immediate)
     });
-    let hanging =
-        every("slowly", |own, kind| punctuality(own, kind).map(|punctuality| &punctuality.hanging));
+    let slow_rows =
+        rows_for("slowly", |summary, kind| delay_stats(summary, kind).map(|punctuality| &punctuality.hanging));
 
-    for (sort, kind, punctual) in at_once.chain(hanging) {
+    for (failure_mode, kind, stats) in fast_rows.chain(slow_rows) {
         writeln!(
             text,
-            "| {sort} | {} | {} | {} | {} | {} | {} |",
+            "| {failure_mode} | {} | {} | {} | {} | {} | {} |",
             kind.map_or("all", Kind::name),
-            punctual.pages,
-            seconds(punctual.median_ms),
-            seconds(punctual.p95_ms),
-            punctual.within,
-            punctual.within_all,
+            stats.pages,
+            format_seconds(stats.median_ms),
+            format_seconds(stats.p95_ms),
+            stats.within_target,
+            stats.within_strict_target,
         )?;
     }
     Ok(())
 }
 
 /// Returns the delay statistics for one fault kind, or for all faults if `kind` is `None`.
-fn punctuality(own: &Standing, kind: Option<Kind>) -> Option<&super::punctual::Punctuality> {
+fn delay_stats(summary: &RuleSummary, kind: Option<Kind>) -> Option<&super::punctual::Timeliness> {
     let tally = match kind {
-        Some(kind) => own.kinds.get(kind.name())?,
-        None => &own.total,
+        Some(kind) => summary.by_kind.get(kind.name())?,
+        None => &summary.total,
     };
     Some(&tally.punctuality)
 }
 
-fn missed(text: &mut String, misses: &[Miss]) -> Result {
-    let mut alike: BTreeMap<(&str, &str), Vec<&Miss>> = BTreeMap::new();
+fn write_missed_goals(text: &mut String, misses: &[MissedGoal]) -> Result {
+    let mut grouped: BTreeMap<(&str, &str), Vec<&MissedGoal>> = BTreeMap::new();
     for miss in misses {
-        alike.entry((miss.kind, miss.what)).or_default().push(miss);
+        grouped.entry((miss.kind, miss.description)).or_default().push(miss);
     }
-    if alike.is_empty() {
+    if grouped.is_empty() {
         return Ok(());
     }
 
@@ -118,13 +118,13 @@ fn missed(text: &mut String, misses: &[Miss]) -> Result {
         "\nHyperVerge missed a goal for these faults. `--show N` prints the scenario of fault N.\n"
     )?;
     writeln!(text, "| kind | problem | faults | alerts | fault numbers |\n|---|---|---|---|---|")?;
-    for ((kind, what), misses) in alike {
+    for ((kind, problem), misses) in grouped {
         let pages: u64 = misses.iter().map(|miss| miss.pages).sum();
-        let named: Vec<String> =
-            misses.iter().take(NAMED).map(|miss| miss.number.to_string()).collect();
-        let more = if misses.len() > NAMED { ", …" } else { "" };
-        let (faults, named) = (misses.len(), named.join(", "));
-        writeln!(text, "| {kind} | {what} | {faults} | {pages} | {named}{more} |")?;
+        let listed: Vec<String> =
+            misses.iter().take(MAX_LISTED_FAULTS).map(|miss| miss.number.to_string()).collect();
+        let ellipsis = if misses.len() > MAX_LISTED_FAULTS { ", …" } else { "" };
+        let (faults, listed) = (misses.len(), listed.join(", "));
+        writeln!(text, "| {kind} | {problem} | {faults} | {pages} | {listed}{ellipsis} |")?;
     }
     Ok(())
 }

@@ -4,172 +4,172 @@ use super::*;
 use crate::compare::kind::Kind;
 
 /// Number of faults in the test campaign: five of each kind.
-const FAULTS: u64 = 80;
+const FAULT_COUNT: u64 = 80;
 
 #[test]
-fn no_goal_is_missed_in_a_small_campaign() {
-    let comparison = run(1, FAULTS, Field::Product).unwrap();
-    let own = &comparison.standings[0];
+fn small_campaign_meets_all_goals() {
+    let comparison = run(1, FAULT_COUNT, ContenderSet::HyperVergeOnly).unwrap();
+    let summary = &comparison.standings[0];
     let misses = &comparison.misses;
-    assert!(own.total.due > FAULTS / 4, "{} due", own.total.due);
-    assert!(own.total.not_due > FAULTS / 5, "{} not due", own.total.not_due);
+    assert!(summary.total.alert_required > FAULT_COUNT / 4, "{} due", summary.total.alert_required);
+    assert!(summary.total.alert_forbidden > FAULT_COUNT / 5, "{} not due", summary.total.alert_forbidden);
 
-    for kind in Kind::ALL.into_iter().filter(|kind| kind.is_agents()) {
-        let tally = &own.kinds[kind.name()];
-        assert_eq!((tally.due, tally.between), (0, 0), "an agent's fault hurts nobody");
+    for kind in Kind::ALL.into_iter().filter(|kind| kind.is_agent_fault()) {
+        let tally = &summary.by_kind[kind.name()];
+        assert_eq!((tally.alert_required, tally.alert_optional), (0, 0), "an agent's fault hurts nobody");
         // Voting can't detect a quorum of faulty agents, so those false alerts are only listed in
         // the results table.
-        let wronged = if kind.is_quorum_of_agents() { 0 } else { tally.wronged };
-        assert_eq!(wronged, 0, "{misses:?}; `compare --show N` writes fault N's scenario");
+        let false_alerts = if kind.affects_agent_quorum() { 0 } else { tally.faults_with_false_alerts };
+        assert_eq!(false_alerts, 0, "{misses:?}; `compare --show N` writes fault N's scenario");
     }
 
-    assert_eq!(own.our_pages, 0, "{misses:?}");
-    assert_eq!(own.total.paged, own.total.due, "{misses:?}");
+    assert_eq!(summary.control_plane_fault_alerts, 0, "{misses:?}");
+    assert_eq!(summary.total.detected, summary.total.alert_required, "{misses:?}");
     // A recurring fault may alert twice before it is recognised as flapping.
-    for (kind, tally) in &own.kinds {
-        let most = if repeats(kind) { 2 } else { 1 };
-        assert!(tally.right <= most * tally.paged, "{kind}: {misses:?}");
+    for (kind, tally) in &summary.by_kind {
+        let max_alerts = if is_recurring(kind) { 2 } else { 1 };
+        assert!(tally.correct_alerts <= max_alerts * tally.detected, "{kind}: {misses:?}");
     }
 }
 
-fn repeats(kind: &str) -> bool {
+fn is_recurring(kind: &str) -> bool {
     [Kind::Flapping, Kind::Partial].map(Kind::name).contains(&kind)
 }
 
 #[test]
-fn a_case_is_the_same_whenever_it_is_made() {
-    let text = |number| Case::made_up(7, number).unwrap().scenario.text();
+fn case_generation_is_deterministic() {
+    let text = |number| Case::generate(7, number).unwrap().scenario.to_toml();
     assert_eq!(text(3), text(3));
     assert_ne!(text(3), text(3 + Kind::ALL.len() as u64));
 }
 
 #[test]
-fn faults_beyond_a_campaign_are_of_the_next_seed() {
-    let text = |seed, number| Case::made_up(seed, number).unwrap().scenario.text();
-    assert_eq!(text(7, CAMPAIGN + 3), text(8, 3));
-    assert_ne!(text(7, CAMPAIGN + 3), text(7, 3));
+fn case_numbers_past_campaign_size_use_next_seed() {
+    let text = |seed, number| Case::generate(seed, number).unwrap().scenario.to_toml();
+    assert_eq!(text(7, CAMPAIGN_SIZE + 3), text(8, 3));
+    assert_ne!(text(7, CAMPAIGN_SIZE + 3), text(7, 3));
 }
 
 /// Generates a case of the given kind for each of several seeds.
 fn cases(kind: Kind) -> impl Iterator<Item = Case> {
     let number = Kind::ALL.iter().position(|other| *other == kind).unwrap() as u64;
-    (1..=20).map(move |seed| Case::made_up(seed, number).unwrap())
+    (1..=20).map(move |seed| Case::generate(seed, number).unwrap())
 }
 
 #[test]
-fn agents_at_fault_make_a_quorum_by_themselves() {
-    let of_kinds = Kind::ALL.into_iter().filter(|kind| kind.is_quorum_of_agents());
-    let mut only_one_of_two = false;
-    for case in of_kinds.flat_map(cases) {
-        let options = crate::world::Options { seed: 1, decides: false };
+fn quorum_cases_break_enough_agents_to_reach_quorum() {
+    let quorum_kinds = Kind::ALL.into_iter().filter(|kind| kind.affects_agent_quorum());
+    let mut saw_partly_healthy_region = false;
+    for case in quorum_kinds.flat_map(cases) {
+        let options = crate::world::Options { seed: 1, alerting_enabled: false };
         let world = crate::world::World::new(&case.scenario, options);
-        assert_eq!(label::of(&world).due, label::Due::NoPage);
-        let blinded: Vec<usize> =
-            world.truth.extents.iter().flat_map(|extent| extent.agents.clone()).collect();
-        let regions = crate::world::truth::regions_of(&world.cast, &blinded);
-        let needed = world.cast.monitors[0].needed;
-        assert_eq!(regions.len(), needed, "{}", case.scenario.text());
-        only_one_of_two |= case.kind == Kind::LoneRegion
-            && world.cast.agents.len() > 1
-            && blinded.len() < world.cast.agents.len();
+        assert_eq!(label::from_world(&world).expectation, label::AlertExpectation::Forbidden);
+        let faulty_agents: Vec<usize> =
+            world.truth.effects.iter().flat_map(|effect| effect.agents.clone()).collect();
+        let regions = crate::world::truth::agent_regions(&world.topology, &faulty_agents);
+        let quorum = world.topology.monitors[0].quorum;
+        assert_eq!(regions.len(), quorum, "{}", case.scenario.to_toml());
+        saw_partly_healthy_region |= case.kind == Kind::SingleRegion
+            && world.topology.agents.len() > 1
+            && faulty_agents.len() < world.topology.agents.len();
         if case.kind == Kind::TwoAgents {
-            let begins = world.truth.extents.iter().map(|extent| extent.from);
-            let (first, last) = (begins.clone().min().unwrap(), begins.max().unwrap());
+            let start_times = world.truth.effects.iter().map(|effect| effect.from);
+            let (first, last) = (start_times.clone().min().unwrap(), start_times.max().unwrap());
             assert!(last - first <= 20_000, "not at nearly the same time");
-            assert_eq!(world.cast.regions.len(), 3);
+            assert_eq!(world.topology.regions.len(), 3);
         }
     }
-    assert!(only_one_of_two, "a region whose other agent is well");
+    assert!(saw_partly_healthy_region, "a region whose other agent is well");
 }
 
 #[test]
-fn everybody_can_look_at_what_takes_two_votes() {
-    let mut two = 0;
-    for case in cases(Kind::FewVotes) {
-        let first = case.scenario.regions[0].name.clone();
-        let probing = |_: &_| case::Probing { interval: 10_000, only_from: Some(first.clone()) };
-        let from_one_place = case.with_intervals(probing).unwrap();
-        assert_eq!(from_one_place.monitors[0].spec.policy.quorum.votes(1), 1);
-        two += u32::from(case.scenario.monitors[0].spec.policy.quorum.votes(3) == 2);
+fn single_region_variant_lowers_quorum_to_one() {
+    let mut two_vote_cases = 0;
+    for case in cases(Kind::SmallQuorum) {
+        let first_region = case.scenario.regions[0].name.clone();
+        let probing = |_: &_| case::ProbeConfig { interval_ms: 10_000, single_region: Some(first_region.clone()) };
+        let single_region = case.with_intervals(probing).unwrap();
+        assert_eq!(single_region.monitors[0].spec.policy.quorum.votes(1), 1);
+        two_vote_cases += u32::from(case.scenario.monitors[0].spec.policy.quorum.votes(3) == 2);
     }
-    assert!(two > 0, "no policy of two votes among them");
+    assert!(two_vote_cases > 0, "no policy of two votes among them");
 }
 
 #[test]
-fn rules_shown_our_observations_are_charged_for_what_they_used() {
+fn attached_rules_count_only_results_they_use() {
     let number = 0;
-    let case = Case::made_up(1, number).unwrap();
-    let (world, own, shown) = product(&case);
-    let used = |name: &str| shown.iter().find(|it| it.name == name).unwrap().probes;
-    let regions = world.cast.regions.len() as u64;
+    let case = Case::generate(1, number).unwrap();
+    let (world, baseline, attached) = run_hyperverge(&case);
+    let results_used = |name: &str| attached.iter().find(|rule| rule.name == name).unwrap().probes;
+    let regions = world.topology.regions.len() as u64;
 
-    assert_eq!(used("Uptime Kuma"), used("Gatus"));
-    let one_place = used("Uptime Kuma") * regions;
-    assert!(one_place > own.probes * 8 / 10, "{one_place} of {}", own.probes);
-    assert!(one_place < own.probes * 12 / 10, "{one_place} of {}", own.probes);
-    assert!(used("openstatus") > own.probes * 9 / 10);
-    assert!(used("openstatus") <= own.probes);
-    assert!(shown.iter().all(|it| it.saw.is_some()));
-    assert_eq!(own.saw, None);
+    assert_eq!(results_used("Uptime Kuma"), results_used("Gatus"));
+    let extrapolated = results_used("Uptime Kuma") * regions;
+    assert!(extrapolated > baseline.probes * 8 / 10, "{extrapolated} of {}", baseline.probes);
+    assert!(extrapolated < baseline.probes * 12 / 10, "{extrapolated} of {}", baseline.probes);
+    assert!(results_used("openstatus") > baseline.probes * 9 / 10);
+    assert!(results_used("openstatus") <= baseline.probes);
+    assert!(attached.iter().all(|rule| rule.observation_source.is_some()));
+    assert_eq!(baseline.observation_source, None);
 }
 
-fn judged(number: u64, score: judge::Score) -> Judged {
+fn scored_case(number: u64, score: judge::Score) -> ScoredCase {
     let label = Label {
-        due: label::Due::Page,
+        expectation: label::AlertExpectation::Required,
         failing: vec![0],
         from: 0,
         until: 60_000,
-        wanted: Some(label::Wanted { of_failing: 10_000, all: 8_000 }),
-        at_once: number.is_multiple_of(2),
+        target_delay: Some(label::TargetDelay { failing_regions_ms: 10_000, all_regions_ms: 8_000 }),
+        fails_immediately: number.is_multiple_of(2),
     };
-    let scored = |name: &str, saw| Scored { name: name.to_owned(), saw, score, probes: 1 };
-    Judged {
-        case: Case { number, ..Case::made_up(1, number % Kind::ALL.len() as u64).unwrap() },
+    let rule_score = |name: &str, input_description| RuleScore { name: name.to_owned(), input_description, score, probes: 1 };
+    ScoredCase {
+        case: Case { number, ..Case::generate(1, number % Kind::ALL.len() as u64).unwrap() },
         label,
         confirmation_probes: 0,
-        scores: vec![scored("ours", None), scored("theirs", None)],
-        shown: vec![scored("theirs", Some("everything"))],
+        scores: vec![rule_score("ours", None), rule_score("theirs", None)],
+        shared_probe_scores: vec![rule_score("theirs", Some("everything"))],
     }
 }
 
 #[test]
-fn the_table_says_between_what_the_seeds_lie() {
-    let found =
-        |delay| judge::Score { right: 1, notices: 1, delay: Some(delay), ..Default::default() };
+fn table_shows_range_across_seeds() {
+    let detected_after =
+        |delay| judge::Score { correct_alerts: 1, notices: 1, delay: Some(delay), ..Default::default() };
     let case = |number| match number {
-        ..CAMPAIGN => judged(number, found(4_000)),
-        CAMPAIGN => judged(number, judge::Score { right: 1, ..Default::default() }),
-        _ => judged(number, found(9_000)),
+        ..CAMPAIGN_SIZE => scored_case(number, detected_after(4_000)),
+        CAMPAIGN_SIZE => scored_case(number, judge::Score { correct_alerts: 1, ..Default::default() }),
+        _ => scored_case(number, detected_after(9_000)),
     };
-    let cases: Vec<Judged> = (0..2 * CAMPAIGN + 1).map(case).collect();
+    let cases: Vec<ScoredCase> = (0..2 * CAMPAIGN_SIZE + 1).map(case).collect();
 
-    let text = table(&summarise(1, &cases[..1_280]));
+    let text = render_tables(&summarise(1, &cases[..1_280]));
     assert!(text.contains("Seeds 1 to 2, 640 faults each, 1280 in all"), "{text}");
     let row = "| ours | 1.00 | 100.0 % (100.0 to 100.0) | 99.9 % (99.8 to 100.0) | 4.0 s (4.0 to 9.0) | \
                9.0 s (4.0 to 9.0) | 0.0 s | 1.00 (1.00 to 1.00) | 1039 | 0 | 1 |";
     assert!(text.contains(row), "{text}");
     assert!(text.contains("| theirs | everything | 1.00 |"), "{text}");
 
-    let begun = summarise(1, &cases);
-    assert_eq!(begun.standings[0].campaigns.len(), 2, "one fault of the third shows no chance");
+    let with_partial_campaign = summarise(1, &cases);
+    assert_eq!(with_partial_campaign.standings[0].campaigns.len(), 2, "one fault of the third shows no chance");
 
-    let one = table(&summarise(1, &cases[..640]));
-    assert!(one.contains("| ours | 1.00 | 100.0 % | 100.0 % | 4.0 s | 4.0 s |"), "{one}");
+    let single_seed = render_tables(&summarise(1, &cases[..640]));
+    assert!(single_seed.contains("| ours | 1.00 | 100.0 % | 100.0 % | 4.0 s | 4.0 s |"), "{single_seed}");
 }
 
 #[test]
-fn delays_of_what_hangs_are_compared_by_kind_too() {
-    let score = |delay| judge::Score { right: 1, delay: Some(delay), ..Default::default() };
-    let cases: Vec<Judged> = [(0, 9_000), (1, 8_000), (17, 13_000)]
-        .map(|(number, delay)| judged(number, score(delay)))
+fn table_shows_slow_failure_delays_by_kind() {
+    let score = |delay| judge::Score { correct_alerts: 1, delay: Some(delay), ..Default::default() };
+    let cases: Vec<ScoredCase> = [(0, 9_000), (1, 8_000), (17, 13_000)]
+        .map(|(number, delay)| scored_case(number, score(delay)))
         .into();
-    let text = table(&summarise(1, &cases));
+    let text = render_tables(&summarise(1, &cases));
     assert!(
         text.contains("| at once | global, fails at once | 1 | -1.0 s | -1.0 s | 1 | 0 |"),
         "{text}"
     );
-    let hanging = "| slowly | global, hangs | 2 | -2.0 s | 3.0 s | 1 | 1 |";
-    assert!(text.contains(hanging), "{text}");
+    let expected_row = "| slowly | global, hangs | 2 | -2.0 s | 3.0 s | 1 | 1 |";
+    assert!(text.contains(expected_row), "{text}");
     assert!(
         text.contains("| within the delay goal, if checks fail slowly | 1 of 2 (50.0 %) |"),
         "{text}"
@@ -177,19 +177,19 @@ fn delays_of_what_hangs_are_compared_by_kind_too() {
 }
 
 #[test]
-fn wanted_delay_counts_failing_regions() {
-    let script = |more: &str| format!("kind = \"refuse\"\nmonitors = [\"shop\"]\n{more}");
-    let of = |faults: &str| {
-        label_of(&format!("[[faults]]\nat = \"60s\"\nfor = \"5m\"\n{faults}")).wanted
+fn delay_goal_depends_on_failing_region_count() {
+    let script = |extra: &str| format!("kind = \"refuse\"\nmonitors = [\"shop\"]\n{extra}");
+    let delay_goal = |faults: &str| {
+        label_for_faults(&format!("[[faults]]\nat = \"60s\"\nfor = \"5m\"\n{faults}")).target_delay
     };
-    let wanted = |of_failing, all| Some(label::Wanted { of_failing, all });
-    assert_eq!(of(&script("")), wanted(12_000, 12_000));
-    assert_eq!(of(&script("regions = [\"a\", \"b\"]")), wanted(17_000, 12_000));
-    assert_eq!(of("kind = \"hang\"\nmonitors = [\"*\"]"), wanted(32_000, 32_000));
-    assert_eq!(of(&script("share = 0.8")), None);
+    let expected = |goal, strict_goal| Some(label::TargetDelay { failing_regions_ms: goal, all_regions_ms: strict_goal });
+    assert_eq!(delay_goal(&script("")), expected(12_000, 12_000));
+    assert_eq!(delay_goal(&script("regions = [\"a\", \"b\"]")), expected(17_000, 12_000));
+    assert_eq!(delay_goal("kind = \"hang\"\nmonitors = [\"*\"]"), expected(32_000, 32_000));
+    assert_eq!(delay_goal(&script("share = 0.8")), None);
 }
 
-fn label_of(faults: &str) -> Label {
+fn label_for_faults(faults: &str) -> Label {
     let text = format!(
         r#"
         regions = ["a", "b", "c"]
@@ -203,32 +203,32 @@ fn label_of(faults: &str) -> Label {
         "#
     );
     let scenario = crate::scenario::read(&text, "label").unwrap();
-    let options = crate::world::Options { seed: 1, decides: false };
-    label::of(&crate::world::World::new(&scenario, options))
+    let options = crate::world::Options { seed: 1, alerting_enabled: false };
+    label::from_world(&crate::world::World::new(&scenario, options))
 }
 
 #[test]
-fn labels_follow_from_the_script_alone() {
-    use label::Due::{Either, NoPage, Page};
-    let refused = |more: &str| {
-        label_of(&format!(
-            "[[faults]]\nkind = \"refuse\"\nat = \"60s\"\nmonitors = [\"shop\"]\n{more}"
+fn labels_are_derived_from_fault_definitions() {
+    use label::AlertExpectation::{Optional, Forbidden, Required};
+    let refused = |extra: &str| {
+        label_for_faults(&format!(
+            "[[faults]]\nkind = \"refuse\"\nat = \"60s\"\nmonitors = [\"shop\"]\n{extra}"
         ))
     };
-    assert_eq!(refused("for = \"33s\"").due, Page);
-    assert_eq!(refused("for = \"32s\"").due, Either, "as long as the interval and two checks");
-    assert_eq!(refused("for = \"3s\"").due, NoPage);
-    assert_eq!(refused("for = \"5m\"\nregions = [\"a\"]").due, NoPage);
-    assert_eq!(refused("for = \"5m\"\nregions = [\"a\", \"b\"]").due, Page);
-    assert_eq!(refused("for = \"5m\"\nshare = 0.05").due, NoPage);
-    assert_eq!(refused("for = \"5m\"\nshare = 0.5").due, Either);
-    assert_eq!(refused("for = \"5m\"\nshare = 0.8").due, Page);
+    assert_eq!(refused("for = \"33s\"").expectation, Required);
+    assert_eq!(refused("for = \"32s\"").expectation, Optional, "as long as the interval and two checks");
+    assert_eq!(refused("for = \"3s\"").expectation, Forbidden);
+    assert_eq!(refused("for = \"5m\"\nregions = [\"a\"]").expectation, Forbidden);
+    assert_eq!(refused("for = \"5m\"\nregions = [\"a\", \"b\"]").expectation, Required);
+    assert_eq!(refused("for = \"5m\"\nshare = 0.05").expectation, Forbidden);
+    assert_eq!(refused("for = \"5m\"\nshare = 0.5").expectation, Optional);
+    assert_eq!(refused("for = \"5m\"\nshare = 0.8").expectation, Required);
 
-    let of = |kind: &str, more: &str| {
-        label_of(&format!("[[faults]]\nkind = \"{kind}\"\nat = \"60s\"\nfor = \"5m\"\n{more}"))
+    let label_for = |kind: &str, extra: &str| {
+        label_for_faults(&format!("[[faults]]\nkind = \"{kind}\"\nat = \"60s\"\nfor = \"5m\"\n{extra}"))
     };
-    assert_eq!(of("slow", "monitors = [\"*\"]\nlatency = \"2s\"").due, NoPage);
-    assert_eq!(of("slow", "monitors = [\"*\"]\nlatency = \"12s\"").due, Page);
-    assert_eq!(of("agent_egress", "regions = [\"a\"]").due, NoPage);
-    assert_eq!(of("control_crash", "").due, NoPage);
+    assert_eq!(label_for("slow", "monitors = [\"*\"]\nlatency = \"2s\"").expectation, Forbidden);
+    assert_eq!(label_for("slow", "monitors = [\"*\"]\nlatency = \"12s\"").expectation, Required);
+    assert_eq!(label_for("agent_egress", "regions = [\"a\"]").expectation, Forbidden);
+    assert_eq!(label_for("control_crash", "").expectation, Forbidden);
 }

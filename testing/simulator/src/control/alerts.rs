@@ -1,12 +1,12 @@
 //! Reconciles alerts and writes their messages. Mirrors
 //! `control-plane/scheduler/src/correlator/alerts.rs`.
 
-use super::apply::{alter, write};
+use super::apply::{update_incident, append_to_timeline};
 use super::database::{Database, IncidentId};
-use super::incidents::{id_of, number_of};
-use super::note::{Note, SentNotice};
+use super::incidents::{number_to_uuid, uuid_to_number};
+use super::note::{ControlEvent, SentNotice};
 use super::paging;
-use crate::world::cast::Cast;
+use crate::world::cast::Topology;
 use hyperverge_control_core::ids;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{
@@ -17,134 +17,134 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Reconciles the alerts for `incidents`. `delays` maps each newly announced incident to its
 /// notification delay in milliseconds.
-pub(super) fn settle(
+pub(super) fn reconcile(
     db: &mut Database,
-    (cast, recipients): (&Cast, &RecipientResolver),
-    (incidents, waits): (BTreeSet<IncidentId>, &BTreeMap<IncidentId, i64>),
-    notes: &mut Vec<Note>,
+    (topology, recipients): (&Topology, &RecipientResolver),
+    (incidents, delays): (BTreeSet<IncidentId>, &BTreeMap<IncidentId, i64>),
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
     if incidents.is_empty() {
         return;
     }
 
-    let incidents = related(db, incidents);
-    let snapshot = snapshot(db, cast, &incidents, now);
+    let incidents = with_related_incidents(db, incidents);
+    let snapshot = load_snapshot(db, topology, &incidents, now);
     let changes = reconcile_alerts(snapshot, recipients, "https://hyperverge.example.com", now);
 
     for row in changes.sent {
-        db.held.put((number_of(row.incident_id), number_of(row.key.channel_id) as usize), row);
+        db.sent_alerts.put((uuid_to_number(row.incident_id), uuid_to_number(row.key.channel_id) as usize), row);
     }
     for id in changes.new_warnings {
-        alter(db, number_of(id), |row| row.stays_warning = true);
+        update_incident(db, uuid_to_number(id), |row| row.alerted_as_warning = true);
     }
-    changes.notes.iter().for_each(|note| write(db, note, now));
-    changes.groups.into_iter().for_each(|group| db.groups.put(number_of(group.id), group));
+    changes.notes.iter().for_each(|note| append_to_timeline(db, note, now));
+    changes.groups.into_iter().for_each(|group| db.groups.put(uuid_to_number(group.id), group));
 
-    let answered: Vec<_> = incidents.iter().filter(|id| db.marks.contains(id)).collect();
-    answered.into_iter().for_each(|id| db.marks.remove(id));
-    changes.due.into_iter().for_each(|(id, at)| db.marks.put(number_of(id), at));
+    let marked: Vec<_> = incidents.iter().filter(|id| db.alert_marks.contains(id)).collect();
+    marked.into_iter().for_each(|id| db.alert_marks.remove(id));
+    changes.due.into_iter().for_each(|(id, at)| db.alert_marks.put(uuid_to_number(id), at));
 
-    let mut events: BTreeMap<_, Vec<AlertMessage>> = BTreeMap::new();
+    let mut messages_by_event: BTreeMap<_, Vec<AlertMessage>> = BTreeMap::new();
     for message in changes.messages {
         let notice = &message.notice;
         let key = AlertKey { lead: notice.incident_id, channel_id: message.channel_id };
-        let first_event = db.outbox.get(&key).map_or(notice.event_number, |it| it.first_event);
+        let first_event = db.outbox.get(&key).map_or(notice.event_number, |entry| entry.first_event);
         let end_event = (notice.kind == NoticeKind::Resolved).then_some(notice.event_number);
         db.outbox.put(key, Outbox { first_event, at: now, end_event, is_pending: false });
-        events.entry((key.lead, notice.event_number)).or_default().push(message);
+        messages_by_event.entry((key.lead, notice.event_number)).or_default().push(message);
     }
-    notes.extend(
-        events.values().filter_map(|messages| sent(db, messages, waits)).map(Note::Notified),
+    events.extend(
+        messages_by_event.values().filter_map(|messages| build_sent_notice(db, messages, delays)).map(ControlEvent::Notified),
     );
 }
 
 /// Extends `ids` with all incidents that are linked to them by a group or an alert.
-fn related(db: &Database, mut found: BTreeSet<IncidentId>) -> BTreeSet<IncidentId> {
+fn with_related_incidents(db: &Database, mut ids: BTreeSet<IncidentId>) -> BTreeSet<IncidentId> {
     let grouped = db
         .incidents
         .iter()
         .filter_map(|(id, row)| Some((*id, db.groups.get(&row.group?)?.lead_incident_id)));
-    let held =
-        db.held.iter().filter(|(_, row)| !row.is_ended).map(|((id, _), row)| (*id, row.key.lead));
-    let links: Vec<_> = grouped.chain(held).map(|(id, lead)| [id, number_of(lead)]).collect();
+    let alerted =
+        db.sent_alerts.iter().filter(|(_, row)| !row.is_ended).map(|((id, _), row)| (*id, row.key.lead));
+    let links: Vec<_> = grouped.chain(alerted).map(|(id, lead)| [id, uuid_to_number(lead)]).collect();
 
     loop {
-        let count = found.len();
+        let count = ids.len();
         for link in &links {
-            if link.iter().any(|id| found.contains(id)) {
-                found.extend(link);
+            if link.iter().any(|id| ids.contains(id)) {
+                ids.extend(link);
             }
         }
-        if found.len() == count {
-            return found;
+        if ids.len() == count {
+            return ids;
         }
     }
 }
 
-fn snapshot(
+fn load_snapshot(
     db: &Database,
-    cast: &Cast,
+    topology: &Topology,
     ids: &BTreeSet<IncidentId>,
     now: Timestamp,
 ) -> AlertSnapshot {
     let mut snapshot = AlertSnapshot { announced_since: Some(now), ..AlertSnapshot::default() };
     for (id, row) in ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?))) {
-        snapshot.paging.incidents.insert(id_of(id), row.stored(cast, id));
+        snapshot.paging.incidents.insert(number_to_uuid(id), row.to_incident(topology, id));
         let facts = |monitor: usize| {
-            (cast.monitors[monitor].id, paging::facts(db, cast, monitor, false, now))
+            (topology.monitors[monitor].id, paging::load_monitor_facts(db, topology, monitor, false, now))
         };
-        snapshot.paging.monitors.extend(paging::monitor_of(row).map(facts));
-        snapshot.sent.extend(db.held.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
-        snapshot.pending.extend(db.waiting(id).next().map(|_| id_of::<ids::IncidentId>(id)));
+        snapshot.paging.monitors.extend(paging::incident_monitor(row).map(facts));
+        snapshot.sent.extend(db.sent_alerts.range((id, 0)..=(id, usize::MAX)).map(|(_, row)| *row));
+        snapshot.pending.extend(db.pending_intents_for(id).next().map(|_| number_to_uuid::<ids::IncidentId>(id)));
     }
 
-    let is_loaded = |id| ids.contains(&number_of(id));
+    let is_loaded = |id| ids.contains(&uuid_to_number(id));
     let groups = db.groups.iter().filter(|(_, group)| is_loaded(group.lead_incident_id));
     snapshot.groups = groups.map(|(_, group)| (group.id, group.clone())).collect();
     snapshot.outbox = db
         .outbox
         .iter()
         .filter(|(key, _)| is_loaded(key.lead))
-        .map(|(key, it)| (*key, *it))
+        .map(|(key, entry)| (*key, *entry))
         .collect();
-    snapshot.paging.affected = paging::affected(db, cast, ids);
-    snapshot.paging.suppressions.clone_from(&cast.suppressions);
+    snapshot.paging.affected = paging::affected_monitors(db, topology, ids);
+    snapshot.paging.suppressions.clone_from(&topology.suppressions);
     snapshot
 }
 
 /// Combines the messages for one incident event into a `SentNotice`.
-fn sent(
+fn build_sent_notice(
     db: &Database,
     messages: &[AlertMessage],
-    waits: &BTreeMap<IncidentId, i64>,
+    delays: &BTreeMap<IncidentId, i64>,
 ) -> Option<SentNotice> {
     let notice = &messages.first()?.notice;
-    let incident = number_of(notice.incident_id);
+    let incident = uuid_to_number(notice.incident_id);
     let channels: Vec<usize> =
-        messages.iter().map(|it| number_of(it.channel_id) as usize).collect();
-    let held = db.held.iter().filter(|((_, channel), row)| {
+        messages.iter().map(|message| uuid_to_number(message.channel_id) as usize).collect();
+    let sent_alerts = db.sent_alerts.iter().filter(|((_, channel), row)| {
         channels.contains(channel) && row.key.lead == notice.incident_id
     });
-    let members: BTreeSet<IncidentId> = held.map(|((id, _), _)| *id).collect();
-    let begins: BTreeSet<IncidentId> =
-        messages.iter().flat_map(|it| &it.new_incidents).map(|id| number_of(*id)).collect();
+    let members: BTreeSet<IncidentId> = sent_alerts.map(|((id, _), _)| *id).collect();
+    let newly_announced: BTreeSet<IncidentId> =
+        messages.iter().flat_map(|message| &message.new_incidents).map(|id| uuid_to_number(*id)).collect();
 
     Some(SentNotice {
         kind: notice.kind,
         incident,
         members: members.into_iter().collect(),
-        begins: begins.into_iter().collect(),
-        group: notice.group.as_ref().map(|group| number_of(group.id)),
+        newly_announced: newly_announced.into_iter().collect(),
+        group: notice.group.as_ref().map(|group| uuid_to_number(group.id)),
         channels,
         summary: match (&notice.group, notice.kind) {
             (Some(group), NoticeKind::Resolved) => format!("{}: all of it is over", group.title),
             (Some(group), _) => group.summary.clone(),
             (None, _) => notice.summary.clone(),
         },
-        waited: waits.get(&incident).copied().unwrap_or(0),
+        group_wait_ms: delays.get(&incident).copied().unwrap_or(0),
         opening_included: notice.opening_included,
-        quiet: notice.is_low_priority,
+        is_low_priority: notice.is_low_priority,
         notice: Some(Box::new(notice.clone())),
     })
 }

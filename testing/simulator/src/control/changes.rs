@@ -2,9 +2,9 @@
 
 use super::confirmations;
 use super::database::Database;
-use super::incidents::{open_of, record};
-use super::note::{Changed, Note};
-use crate::world::cast::{Cast, MonitorIndex};
+use super::incidents::{lock_open_incident, store_change};
+use super::note::{MonitorAction, ControlEvent};
+use crate::world::cast::{Topology, MonitorIndex};
 use hyperverge_control_core::correlation::{Verdict, evaluate};
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::Revision;
@@ -14,48 +14,48 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Updates a monitor, or deletes it if no specification is given.
-pub(super) fn change(
+pub(super) fn update_monitor(
     db: &mut Database,
-    cast: &Cast,
-    (monitor, after): (MonitorIndex, Option<&MonitorSpec>),
-    notes: &mut Vec<Note>,
+    topology: &Topology,
+    (monitor, new_spec): (MonitorIndex, Option<&MonitorSpec>),
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
-    let before = &cast.monitors[monitor].spec;
-    let how = match after {
-        None => Changed::Deleted,
-        Some(after) if before.enabled && !after.enabled => Changed::Paused,
-        Some(after) if !before.enabled && after.enabled => Changed::Resumed,
-        Some(_) => Changed::Edited,
+    let old_spec = &topology.monitors[monitor].spec;
+    let action = match new_spec {
+        None => MonitorAction::Deleted,
+        Some(new_spec) if old_spec.enabled && !new_spec.enabled => MonitorAction::Paused,
+        Some(new_spec) if !old_spec.enabled && new_spec.enabled => MonitorAction::Resumed,
+        Some(_) => MonitorAction::Edited,
     };
-    notes.push(Note::Changed { monitor, how });
+    events.push(ControlEvent::MonitorChanged { monitor, action });
 
-    let (number, spec) = (cast.monitors[monitor].revision + 1, after.unwrap_or(before).clone());
-    let revision = Revision { number, spec, created_at: now, deleted: after.is_none() };
+    let (number, spec) = (topology.monitors[monitor].revision + 1, new_spec.unwrap_or(old_spec).clone());
+    let revision = Revision { number, spec, created_at: now, deleted: new_spec.is_none() };
     db.revisions.put((monitor, number), revision);
 
-    let ending = match after {
+    let ending = match new_spec {
         None => Some(ClosureReason::Deleted),
-        Some(after) => ClosureReason::from_spec_change(before, after),
+        Some(new_spec) => ClosureReason::from_spec_change(old_spec, new_spec),
     };
     if let Some(ending) = ending {
-        end(db, cast, (monitor, ending), notes, now);
+        reset_monitor(db, topology, (monitor, ending), events, now);
     }
-    if after.is_none() {
+    if new_spec.is_none() {
         db.monitor_states.remove(&monitor);
     }
 }
 
 /// Clears a monitor's region votes and resolves its incidents. Mirrors
 /// `control-plane/services/src/evaluation/end.rs`.
-fn end(
+fn reset_monitor(
     db: &mut Database,
-    cast: &Cast,
+    topology: &Topology,
     (monitor, ending): (MonitorIndex, ClosureReason),
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
-    let spec = &cast.monitors[monitor].spec;
+    let spec = &topology.monitors[monitor].spec;
     let mut recovered_at = None;
     if let Some(state) = db.monitor_states.lock(&monitor).cloned() {
         recovered_at = state.recovered_at;
@@ -73,7 +73,7 @@ fn end(
         db.monitor_states.put(monitor, next);
         if from != to {
             let evaluation = Box::new(evaluate(Vec::new(), spec.policy.quorum));
-            notes.push(Note::Verdict {
+            events.push(ControlEvent::VerdictChanged {
                 monitor,
                 from,
                 to,
@@ -84,15 +84,15 @@ fn end(
         }
     }
 
-    (0..cast.regions.len()).for_each(|region| db.region_states.remove(&(monitor, region)));
-    db.recent.remove(&monitor);
-    confirmations::end(db, monitor, now);
+    (0..topology.regions.len()).for_each(|region| db.region_states.remove(&(monitor, region)));
+    db.recent_checks.remove(&monitor);
+    confirmations::close_open_round(db, monitor, now);
 
     let subject = (SubjectKind::Monitor, monitor);
-    while let Some((incident, open)) = open_of(db, subject) {
+    while let Some((incident, open)) = lock_open_incident(db, subject) {
         let Some(change) = end_incident(&spec.name, &spec.labels, &open, ending, now) else {
             break;
         };
-        record(db, subject, Some(incident), (change, recovered_at.take()), notes, now);
+        store_change(db, subject, Some(incident), (change, recovered_at.take()), events, now);
     }
 }

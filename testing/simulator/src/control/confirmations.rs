@@ -2,9 +2,9 @@
 //! `control-plane/store/src/confirmations/`.
 
 use super::database::{ConfirmationRow, Database, OrderRow};
-use super::incidents::{id_of, number_of};
-use super::note::{Note, StoredResult};
-use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
+use super::incidents::{number_to_uuid, uuid_to_number};
+use super::note::{ControlEvent, StoredResult};
+use crate::world::cast::{AgentIndex, Topology, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::schedule::ConfirmationRound;
 use hyperverge_control_core::correlation::confirmation::{LastConfirmation, RECHECK_ORIGIN, RATE_LIMIT_WINDOW};
 use hyperverge_control_core::evaluation::{
@@ -21,111 +21,111 @@ use uuid::Uuid;
 
 /// Requests confirmation checks from all regions of newly failing monitors. Mirrors
 /// `control-plane/services/src/evaluation/confirm.rs`.
-pub(super) fn confirm(
+pub(super) fn request_confirmations(
     db: &mut Database,
-    cast: &Cast,
+    topology: &Topology,
     evaluated: &[(MonitorWithRegions, MonitorChanges)],
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
-    let began = || evaluated.iter().filter(|(_, changes)| changes.may_need_confirmation());
-    let monitor_of = |id: &MonitorId| cast.monitor_by_id.get(id).copied();
+    let candidates = || evaluated.iter().filter(|(_, changes)| changes.may_need_confirmation());
+    let monitor_index = |id: &MonitorId| topology.monitor_by_id.get(id).copied();
     let monitors: Vec<MonitorIndex> =
-        began().filter_map(|(monitor, _)| monitor_of(&monitor.monitor_id)).collect();
+        candidates().filter_map(|(monitor, _)| monitor_index(&monitor.monitor_id)).collect();
     if monitors.is_empty() {
         return;
     }
 
-    let budget = budget(db, cast, &monitors, now);
+    let budget = load_budget(db, topology, &monitors, now);
     let mut next = db.next_confirmation;
     let mut new_id = || {
         next += 1;
-        id_of(next)
+        number_to_uuid(next)
     };
-    let pairs = began().map(|(monitor, changes)| (monitor, changes));
-    let decided = decide(pairs, budget, &mut new_id, now);
+    let pairs = candidates().map(|(monitor, changes)| (monitor, changes));
+    let decision = decide(pairs, budget, &mut new_id, now);
     db.next_confirmation = next;
 
-    let agent_of = |name: &String| cast.agents.iter().position(|agent| agent.name == *name);
-    for (confirmation, regions) in decided.requested {
-        let Some(monitor) = monitor_of(&confirmation.monitor_id) else { continue };
-        let origin = agent_of(&confirmation.agent_id);
-        end(db, monitor, now);
-        let id = number_of(confirmation.id);
+    let agent_index = |name: &String| topology.agents.iter().position(|agent| agent.name == *name);
+    for (confirmation, regions) in decision.requested {
+        let Some(monitor) = monitor_index(&confirmation.monitor_id) else { continue };
+        let origin = agent_index(&confirmation.agent_id);
+        close_open_round(db, monitor, now);
+        let id = uuid_to_number(confirmation.id);
         let row = ConfirmationRow {
             monitor,
             revision: confirmation.revision,
             origin,
             failures: confirmation.max_failures,
-            asked_at: confirmation.requested_at,
+            requested_at: confirmation.requested_at,
             expires_at: confirmation.expires_at,
             settled: false,
         };
         db.confirmations.put(id, row);
         if origin.is_some() {
-            db.newest_confirmation.put(monitor, id);
+            db.latest_confirmation.put(monitor, id);
         }
 
         for (region, agent) in &regions {
-            let place = cast.region_by_id.get(region).copied().zip(agent_of(agent));
-            let Some((region, agent)) = place else { continue };
-            let (signed, answered) = (false, false);
-            let order = OrderRow { agent, signed, failures: 0, successes: 0, answered };
+            let indices = topology.region_by_id.get(region).copied().zip(agent_index(agent));
+            let Some((region, agent)) = indices else { continue };
+            let (signed, completed) = (false, false);
+            let order = OrderRow { agent, signed, failures: 0, successes: 0, completed };
             db.orders.put((id, region), order);
         }
-        notes.push(Note::ConfirmationAsked {
+        events.push(ControlEvent::ConfirmationRequested {
             monitor,
             confirmation: id,
             origin,
-            asked: regions.len(),
+            region_count: regions.len(),
         });
     }
 
-    for skipped in decided.skipped {
-        let place = monitor_of(&skipped.monitor_id).zip(agent_of(&skipped.agent_id));
-        let Some((monitor, agent)) = place else { continue };
-        notes.push(Note::ConfirmationSkipped { monitor, agent, why: skipped.reason });
+    for skipped in decision.skipped {
+        let indices = monitor_index(&skipped.monitor_id).zip(agent_index(&skipped.agent_id));
+        let Some((monitor, agent)) = indices else { continue };
+        events.push(ControlEvent::ConfirmationSkipped { monitor, agent, reason: skipped.reason });
     }
 }
 
-fn budget(
+fn load_budget(
     db: &Database,
-    cast: &Cast,
+    topology: &Topology,
     monitors: &[MonitorIndex],
     now: Timestamp,
 ) -> ConfirmationBudget {
     let recent =
-        db.confirmations.iter().rev().take_while(|(_, row)| row.asked_at > now - RATE_LIMIT_WINDOW);
+        db.confirmations.iter().rev().take_while(|(_, row)| row.requested_at > now - RATE_LIMIT_WINDOW);
     let recent = recent.map(|(_, row)| {
-        let host = cast.monitors[row.monitor].spec.connection_host();
-        (row.origin.map_or(RECHECK_ORIGIN, |agent| &cast.agents[agent].name).to_owned(), host, 1)
+        let host = topology.monitors[row.monitor].spec.connection_host();
+        (row.origin.map_or(RECHECK_ORIGIN, |agent| &topology.agents[agent].name).to_owned(), host, 1)
     });
-    let newest = monitors.iter().filter_map(|monitor| {
-        let row = db.confirmations.get(db.newest_confirmation.get(monitor)?)?;
-        Some((cast.monitors[*monitor].id, (row.revision, last(row, now))))
+    let latest = monitors.iter().filter_map(|monitor| {
+        let row = db.confirmations.get(db.latest_confirmation.get(monitor)?)?;
+        Some((topology.monitors[*monitor].id, (row.revision, summarise_round(row, now))))
     });
     ConfirmationBudget {
         recent: recent.collect(),
-        latest_by_monitor: newest.collect(),
-        targets: monitors.iter().flat_map(|monitor| targets(db, cast, *monitor)).collect(),
+        latest_by_monitor: latest.collect(),
+        targets: monitors.iter().flat_map(|monitor| load_targets(db, topology, *monitor)).collect(),
     }
 }
 
 /// Converts a monitor's latest confirmation round to the form used by the decision logic.
-pub(super) fn last(row: &ConfirmationRow, now: Timestamp) -> LastConfirmation {
-    LastConfirmation { requested_at: row.asked_at, active: !row.settled && row.expires_at > now }
+pub(super) fn summarise_round(row: &ConfirmationRow, now: Timestamp) -> LastConfirmation {
+    LastConfirmation { requested_at: row.requested_at, active: !row.settled && row.expires_at > now }
 }
 
 /// Returns the online agents that are currently assigned to a monitor.
-fn targets(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<ConfirmationTarget> {
-    let seats = cast.monitors[monitor].seats.iter();
-    let targets = seats.filter_map(|region| {
-        let current = db.current.get(&(monitor, *region))?;
-        db.lost.get(&current.agent).is_none().then(|| ConfirmationTarget {
-            monitor_id: cast.monitors[monitor].id,
+fn load_targets(db: &Database, topology: &Topology, monitor: MonitorIndex) -> Vec<ConfirmationTarget> {
+    let regions = topology.monitors[monitor].regions.iter();
+    let targets = regions.filter_map(|region| {
+        let current = db.assignments.get(&(monitor, *region))?;
+        db.offline_since.get(&current.agent).is_none().then(|| ConfirmationTarget {
+            monitor_id: topology.monitors[monitor].id,
             revision: current.revision,
-            region_id: cast.regions[*region].id,
-            agent_id: cast.agents[current.agent].name.clone(),
+            region_id: topology.regions[*region].id,
+            agent_id: topology.agents[current.agent].name.clone(),
             capabilities: vec![BURST_CAPABILITY.to_owned()],
         })
     });
@@ -133,35 +133,35 @@ fn targets(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<Confirmatio
 }
 
 /// Closes a monitor's open confirmation round.
-pub(super) fn end(db: &mut Database, monitor: MonitorIndex, now: Timestamp) {
+pub(super) fn close_open_round(db: &mut Database, monitor: MonitorIndex, now: Timestamp) {
     let mut recent =
-        db.confirmations.iter().rev().take_while(|(_, it)| it.asked_at > now - OLDEST_MS);
-    let newest = recent.find(|(_, row)| row.monitor == monitor).map(|(id, _)| *id);
+        db.confirmations.iter().rev().take_while(|(_, row)| row.requested_at > now - MAX_ROUND_AGE);
+    let latest = recent.find(|(_, row)| row.monitor == monitor).map(|(id, _)| *id);
     drop(recent);
-    newest.into_iter().for_each(|id| settle(db, id));
+    latest.into_iter().for_each(|id| mark_settled(db, id));
 }
 
-fn settle(db: &mut Database, confirmation: u64) {
+fn mark_settled(db: &mut Database, confirmation: u64) {
     if let Some(row) = db.confirmations.get(&confirmation).filter(|row| !row.settled).cloned() {
         db.confirmations.put(confirmation, ConfirmationRow { settled: true, ..row });
     }
 }
 
 /// Signs all pending confirmation orders, as the scheduler does.
-pub(super) fn sign(db: &mut Database, notes: &mut Vec<Note>, now: Timestamp) {
+pub(super) fn sign_pending_orders(db: &mut Database, events: &mut Vec<ControlEvent>, now: Timestamp) {
     let unsigned: Vec<((u64, RegionIndex), OrderRow)> = db
         .confirmations
         .iter()
         .rev()
-        .take_while(|(_, confirmation)| confirmation.asked_at > now - OLDEST_MS)
-        .filter(|(_, confirmation)| holds(confirmation, now))
+        .take_while(|(_, confirmation)| confirmation.requested_at > now - MAX_ROUND_AGE)
+        .filter(|(_, confirmation)| is_active(confirmation, now))
         .flat_map(|(id, _)| db.orders.range((*id, 0)..=(*id, usize::MAX)))
         .filter(|(_, order)| !order.signed)
         .map(|(key, order)| (*key, order.clone()))
         .collect();
 
     if !unsigned.is_empty() {
-        notes.push(Note::OrdersSigned);
+        events.push(ControlEvent::OrdersSigned);
     }
     for (key, order) in unsigned {
         db.confirmations.lock(&key.0);
@@ -172,17 +172,17 @@ pub(super) fn sign(db: &mut Database, notes: &mut Vec<Note>, now: Timestamp) {
 /// Returns the signed, active orders that `agent` has not completed yet.
 pub(super) fn open_orders(
     db: &Database,
-    cast: &Cast,
+    topology: &Topology,
     agent: AgentIndex,
     now: Timestamp,
 ) -> Vec<(u64, ConfirmationRound)> {
-    let region = cast.agents[agent].region;
-    let recent = db.confirmations.iter().rev().take_while(|(_, it)| it.asked_at > now - OLDEST_MS);
-    let open = recent.filter(|(_, confirmation)| holds(confirmation, now)).filter_map(
+    let region = topology.agents[agent].region;
+    let recent = db.confirmations.iter().rev().take_while(|(_, row)| row.requested_at > now - MAX_ROUND_AGE);
+    let open = recent.filter(|(_, confirmation)| is_active(confirmation, now)).filter_map(
         |(id, confirmation)| {
             let order = db.orders.get(&(*id, region))?;
-            let waits = order.agent == agent && order.signed && !order.answered;
-            waits.then(|| (*id, order_of(cast, *id, confirmation)))
+            let is_pending = order.agent == agent && order.signed && !order.completed;
+            is_pending.then(|| (*id, build_order(topology, *id, confirmation)))
         },
     );
     let mut open: Vec<(u64, ConfirmationRound)> = open.collect();
@@ -191,82 +191,82 @@ pub(super) fn open_orders(
 }
 
 /// Maximum lifetime of a confirmation round, in milliseconds.
-const OLDEST_MS: TimeDelta = TimeDelta::from_mins(10);
+const MAX_ROUND_AGE: TimeDelta = TimeDelta::from_mins(10);
 
-fn holds(confirmation: &ConfirmationRow, now: Timestamp) -> bool {
+fn is_active(confirmation: &ConfirmationRow, now: Timestamp) -> bool {
     !confirmation.settled && confirmation.expires_at > now
 }
 
-fn order_of(cast: &Cast, id: u64, confirmation: &ConfirmationRow) -> ConfirmationRound {
+fn build_order(topology: &Topology, id: u64, confirmation: &ConfirmationRow) -> ConfirmationRound {
     ConfirmationRound {
         id: Uuid::from_u128(u128::from(id)),
-        monitor: cast.monitors[confirmation.monitor].id.as_uuid(),
+        monitor: topology.monitors[confirmation.monitor].id.as_uuid(),
         revision: confirmation.revision.unsigned_abs(),
         max_failures: confirmation.failures,
-        requested_at_ms: confirmation.asked_at.as_millis(),
+        requested_at_ms: confirmation.requested_at.as_millis(),
         expires_ms: confirmation.expires_at.as_millis(),
     }
 }
 
 /// Returns the confirmation orders that `batch` refers to, ignoring any that were not issued to
 /// `agent`.
-pub(super) fn orders(
+pub(super) fn orders_for_batch(
     db: &Database,
-    cast: &Cast,
+    topology: &Topology,
     agent: AgentIndex,
     batch: &ResultBatch,
 ) -> BTreeMap<ConfirmationId, ConfirmationOrder> {
-    let region = cast.agents[agent].region;
-    let named = batch.rows.iter().filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok());
-    let known = named.filter_map(|id| {
-        let number = number_of(id);
+    let region = topology.agents[agent].region;
+    let round_ids = batch.rows.iter().filter_map(|row| ConfirmationId::from_slice(&row.burst_id).ok());
+    let issued = round_ids.filter_map(|id| {
+        let number = uuid_to_number(id);
         let confirmation = db.confirmations.get(&number)?;
         let order = db.orders.get(&(number, region)).filter(|order| order.agent == agent);
         order.map(|_| {
-            let (revision, asked_at) = (confirmation.revision, confirmation.asked_at);
-            let monitor_id = cast.monitors[confirmation.monitor].id;
+            let (revision, requested_at) = (confirmation.revision, confirmation.requested_at);
+            let monitor_id = topology.monitors[confirmation.monitor].id;
             (
                 id,
                 ConfirmationOrder {
                     monitor_id,
                     revision,
                     max_failures: confirmation.failures,
-                    requested_at: asked_at,
+                    requested_at,
                 },
             )
         })
     });
-    known.collect()
+    issued.collect()
 }
 
 /// Returns the request time of the latest confirmation round in which the agent's check succeeded.
-pub(super) fn answered(
+pub(super) fn last_successful_round_at(
     db: &Database,
     monitor: MonitorIndex,
     region: RegionIndex,
     agent: AgentIndex,
 ) -> Option<Timestamp> {
-    db.answered.get(&(monitor, region, agent)).copied()
+    db.successful_confirmations.get(&(monitor, region, agent)).copied()
 }
 
 /// Records the result of a confirmation check, and settles the round once every region has
 /// responded.
-pub(super) fn answer(db: &mut Database, seen: &StoredResult) {
-    let Some(id) = seen.confirmation.and_then(|(id, _)| u64::try_from(id).ok()) else { return };
+pub(super) fn record_result(db: &mut Database, result: &StoredResult) {
+    let Some(id) = result.confirmation.and_then(|(id, _)| u64::try_from(id).ok()) else { return };
     let Some(confirmation) = db.confirmations.lock(&id).cloned() else { return };
-    let Some(mut order) = db.orders.get(&(id, seen.region)).cloned() else { return };
+    let Some(mut order) = db.orders.get(&(id, result.region)).cloned() else { return };
 
-    match seen.outcome {
+    match result.outcome {
         Outcome::Ok | Outcome::Degraded => order.successes += 1,
         _ => order.failures += 1,
     }
-    order.answered = order.successes > 0 || order.failures >= confirmation.failures;
+    order.completed = order.successes > 0 || order.failures >= confirmation.failures;
     if order.successes > 0 {
-        db.answered.put((confirmation.monitor, seen.region, order.agent), confirmation.asked_at);
+        db.successful_confirmations.put((confirmation.monitor, result.region, order.agent), confirmation.requested_at);
     }
-    db.orders.put((id, seen.region), order);
+    db.orders.put((id, result.region), order);
 
-    if db.orders.range((id, 0)..=(id, usize::MAX)).all(|(_, order)| order.answered) {
-        settle(db, id);
+    if db.orders.range((id, 0)..=(id, usize::MAX)).all(|(_, order)| order.completed) {
+        mark_settled(db, id);
     }
 }

@@ -2,50 +2,50 @@
 //! `control-plane/scheduler/src/correlator`.
 
 use super::database::Database;
-use super::incidents::{id_of, number_of};
-use super::note::Note;
+use super::incidents::{number_to_uuid, uuid_to_number};
+use super::note::ControlEvent;
 use super::{alerts, apply, paging, trust};
-use crate::world::cast::Cast;
+use crate::world::cast::Topology;
 use hyperverge_control_core::paging::{MAX_INTENT_DELAY, DecisionContext, changes_from_plan, plan};
 use hyperverge_control_core::time::Timestamp;
 
 /// Returns `true` if a notification is due or a group is ready to be resolved.
 pub(super) fn has_work(db: &Database, now: Timestamp) -> bool {
-    let due = |at: Timestamp| at <= now || at > now + MAX_INTENT_DELAY;
-    db.unsettled.iter().any(|(key, ())| db.intents.get(key).is_some_and(|it| due(it.due_at)))
-        || db.marks.iter().any(|(_, at)| *at <= now)
-        || paging::open_groups(db).any(|(id, group)| paging::is_over(db, id, group))
+    let is_due = |at: Timestamp| at <= now || at > now + MAX_INTENT_DELAY;
+    db.pending_intents.iter().any(|(key, ())| db.intents.get(key).is_some_and(|intent| is_due(intent.due_at)))
+        || db.alert_marks.iter().any(|(_, at)| *at <= now)
+        || paging::open_groups(db).any(|(id, group)| paging::can_resolve_group(db, id, group))
 }
 
 /// Runs one iteration of the correlator.
-pub(super) fn round(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: Timestamp) {
-    if trust::is_suspicious(db) {
-        trust::judge(db, cast, notes, now);
+pub(super) fn run_once(db: &mut Database, topology: &Topology, events: &mut Vec<ControlEvent>, now: Timestamp) {
+    if trust::needs_evaluation(db) {
+        trust::update_agent_trust(db, topology, events, now);
     }
     if !has_work(db, now) {
         return;
     }
 
-    let snapshot = paging::snapshot(db, cast, now);
+    let snapshot = paging::load_snapshot(db, topology, now);
     let mut input = snapshot.planner_input(now);
-    input.population = paging::count_neighbours(db, cast, &snapshot, &input, now);
+    input.population = paging::count_monitors_by_cause(db, topology, &snapshot, &input, now);
     let plan = plan(&input, now);
 
-    let recipients = &paging::recipients(cast);
-    let former = db.groups.iter().map(|(_, it)| ((it.lead_incident_id, it.quiet), it.id));
-    let former = former.filter(|_| !plan.new_groups.is_empty()).collect();
-    let surroundings = DecisionContext { recipients, previous_groups: former, include_evidence: false };
+    let recipients = &paging::recipient_resolver(topology);
+    let existing_groups = db.groups.iter().map(|(_, group)| ((group.lead_incident_id, group.quiet), group.id));
+    let existing_groups = existing_groups.filter(|_| !plan.new_groups.is_empty()).collect();
+    let context = DecisionContext { recipients, previous_groups: existing_groups, include_evidence: false };
     let mut next = db.next_group;
     let mut new_id = || {
         next += 1;
-        id_of(next)
+        number_to_uuid(next)
     };
-    let changes = changes_from_plan(&snapshot, &input, plan, surroundings, &mut new_id, now);
+    let changes = changes_from_plan(&snapshot, &input, plan, context, &mut new_id, now);
     db.next_group = next;
 
-    let marked = db.marks.iter().filter(|(_, at)| **at <= now).map(|(id, _)| *id);
-    let compared =
-        marked.chain(changes.to_reconcile.values().flatten().map(|id| number_of(*id))).collect();
-    let waits = apply::apply(db, changes, notes, now);
-    alerts::settle(db, (cast, recipients), (compared, &waits), notes, now);
+    let marked = db.alert_marks.iter().filter(|(_, at)| **at <= now).map(|(id, _)| *id);
+    let to_reconcile =
+        marked.chain(changes.to_reconcile.values().flatten().map(|id| uuid_to_number(*id))).collect();
+    let delays = apply::apply(db, changes, events, now);
+    alerts::reconcile(db, (topology, recipients), (to_reconcile, &delays), events, now);
 }

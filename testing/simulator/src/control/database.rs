@@ -1,7 +1,7 @@
 //! An in-memory model of the tables in `migrations/` that the decision logic needs. Rows are keyed
 //! by topology index instead of by ID.
 
-use super::table::{Redo, Table};
+use super::table::{RedoLog, Table};
 use crate::agent::AgentSet;
 use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
@@ -33,7 +33,7 @@ pub type Subject = (SubjectKind, usize);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatRow {
     /// Control plane time of the heartbeat, in milliseconds.
-    pub at: Timestamp,
+    pub received_at: Timestamp,
     /// Connection ID of the agent's latest session.
     pub connection: u64,
 }
@@ -56,7 +56,7 @@ pub struct AssignmentRow {
 pub struct BatchRow {
     pub stored: u32,
     pub duplicates: u32,
-    pub refused: u32,
+    pub rejected: u32,
     /// Number of rejected rows that belong to an outdated monitor revision.
     pub outdated: u32,
 }
@@ -83,14 +83,14 @@ pub struct IncidentRow {
     pub recovered_at: Option<Timestamp>,
     pub last_event: i64,
     pub changed_at: Timestamp,
-    pub widest_down: Option<Scope>,
+    pub max_outage_scope: Option<Scope>,
     /// Whether the incident's resolution has ever been delayed by flapping.
-    pub flaps: bool,
+    pub is_flapping: bool,
     pub announcement: Option<Announcement>,
     /// Whether the incident was announced as an outage.
     pub paged: bool,
     /// Whether the incident has been sent as a warning alert.
-    pub stays_warning: bool,
+    pub alerted_as_warning: bool,
     pub group: Option<u64>,
 }
 
@@ -100,11 +100,11 @@ pub struct IntentRow {
     pub kind: NoticeKind,
     pub due_at: Timestamp,
     /// The requested notification delay, in milliseconds.
-    pub waits: i64,
+    pub delay_ms: i64,
     /// Whether to notify only routes that explicitly match low-priority incidents.
-    pub quiet: bool,
+    pub is_low_priority: bool,
     /// The reason for the most recent suppression.
-    pub suppressed: Option<String>,
+    pub suppression_reason: Option<String>,
     /// The outcome of the request, or `None` while it is pending.
     pub outcome: Option<String>,
 }
@@ -118,7 +118,7 @@ pub struct ConfirmationRow {
     /// failure.
     pub origin: Option<AgentIndex>,
     pub failures: u32,
-    pub asked_at: Timestamp,
+    pub requested_at: Timestamp,
     pub expires_at: Timestamp,
     pub settled: bool,
 }
@@ -130,19 +130,19 @@ pub struct OrderRow {
     pub signed: bool,
     pub failures: u32,
     pub successes: u32,
-    pub answered: bool,
+    pub completed: bool,
 }
 
 /// Identifies a process by replica index and epoch, so that a restarted replica counts as a
 /// different holder.
-pub type Holder = (usize, u64);
+pub type LeaseHolder = (usize, u64);
 
 /// A lease, which ensures that only one replica runs a task at a time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaseRow {
-    pub holder: Holder,
+    pub holder: LeaseHolder,
     pub fence: i64,
-    pub held_until: Timestamp,
+    pub expires_at: Timestamp,
 }
 
 /// Generates `Database` and `Transaction` from a list of tables.
@@ -190,98 +190,98 @@ macro_rules! tables {
 tables! {
     heartbeats: AgentIndex => HeartbeatRow,
     /// The time at which each offline agent was marked offline.
-    lost: AgentIndex => Timestamp,
+    offline_since: AgentIndex => Timestamp,
     /// The time at which each distrusted agent lost its vote.
     distrusted: AgentIndex => Timestamp,
     /// The end of each period of distrust, keyed by agent and start time.
     distrust_periods: (AgentIndex, Timestamp) => Option<Timestamp>,
     /// The time up to which each agent has reported all of its slots.
-    complete: AgentIndex => Timestamp,
+    complete_through: AgentIndex => Timestamp,
     /// The next batch number expected on each lane.
     lanes: (AgentIndex, Lane) => u64,
     batches: (AgentIndex, Lane, u64) => BatchRow,
-    current: (MonitorIndex, RegionIndex) => AssignmentRow,
+    assignments: (MonitorIndex, RegionIndex) => AssignmentRow,
     /// The most recently ended assignment for each monitor and region.
-    ended: (MonitorIndex, RegionIndex) => AssignmentRow,
+    ended_assignments: (MonitorIndex, RegionIndex) => AssignmentRow,
     /// All current and past assignments for each agent and monitor.
-    asked: (AgentIndex, MonitorIndex) => Vec<AssignmentRow>,
-    sets: AgentIndex => Arc<AgentSet>,
+    assignment_history: (AgentIndex, MonitorIndex) => Vec<AssignmentRow>,
+    assignment_sets: AgentIndex => Arc<AgentSet>,
     /// All revisions of each monitor, keyed by revision number.
     revisions: (MonitorIndex, i64) => Revision,
     /// Start time of each region's first successful or failed check. This is never reset, because
     /// simulated targets don't change.
-    able: (MonitorIndex, RegionIndex) => Timestamp,
+    first_check_at: (MonitorIndex, RegionIndex) => Timestamp,
     /// Stored check results. The value is `None` if the result has no reliable timestamp.
     results: ResultKey => Option<SlotReport>,
     /// The revision and slot of the latest stored check.
-    newest: (MonitorIndex, RegionIndex) => (i64, LatestCheck),
+    latest_checks: (MonitorIndex, RegionIndex) => (i64, LatestCheck),
     region_states: (MonitorIndex, RegionIndex) => StateRow,
     monitor_states: MonitorIndex => MonitorState,
-    recent: MonitorIndex => RecentChecks,
+    recent_checks: MonitorIndex => RecentChecks,
     incidents: IncidentId => IncidentRow,
     /// The open incident that tracks each subject's verdict.
-    open: Subject => IncidentId,
+    open_incidents: Subject => IncidentId,
     /// Warning incidents that are suspended while their subject has an open outage.
-    resting: Subject => IncidentId,
+    suspended_warnings: Subject => IncidentId,
     intents: (IncidentId, i64) => IntentRow,
     /// Keys of the intents that are still pending.
-    unsettled: (IncidentId, i64) => (),
+    pending_intents: (IncidentId, i64) => (),
     groups: u64 => StoredGroup,
     /// The alerts sent for each incident, keyed by incident and channel.
-    held: (IncidentId, usize) => AlertMembership,
+    sent_alerts: (IncidentId, usize) => AlertMembership,
     outbox: AlertKey => Outbox,
     /// When each incident's alerts must next be reconciled.
-    marks: IncidentId => Timestamp,
+    alert_marks: IncidentId => Timestamp,
     leases: &'static str => LeaseRow,
     confirmations: u64 => ConfirmationRow,
-    newest_confirmation: MonitorIndex => u64,
+    latest_confirmation: MonitorIndex => u64,
     /// Request time of the latest confirmation round in which each agent's check succeeded.
-    answered: (MonitorIndex, RegionIndex, AgentIndex) => Timestamp,
+    successful_confirmations: (MonitorIndex, RegionIndex, AgentIndex) => Timestamp,
     orders: (u64, RegionIndex) => OrderRow,
 }
 
 impl Database {
     /// Returns a monitor's revisions, oldest first.
-    pub fn revisions_of(&self, monitor: MonitorIndex) -> impl Iterator<Item = &Revision> {
+    pub fn monitor_revisions(&self, monitor: MonitorIndex) -> impl Iterator<Item = &Revision> {
         self.revisions.range((monitor, 0)..(monitor + 1, 0)).map(|(_, revision)| revision)
     }
 
     /// Returns an incident's pending intents with their event numbers.
-    pub fn waiting(&self, incident: IncidentId) -> impl Iterator<Item = (i64, &IntentRow)> {
-        self.unsettled
+    pub fn pending_intents_for(&self, incident: IncidentId) -> impl Iterator<Item = (i64, &IntentRow)> {
+        self.pending_intents
             .range((incident, i64::MIN)..=(incident, i64::MAX))
             .filter_map(|(key, ())| Some((key.1, self.intents.get(key)?)))
     }
 
     /// Acquires or renews a lease. Returns the fencing token, or `None` if another process holds
     /// the lease.
-    pub fn acquire(
+    pub fn acquire_lease(
         &mut self,
         name: &'static str,
-        holder: Holder,
-        for_ms: TimeDelta,
+        holder: LeaseHolder,
+        ttl: TimeDelta,
         now: Timestamp,
     ) -> Option<i64> {
-        let held = self.leases.lock(&name).cloned();
-        let fence = match held {
+        let existing = self.leases.lock(&name).cloned();
+        let fence = match existing {
             Some(lease) if lease.holder == holder => lease.fence,
-            Some(lease) if lease.held_until > now => return None,
+            Some(lease) if lease.expires_at > now => return None,
             Some(lease) => lease.fence + 1,
             None => 1,
         };
-        self.leases.put(name, LeaseRow { holder, fence, held_until: now + for_ms });
+        self.leases.put(name, LeaseRow { holder, fence, expires_at: now + ttl });
         Some(fence)
     }
 
     /// Returns `true` if `holder` still holds the lease with the given fencing token.
-    pub fn guard(
+    pub fn verify_lease(
         &mut self,
         name: &'static str,
-        holder: Holder,
+        holder: LeaseHolder,
         fence: i64,
         now: Timestamp,
     ) -> bool {
         let lease = self.leases.lock(&name);
-        lease.is_some_and(|it| (it.holder, it.fence) == (holder, fence) && it.held_until > now)
+        lease.is_some_and(|lease| (lease.holder, lease.fence) == (holder, fence) && lease.expires_at > now)
     }
 }

@@ -2,9 +2,9 @@
 //! `control-plane/services/src/evaluation/`.
 
 use super::database::{Database, IncidentId};
-use super::incidents::{open_of, record};
-use super::note::Note;
-use crate::world::cast::{Cast, MonitorIndex, RegionIndex};
+use super::incidents::{lock_open_incident, store_change};
+use super::note::ControlEvent;
+use crate::world::cast::{Topology, MonitorIndex, RegionIndex};
 use hyperverge_control_core::correlation::{
     VoteEligibility, MonitorRegion, VoteExclusion, RegionAssignment, vote_exclusions,
 };
@@ -20,138 +20,138 @@ use std::sync::Arc;
 /// apply.
 pub(super) fn evaluate(
     db: &mut Database,
-    cast: &Cast,
+    topology: &Topology,
     monitor: MonitorIndex,
     reports: &[RegionReports],
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> Option<(MonitorWithRegions, MonitorChanges)> {
     let decide =
-        |snapshot: &mut _| decide(snapshot, reports, TimeDelta::from_millis(cast.group_wait), now);
-    evaluate_by(db, cast, monitor, decide, notes, now)
+        |snapshot: &mut _| decide(snapshot, reports, TimeDelta::from_millis(topology.group_wait_ms), now);
+    evaluate_with(db, topology, monitor, decide, events, now)
 }
 
 /// Evaluates a monitor without new reports, and schedules its next recheck.
 pub(super) fn evaluate_and_recheck(
     db: &mut Database,
-    cast: &Cast,
+    topology: &Topology,
     monitor: MonitorIndex,
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> Option<(MonitorWithRegions, MonitorChanges)> {
     let decide = |snapshot: &mut MonitorSnapshot| {
-        let mut changes = decide(snapshot, &[], TimeDelta::from_millis(cast.group_wait), now);
+        let mut changes = decide(snapshot, &[], TimeDelta::from_millis(topology.group_wait_ms), now);
         plan_recheck(snapshot, &mut changes, now);
         changes
     };
-    evaluate_by(db, cast, monitor, decide, notes, now)
+    evaluate_with(db, topology, monitor, decide, events, now)
 }
 
-fn evaluate_by(
+fn evaluate_with(
     db: &mut Database,
-    cast: &Cast,
+    topology: &Topology,
     monitor: MonitorIndex,
     decide: impl FnOnce(&mut MonitorSnapshot) -> MonitorChanges,
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> Option<(MonitorWithRegions, MonitorChanges)> {
-    let (mut snapshot, incident) = load(db, cast, monitor)?;
+    let (mut snapshot, incident) = load_snapshot(db, topology, monitor)?;
     let mut changes = decide(&mut snapshot);
-    apply(db, cast, (monitor, incident), &snapshot, &mut changes, notes, now);
+    apply_changes(db, topology, (monitor, incident), &snapshot, &mut changes, events, now);
     if changes.has_remaining_warning {
-        evaluate(db, cast, monitor, &[], notes, now);
+        evaluate(db, topology, monitor, &[], events, now);
     }
     Some((snapshot.monitor, changes))
 }
 
-fn load(
+fn load_snapshot(
     db: &mut Database,
-    cast: &Cast,
+    topology: &Topology,
     monitor: MonitorIndex,
 ) -> Option<(MonitorSnapshot, Option<IncidentId>)> {
     let state = db.monitor_states.lock(&monitor)?.clone();
-    let (id, incident) = open_of(db, (SubjectKind::Monitor, monitor)).unzip();
-    let monitor = watched(db, cast, monitor);
+    let (id, incident) = lock_open_incident(db, (SubjectKind::Monitor, monitor)).unzip();
+    let monitor = load_monitor(db, topology, monitor);
     Some((MonitorSnapshot { monitor, state, incident, results_delayed_until: None }, id))
 }
 
 /// Loads a monitor together with the state of its regions.
-pub(super) fn watched(db: &Database, cast: &Cast, monitor: MonitorIndex) -> MonitorWithRegions {
-    let watched = &cast.monitors[monitor];
+pub(super) fn load_monitor(db: &Database, topology: &Topology, monitor: MonitorIndex) -> MonitorWithRegions {
+    let config = &topology.monitors[monitor];
     let ability = |region: &RegionIndex| VoteEligibility {
-        able_at: db.able.get(&(monitor, *region)).copied(),
-        assigned_at: db.current.get(&(monitor, *region)).map(|current| current.assigned_at),
+        able_at: db.first_check_at.get(&(monitor, *region)).copied(),
+        assigned_at: db.assignments.get(&(monitor, *region)).map(|current| current.assigned_at),
         // Simulated agents never reject checks and are never revoked.
         ..VoteEligibility::default()
     };
-    let no_votes = vote_exclusions(&watched.seats.iter().map(ability).collect::<Vec<_>>());
-    let seats = watched.seats.iter().zip(no_votes);
-    let revised = db.revisions.get(&(monitor, watched.revision)).filter(|it| it.number > 1);
-    let mut seats: Vec<MonitorRegion> =
-        seats.map(|(region, no_vote)| seat(db, cast, (monitor, *region), no_vote)).collect();
-    let recent = db.recent.get(&monitor).cloned().unwrap_or_default();
-    recent.apply_to(&mut seats);
+    let no_votes = vote_exclusions(&config.regions.iter().map(ability).collect::<Vec<_>>());
+    let regions = config.regions.iter().zip(no_votes);
+    let last_edit = db.revisions.get(&(monitor, config.revision)).filter(|revision| revision.number > 1);
+    let mut regions: Vec<MonitorRegion> =
+        regions.map(|(region, no_vote)| load_region(db, topology, (monitor, *region), no_vote)).collect();
+    let recent_checks = db.recent_checks.get(&monitor).cloned().unwrap_or_default();
+    recent_checks.apply_to(&mut regions);
 
     MonitorWithRegions {
-        monitor_id: watched.id,
-        revision: watched.revision,
-        spec: Arc::clone(&watched.spec),
-        regions: seats,
-        recent_checks: recent,
-        revised_at: revised.map(|revision| revision.created_at),
+        monitor_id: config.id,
+        revision: config.revision,
+        spec: Arc::clone(&config.spec),
+        regions,
+        recent_checks,
+        revised_at: last_edit.map(|revision| revision.created_at),
     }
 }
 
-fn seat(
+fn load_region(
     db: &Database,
-    cast: &Cast,
+    topology: &Topology,
     (monitor, region): (MonitorIndex, RegionIndex),
-    no_vote: Option<VoteExclusion>,
+    vote_exclusion: Option<VoteExclusion>,
 ) -> MonitorRegion {
-    let revision = cast.monitors[monitor].revision;
-    let current = db.current.get(&(monitor, region)).filter(|it| it.revision == revision);
+    let revision = topology.monitors[monitor].revision;
+    let current = db.assignments.get(&(monitor, region)).filter(|assignment| assignment.revision == revision);
     MonitorRegion {
-        region: cast.regions[region].name.clone(),
-        region_id: Some(cast.regions[region].id),
+        region: topology.regions[region].name.clone(),
+        region_id: Some(topology.regions[region].id),
         assignment: current.map(|current| RegionAssignment {
             revision: current.revision,
             first_slot: current.first_slot,
             slots: current.slots,
             predecessor_complete_through: current.predecessor_through,
-            complete_through: db.complete.get(&current.agent).copied(),
+            complete_through: db.complete_through.get(&current.agent).copied(),
             distrusted: db.distrusted.get(&current.agent).is_some(),
         }),
         row: db.region_states.get(&(monitor, region)).cloned(),
         mismatch: None,
-        vote_exclusion: no_vote,
+        vote_exclusion,
         failure_rate: None,
     }
 }
 
-fn apply(
+fn apply_changes(
     db: &mut Database,
-    cast: &Cast,
+    topology: &Topology,
     (monitor, incident): (MonitorIndex, Option<IncidentId>),
     snapshot: &MonitorSnapshot,
     changes: &mut MonitorChanges,
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
     for (region_id, row) in std::mem::take(&mut changes.rows) {
-        let Some(region) = cast.region_by_id.get(&region_id) else { continue };
+        let Some(region) = topology.region_by_id.get(&region_id) else { continue };
         match row {
             Some(row) => db.region_states.put((monitor, *region), row),
             None => db.region_states.remove(&(monitor, *region)),
         }
     }
-    changes.recent_checks.take().into_iter().for_each(|recent| db.recent.put(monitor, recent));
+    changes.recent_checks.take().into_iter().for_each(|recent| db.recent_checks.put(monitor, recent));
 
-    let before = &snapshot.state;
+    let previous = &snapshot.state;
     if let (Some(next), Some(input)) = (changes.state.take(), &changes.input) {
-        if (next.verdict, next.scope) != (before.verdict, before.scope) {
-            notes.push(Note::Verdict {
+        if (next.verdict, next.scope) != (previous.verdict, previous.scope) {
+            events.push(ControlEvent::VerdictChanged {
                 monitor,
-                from: before.verdict,
+                from: previous.verdict,
                 to: next.verdict,
                 scope: next.scope,
                 since: next.since.as_millis(),
@@ -163,6 +163,6 @@ fn apply(
 
     if let Some(change) = changes.change.take() {
         let change = (change, changes.recovered_at);
-        record(db, (SubjectKind::Monitor, monitor), incident, change, notes, now);
+        store_change(db, (SubjectKind::Monitor, monitor), incident, change, events, now);
     }
 }

@@ -4,10 +4,10 @@
 
 use super::database::{AssignmentRow, Database};
 use super::evaluation;
-use super::incidents::follow;
-use super::note::Note;
-use crate::agent::{AgentSet, Place};
-use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
+use super::incidents::apply_condition;
+use super::note::ControlEvent;
+use crate::agent::{AgentSet, SetEntry};
+use crate::world::cast::{AgentIndex, Topology, MonitorIndex};
 use hyperverge_control_core::assignment::{
     self, NewAssignment, CurrentAssignment, EndedAssignment, Health, Monitor, Plan, Region,
 };
@@ -24,39 +24,39 @@ use std::sync::Arc;
 
 /// Reporting delay, in milliseconds, beyond which an agent is lagging. Agents seal a batch at least
 /// every 10 seconds.
-const LAG_MS: TimeDelta = TimeDelta::from_secs(15);
+const LAG_THRESHOLD: TimeDelta = TimeDelta::from_secs(15);
 /// Maximum number of monitors evaluated per call to [`evaluate_stale_monitors`].
-const PAGE: usize = 1_000;
+const PAGE_SIZE: usize = 1_000;
 /// Age, in milliseconds, at which an unchanged assignment set is signed again.
-const RENEW_AFTER_MS: TimeDelta = TimeDelta::from_hours(1);
+const RENEW_AFTER: TimeDelta = TimeDelta::from_hours(1);
 
 /// Marks agents as offline or online, and maintains one incident per offline region.
-pub(super) fn liveness(
+pub(super) fn update_liveness(
     db: &mut Database,
-    cast: &Cast,
+    topology: &Topology,
     listening_since: Timestamp,
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
-    let agents = (0..cast.agents.len()).map(|index| liveness::Agent {
-        id: cast.agents[index].name.clone(),
-        region_id: cast.regions[cast.agents[index].region].id,
-        last_heartbeat_at: db.heartbeats.get(&index).map(|beat| beat.at),
-        lost_at: db.lost.get(&index).copied(),
+    let agents = (0..topology.agents.len()).map(|index| liveness::Agent {
+        id: topology.agents[index].name.clone(),
+        region_id: topology.regions[topology.agents[index].region].id,
+        last_heartbeat_at: db.heartbeats.get(&index).map(|heartbeat| heartbeat.received_at),
+        lost_at: db.offline_since.get(&index).copied(),
         is_quarantined: false,
         is_draining: false,
         is_ephemeral: false,
     });
     let mut input =
         liveness::Input { agents: agents.collect(), listening_since, ..Default::default() };
-    for ((kind, index), id) in db.open.iter() {
+    for ((kind, index), id) in db.open_incidents.iter() {
         let row = db.incidents.get(id).filter(|row| row.cause.as_deref() == Some(AGENT_OFFLINE));
         match (kind, row) {
             (SubjectKind::Agent, Some(_)) => {
-                _ = input.offline_agents.insert(cast.agents[*index].name.clone())
+                _ = input.offline_agents.insert(topology.agents[*index].name.clone())
             }
             (SubjectKind::Region, Some(row)) => {
-                let region = cast.regions[*index].id;
+                let region = topology.regions[*index].id;
                 input.offline_regions.insert(region);
                 input.escalated_regions.extend((row.scope == Scope::Global).then_some(region));
             }
@@ -65,153 +65,153 @@ pub(super) fn liveness(
     }
 
     let plan = liveness::plan(&input, Settings::default(), now);
-    let index_of = |id: &String| cast.agents.iter().position(|agent| agent.name == *id);
-    for agent in plan.lost_agents.iter().filter_map(|(id, _)| index_of(id)) {
-        db.lost.put(agent, now);
-        notes.push(Note::AgentLost(agent));
+    let agent_index = |id: &String| topology.agents.iter().position(|agent| agent.name == *id);
+    for agent in plan.lost_agents.iter().filter_map(|(id, _)| agent_index(id)) {
+        db.offline_since.put(agent, now);
+        events.push(ControlEvent::AgentOffline(agent));
     }
-    for agent in plan.reconnected_agents.iter().filter_map(index_of) {
-        db.lost.remove(&agent);
-        notes.push(Note::AgentFound(agent));
+    for agent in plan.reconnected_agents.iter().filter_map(agent_index) {
+        db.offline_since.remove(&agent);
+        events.push(ControlEvent::AgentOnline(agent));
     }
 
     for region in &plan.offline_regions {
-        let Some(index) = cast.region_by_id.get(&region.region_id).copied() else { continue };
+        let Some(index) = topology.region_by_id.get(&region.region_id).copied() else { continue };
         let subject = (SubjectKind::Region, index);
         let offline = fleet::region_offline(
-            &cast.regions[index].name,
+            &topology.regions[index].name,
             region,
-            TimeDelta::from_millis(cast.group_wait),
+            TimeDelta::from_millis(topology.group_wait_ms),
             now,
         );
         // Don't replace an incident that the region already has because of faulty agents.
-        follow(db, subject, |open| open.is_none().then_some(offline), notes, now);
+        apply_condition(db, subject, |open| open.is_none().then_some(offline), events, now);
     }
     for region in &plan.recovered_regions {
-        let Some(index) = cast.region_by_id.get(region).copied() else { continue };
-        let named = (*region, cast.regions[index].name.as_str());
-        let back = |open: Option<&OpenIncident>| Some(fleet::resolve_offline_region(&input, named, open?, now));
-        follow(db, (SubjectKind::Region, index), back, notes, now);
+        let Some(index) = topology.region_by_id.get(region).copied() else { continue };
+        let id_and_name = (*region, topology.regions[index].name.as_str());
+        let recovery = |open: Option<&OpenIncident>| Some(fleet::resolve_offline_region(&input, id_and_name, open?, now));
+        apply_condition(db, (SubjectKind::Region, index), recovery, events, now);
     }
 
-    offline(db, cast, (&input, &plan), notes, now);
+    update_long_offline_incidents(db, topology, (&input, &plan), events, now);
 }
 
 /// Updates the global incidents for regions and agents that have been offline for several minutes.
-fn offline(
+fn update_long_offline_incidents(
     db: &mut Database,
-    cast: &Cast,
+    topology: &Topology,
     (input, plan): (&liveness::Input, &liveness::Plan),
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
-    for region in plan.escalated_regions.iter().filter_map(|id| cast.region_by_id.get(id).copied()) {
-        let name = &cast.regions[region].name;
+    for region in plan.escalated_regions.iter().filter_map(|id| topology.region_by_id.get(id).copied()) {
+        let name = &topology.regions[region].name;
         let offline = |open: Option<&OpenIncident>| Some(fleet::region_still_offline(name, open?, now));
-        follow(db, (SubjectKind::Region, region), offline, notes, now);
+        apply_condition(db, (SubjectKind::Region, region), offline, events, now);
     }
 
-    let index_of = |id: &String| cast.agents.iter().position(|agent| agent.name == *id);
-    for (name, heard) in &plan.offline_agents {
-        let Some(agent) = index_of(name) else { continue };
+    let agent_index = |id: &String| topology.agents.iter().position(|agent| agent.name == *id);
+    for (name, last_seen_at) in &plan.offline_agents {
+        let Some(agent) = agent_index(name) else { continue };
         let offline =
-            fleet::agent_offline(name, &cast.regions[cast.agents[agent].region].name, *heard, now);
-        follow(
+            fleet::agent_offline(name, &topology.regions[topology.agents[agent].region].name, *last_seen_at, now);
+        apply_condition(
             db,
             (SubjectKind::Agent, agent),
             |open| open.is_none().then_some(offline),
-            notes,
+            events,
             now,
         );
     }
     for name in &plan.back_online {
-        let Some(agent) = index_of(name) else { continue };
-        let back = |open: Option<&OpenIncident>| Some(fleet::resolve_offline_agent(input, (name, name), open?, now));
-        follow(db, (SubjectKind::Agent, agent), back, notes, now);
+        let Some(agent) = agent_index(name) else { continue };
+        let recovery = |open: Option<&OpenIncident>| Some(fleet::resolve_offline_agent(input, (name, name), open?, now));
+        apply_condition(db, (SubjectKind::Agent, agent), recovery, events, now);
     }
 }
 
 /// Evaluates the next page of monitors whose verdict can change without new results, starting after
 /// `cursor`.
-pub(super) fn stale(
+pub(super) fn evaluate_stale_monitors(
     db: &mut Database,
-    cast: &Cast,
+    topology: &Topology,
     cursor: Option<MonitorIndex>,
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> Option<MonitorIndex> {
-    let mut turning: BTreeSet<MonitorIndex> =
+    let mut candidates: BTreeSet<MonitorIndex> =
         db.region_states.iter().map(|((monitor, _), _)| *monitor).collect();
     let states = db.monitor_states.iter();
-    turning.extend(states.filter(|(_, it)| !it.is_steady()).map(|(id, _)| *id));
-    turning.extend(db.recent.iter().filter(|(_, it)| it.is_tracking()).map(|(id, _)| *id));
+    candidates.extend(states.filter(|(_, state)| !state.is_steady()).map(|(id, _)| *id));
+    candidates.extend(db.recent_checks.iter().filter(|(_, checks)| checks.is_tracking()).map(|(id, _)| *id));
 
-    let fresh = now - LAG_MS..=now + LAG_MS;
-    let lags =
-        |agent: &AgentIndex| db.complete.get(agent).is_none_or(|through| !fresh.contains(through));
-    if (0..cast.agents.len()).any(|agent| lags(&agent)) {
-        let lagging = db.current.iter().filter(|(_, row)| lags(&row.agent));
-        turning.extend(lagging.map(|((monitor, _), _)| *monitor));
+    let fresh_range = now - LAG_THRESHOLD..=now + LAG_THRESHOLD;
+    let is_lagging =
+        |agent: &AgentIndex| db.complete_through.get(agent).is_none_or(|through| !fresh_range.contains(through));
+    if (0..topology.agents.len()).any(|agent| is_lagging(&agent)) {
+        let lagging = db.assignments.iter().filter(|(_, row)| is_lagging(&row.agent));
+        candidates.extend(lagging.map(|((monitor, _), _)| *monitor));
     }
 
-    let after = cursor.map_or(0, |monitor| monitor + 1);
-    let page: Vec<MonitorIndex> = turning.range(after..).take(PAGE).copied().collect();
-    let evaluate = |it: &MonitorIndex| evaluation::evaluate_and_recheck(db, cast, *it, notes, now);
+    let start = cursor.map_or(0, |monitor| monitor + 1);
+    let page: Vec<MonitorIndex> = candidates.range(start..).take(PAGE_SIZE).copied().collect();
+    let evaluate = |monitor: &MonitorIndex| evaluation::evaluate_and_recheck(db, topology, *monitor, events, now);
     let evaluated: Vec<_> = page.iter().filter_map(evaluate).collect();
-    super::confirmations::confirm(db, cast, &evaluated, notes, now);
-    if page.len() == PAGE { page.last().copied() } else { None }
+    super::confirmations::request_confirmations(db, topology, &evaluated, events, now);
+    if page.len() == PAGE_SIZE { page.last().copied() } else { None }
 }
 
 /// Plans assignments and reissues the assignment sets that have changed.
-pub(super) fn plan(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: Timestamp) {
-    let plan = assignment::plan(&input(db, cast), now);
-    write(db, cast, &plan, now);
+pub(super) fn plan_assignments(db: &mut Database, topology: &Topology, events: &mut Vec<ControlEvent>, now: Timestamp) {
+    let plan = assignment::plan(&load_planner_input(db, topology), now);
+    apply_plan(db, topology, &plan, now);
     let changed = plan.affected_agents();
-    for agent in 0..cast.agents.len() {
-        let due = db
-            .sets
+    for agent in 0..topology.agents.len() {
+        let needs_renewal = db
+            .assignment_sets
             .get(&agent)
-            .is_some_and(|set| now - Timestamp::from_millis(set.issued_at) >= RENEW_AFTER_MS);
-        if due || changed.contains(cast.agents[agent].name.as_str()) {
-            renew(db, agent, now);
-            notes.push(Note::SetChanged(agent));
+            .is_some_and(|set| now - Timestamp::from_millis(set.issued_at) >= RENEW_AFTER);
+        if needs_renewal || changed.contains(topology.agents[agent].name.as_str()) {
+            issue_assignment_set(db, agent, now);
+            events.push(ControlEvent::AssignmentsChanged(agent));
         }
     }
 }
 
-fn input(db: &Database, cast: &Cast) -> assignment::PlannerInput {
+fn load_planner_input(db: &Database, topology: &Topology) -> assignment::PlannerInput {
     let capabilities =
         Kind::ALL.iter().map(|kind| kind.capability()).chain([FIRST_CHECK_CAPABILITY]);
-    let agents = (0..cast.agents.len()).map(|index| assignment::Agent {
-        id: cast.agents[index].name.clone(),
-        region_id: cast.regions[cast.agents[index].region].id,
-        health: match (db.heartbeats.get(&index), db.lost.get(&index)) {
+    let agents = (0..topology.agents.len()).map(|index| assignment::Agent {
+        id: topology.agents[index].name.clone(),
+        region_id: topology.regions[topology.agents[index].region].id,
+        health: match (db.heartbeats.get(&index), db.offline_since.get(&index)) {
             (Some(_), None) => Health::Healthy,
             _ => Health::Offline,
         },
         capabilities: capabilities.clone().map(str::to_owned).collect(),
-        complete_through: db.complete.get(&index).copied(),
+        complete_through: db.complete_through.get(&index).copied(),
         distrusted: db.distrusted.get(&index).is_some(),
         is_draining: false,
         is_stable: false,
     });
 
-    let monitors = cast.monitors.iter();
-    let regions = cast.regions.iter();
+    let monitors = topology.monitors.iter();
+    let regions = topology.regions.iter();
     assignment::PlannerInput {
-        monitors: monitors.map(|it| Monitor::from_spec(it.id, it.revision, &it.monitor.spec)).collect(),
+        monitors: monitors.map(|entry| Monitor::from_spec(entry.id, entry.revision, &entry.monitor.spec)).collect(),
         regions: regions
-            .map(|it| Region { id: it.id, name: it.name.clone(), is_private: false })
+            .map(|region| Region { id: region.id, name: region.name.clone(), is_private: false })
             .collect(),
         rejections: Vec::new(),
         agents: agents.collect(),
         current: db
-            .current
+            .assignments
             .iter()
             .map(|((monitor, region), row)| CurrentAssignment {
-                monitor_id: cast.monitors[*monitor].id,
-                region_id: cast.regions[*region].id,
-                agent_id: cast.agents[row.agent].name.clone(),
+                monitor_id: topology.monitors[*monitor].id,
+                region_id: topology.regions[*region].id,
+                agent_id: topology.agents[row.agent].name.clone(),
                 revision: row.revision,
                 first_slot: row.first_slot,
                 slots: row.slots,
@@ -219,12 +219,12 @@ fn input(db: &Database, cast: &Cast) -> assignment::PlannerInput {
             })
             .collect(),
         ended: db
-            .ended
+            .ended_assignments
             .iter()
-            .filter(|(place, _)| db.current.get(place).is_none())
+            .filter(|(key, _)| db.assignments.get(key).is_none())
             .map(|((monitor, region), row)| EndedAssignment {
-                monitor_id: cast.monitors[*monitor].id,
-                region_id: cast.regions[*region].id,
+                monitor_id: topology.monitors[*monitor].id,
+                region_id: topology.regions[*region].id,
                 revision: row.revision,
                 last_slot: row.last_slot.unwrap_or(row.first_slot - 1),
                 slots: row.slots,
@@ -235,38 +235,38 @@ fn input(db: &Database, cast: &Cast) -> assignment::PlannerInput {
     }
 }
 
-fn write(db: &mut Database, cast: &Cast, plan: &Plan, now: Timestamp) {
+fn apply_plan(db: &mut Database, topology: &Topology, plan: &Plan, now: Timestamp) {
     for end in &plan.to_end {
-        let Some(place) = place_of(cast, end.monitor_id, end.region_id) else { continue };
-        let Some(row) = db.current.lock(&place).cloned() else { continue };
+        let Some(key) = assignment_key(topology, end.monitor_id, end.region_id) else { continue };
+        let Some(row) = db.assignments.lock(&key).cloned() else { continue };
         let ended = AssignmentRow { last_slot: Some(end.last_slot), ended_at: Some(now), ..row };
-        let mut asked = db.asked.get(&(ended.agent, place.0)).cloned().unwrap_or_default();
-        if let Some(span) = asked.iter_mut().find(|span| span.last_slot.is_none()) {
+        let mut history = db.assignment_history.get(&(ended.agent, key.0)).cloned().unwrap_or_default();
+        if let Some(span) = history.iter_mut().find(|span| span.last_slot.is_none()) {
             span.clone_from(&ended);
         }
-        db.asked.put((ended.agent, place.0), asked);
-        db.ended.put(place, ended);
-        db.current.remove(&place);
+        db.assignment_history.put((ended.agent, key.0), history);
+        db.ended_assignments.put(key, ended);
+        db.assignments.remove(&key);
     }
 
     for assign in &plan.to_start {
-        let Some(place) = place_of(cast, assign.monitor_id, assign.region_id) else { continue };
-        db.current.lock(&place);
-        let Some(row) = row_of(cast, assign, now) else { continue };
-        let mut asked = db.asked.get(&(row.agent, place.0)).cloned().unwrap_or_default();
-        asked.push(row.clone());
-        db.asked.put((row.agent, place.0), asked);
-        db.current.put(place, row);
+        let Some(key) = assignment_key(topology, assign.monitor_id, assign.region_id) else { continue };
+        db.assignments.lock(&key);
+        let Some(row) = assignment_row(topology, assign, now) else { continue };
+        let mut history = db.assignment_history.get(&(row.agent, key.0)).cloned().unwrap_or_default();
+        history.push(row.clone());
+        db.assignment_history.put((row.agent, key.0), history);
+        db.assignments.put(key, row);
     }
 }
 
-fn place_of(cast: &Cast, monitor: MonitorId, region: RegionId) -> Option<(usize, usize)> {
-    Some((*cast.monitor_by_id.get(&monitor)?, *cast.region_by_id.get(&region)?))
+fn assignment_key(topology: &Topology, monitor: MonitorId, region: RegionId) -> Option<(usize, usize)> {
+    Some((*topology.monitor_by_id.get(&monitor)?, *topology.region_by_id.get(&region)?))
 }
 
-fn row_of(cast: &Cast, assign: &NewAssignment, now: Timestamp) -> Option<AssignmentRow> {
+fn assignment_row(topology: &Topology, assign: &NewAssignment, now: Timestamp) -> Option<AssignmentRow> {
     Some(AssignmentRow {
-        agent: cast.agents.iter().position(|agent| agent.name == assign.agent_id)?,
+        agent: topology.agents.iter().position(|agent| agent.name == assign.agent_id)?,
         revision: assign.revision,
         first_slot: assign.first_slot,
         slots: assign.slots,
@@ -277,10 +277,10 @@ fn row_of(cast: &Cast, assign: &NewAssignment, now: Timestamp) -> Option<Assignm
     })
 }
 
-fn renew(db: &mut Database, agent: AgentIndex, now: Timestamp) {
-    let current = db.current.iter().filter(|(_, row)| row.agent == agent);
-    let places: Vec<Place> = current
-        .map(|((monitor, _), row)| Place {
+fn issue_assignment_set(db: &mut Database, agent: AgentIndex, now: Timestamp) {
+    let current = db.assignments.iter().filter(|(_, row)| row.agent == agent);
+    let assignments: Vec<SetEntry> = current
+        .map(|((monitor, _), row)| SetEntry {
             monitor: *monitor,
             revision: row.revision,
             anchor_ms: row.slots.anchor_ms.as_millis(),
@@ -290,12 +290,12 @@ fn renew(db: &mut Database, agent: AgentIndex, now: Timestamp) {
         })
         .collect();
 
-    let last = db.sets.get(&agent);
+    let last = db.assignment_sets.get(&agent);
     let version = last.map_or(0, |last| last.version + 1).max(now.as_millis());
-    let same = last.filter(|last| last.places == places);
-    let content_version = same.map_or(version, |last| last.content_version);
-    db.sets.put(
+    let unchanged = last.filter(|last| last.assignments == assignments);
+    let content_version = unchanged.map_or(version, |last| last.content_version);
+    db.assignment_sets.put(
         agent,
-        Arc::new(AgentSet { version, content_version, issued_at: now.as_millis(), places }),
+        Arc::new(AgentSet { version, content_version, issued_at: now.as_millis(), assignments }),
     );
 }

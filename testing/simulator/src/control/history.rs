@@ -3,7 +3,7 @@
 
 use super::EPOCH_MS;
 use super::database::Database;
-use crate::world::cast::{Cast, MonitorIndex};
+use crate::world::cast::{Topology, MonitorIndex};
 use hyperverge_control_core::history::{
     ReceivedReport, DistrustPeriod, History, PastAssignment, RegionHistory, BatchWatermark,
 };
@@ -12,13 +12,13 @@ use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::VerdictChange;
 
 /// Returns a monitor's verdict changes from the start of the run until `now`.
-pub fn verdicts(
+pub fn compute_verdicts(
     db: &Database,
-    cast: &Cast,
+    topology: &Topology,
     monitor: MonitorIndex,
     now: Timestamp,
 ) -> Vec<VerdictChange> {
-    let regions = cast.regions.iter().map(|region| RegionHistory {
+    let regions = topology.regions.iter().map(|region| RegionHistory {
         id: region.id,
         name: region.name.clone(),
         first_agent_at: Some(Timestamp::from_millis(EPOCH_MS)),
@@ -27,14 +27,14 @@ pub fn verdicts(
         private_until: None,
     });
     let distrust_periods = db.distrust_periods.iter().map(|((agent, from), until)| {
-        DistrustPeriod { agent_id: cast.agents[*agent].name.clone(), from: *from, until: *until }
+        DistrustPeriod { agent_id: topology.agents[*agent].name.clone(), from: *from, until: *until }
     });
 
     let history = History {
-        revisions: db.revisions_of(monitor).cloned().collect(),
+        revisions: db.monitor_revisions(monitor).cloned().collect(),
         regions: regions.collect(),
-        assignments: assignments(db, cast, monitor),
-        arrivals: arrivals(db, cast, monitor, now),
+        assignments: load_assignments(db, topology, monitor),
+        arrivals: load_results(db, topology, monitor, now),
         distrust_periods: distrust_periods.collect(),
         ..History::default()
     };
@@ -46,11 +46,11 @@ pub fn verdicts(
     compute_history(history, &[], &window).changes
 }
 
-fn assignments(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<PastAssignment> {
-    let rows = (0..cast.agents.len()).filter_map(|agent| db.asked.get(&(agent, monitor)));
+fn load_assignments(db: &Database, topology: &Topology, monitor: MonitorIndex) -> Vec<PastAssignment> {
+    let rows = (0..topology.agents.len()).filter_map(|agent| db.assignment_history.get(&(agent, monitor)));
     let assignments = rows.flatten().map(|row| PastAssignment {
-        region_id: cast.regions[cast.agents[row.agent].region].id,
-        agent_id: cast.agents[row.agent].name.clone(),
+        region_id: topology.regions[topology.agents[row.agent].region].id,
+        agent_id: topology.agents[row.agent].name.clone(),
         revision: row.revision,
         first_slot: row.first_slot,
         slots: row.slots,
@@ -65,13 +65,13 @@ fn assignments(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<PastAss
 
 /// Loads a monitor's results as if they all arrived at `now`, because verdict history doesn't
 /// depend on arrival times.
-fn arrivals(db: &Database, cast: &Cast, monitor: MonitorIndex, now: Timestamp) -> Vec<ReceivedReport> {
-    let first = |monitor| (monitor, 0, 0, i64::MIN, 0, 0);
-    let results = db.results.range(first(monitor)..first(monitor + 1));
+fn load_results(db: &Database, topology: &Topology, monitor: MonitorIndex, now: Timestamp) -> Vec<ReceivedReport> {
+    let first_key = |monitor| (monitor, 0, 0, i64::MIN, 0, 0);
+    let results = db.results.range(first_key(monitor)..first_key(monitor + 1));
     let arrivals = results.filter_map(|((_, region, revision, ..), report)| {
         Some(ReceivedReport {
             received_at: now,
-            region_id: cast.regions[*region].id,
+            region_id: topology.regions[*region].id,
             revision: *revision,
             report: report.clone()?,
             watermark: BatchWatermark::Absent,

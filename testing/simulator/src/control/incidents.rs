@@ -1,8 +1,8 @@
 //! Loads open incidents and stores changes to them.
 
 use super::database::{Database, IncidentId, IncidentRow, IntentRow, Subject};
-use super::note::Note;
-use crate::world::cast::Cast;
+use super::note::ControlEvent;
+use crate::world::cast::Topology;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::Id;
 use hyperverge_control_core::incident::{
@@ -14,21 +14,21 @@ use hyperverge_control_core::time::Timestamp;
 use uuid::Uuid;
 
 /// Converts an incident or group number to the UUID that production code expects.
-pub(super) fn id_of<I: Id>(number: u64) -> I {
+pub(super) fn number_to_uuid<I: Id>(number: u64) -> I {
     I::from_uuid(Uuid::from_u128(u128::from(number)))
 }
 
 /// Returns the incident or group number encoded in `id`.
-pub(super) fn number_of(id: impl Id) -> u64 {
+pub(super) fn uuid_to_number(id: impl Id) -> u64 {
     u64::try_from(id.as_uuid().as_u128()).unwrap_or(0)
 }
 
 /// Returns a subject's ID in the format stored in production.
-pub(super) fn subject_id(cast: &Cast, (kind, index): Subject) -> String {
+pub(super) fn subject_id(topology: &Topology, (kind, index): Subject) -> String {
     match kind {
-        SubjectKind::Monitor => cast.monitors[index].id.to_string(),
-        SubjectKind::Agent => cast.agents[index].name.clone(),
-        SubjectKind::Region => cast.regions[index].id.to_string(),
+        SubjectKind::Monitor => topology.monitors[index].id.to_string(),
+        SubjectKind::Agent => topology.agents[index].name.clone(),
+        SubjectKind::Region => topology.regions[index].id.to_string(),
         // These subjects never fail in the simulator: disk space is unlimited and receivers always
         // respond.
         SubjectKind::Database
@@ -40,11 +40,11 @@ pub(super) fn subject_id(cast: &Cast, (kind, index): Subject) -> String {
 }
 
 /// Looks up a subject by its stored ID.
-pub(super) fn subject_of(cast: &Cast, kind: SubjectKind, id: &str) -> Option<Subject> {
+pub(super) fn find_subject(topology: &Topology, kind: SubjectKind, id: &str) -> Option<Subject> {
     let index = match kind {
-        SubjectKind::Monitor => *cast.monitor_by_id.get(&id.parse().ok()?)?,
-        SubjectKind::Agent => cast.agents.iter().position(|agent| agent.name == id)?,
-        SubjectKind::Region => *cast.region_by_id.get(&id.parse().ok()?)?,
+        SubjectKind::Monitor => *topology.monitor_by_id.get(&id.parse().ok()?)?,
+        SubjectKind::Agent => topology.agents.iter().position(|agent| agent.name == id)?,
+        SubjectKind::Region => *topology.region_by_id.get(&id.parse().ok()?)?,
         SubjectKind::Database
         | SubjectKind::Channel
         | SubjectKind::Secret
@@ -58,17 +58,17 @@ pub(super) fn subject_of(cast: &Cast, kind: SubjectKind, id: &str) -> Option<Sub
 pub(super) fn platform_incidents(
     db: &Database,
 ) -> impl Iterator<Item = (Subject, Option<&String>)> {
-    let open = db.open.iter().filter(|((kind, _), _)| *kind != SubjectKind::Monitor);
+    let open = db.open_incidents.iter().filter(|((kind, _), _)| *kind != SubjectKind::Monitor);
     open.map(|(subject, id)| (*subject, db.incidents.get(id).and_then(|row| row.cause.as_ref())))
 }
 
 /// Locks and returns the subject's open incident, with the state needed to update it.
-pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId, OpenIncident)> {
-    let id = *db.open.lock(&subject)?;
+pub(super) fn lock_open_incident(db: &mut Database, subject: Subject) -> Option<(IncidentId, OpenIncident)> {
+    let id = *db.open_incidents.lock(&subject)?;
     let row = db.incidents.lock(&id)?.clone();
-    let mut waiting = db.waiting(id).map(|(_, intent)| intent);
-    let opening = waiting.find(|intent| intent.kind == NoticeKind::Opened && !intent.quiet);
-    let phase = OutagePhase::new(row.paged, opening.map(|intent| intent.suppressed.is_some()));
+    let mut pending = db.pending_intents_for(id).map(|(_, intent)| intent);
+    let opening = pending.find(|intent| intent.kind == NoticeKind::Opened && !intent.is_low_priority);
+    let phase = OutagePhase::new(row.paged, opening.map(|intent| intent.suppression_reason.is_some()));
 
     let open = OpenIncident {
         verdict: row.verdict,
@@ -79,51 +79,51 @@ pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId
         opened_at: row.opened_at,
         changed_at: row.changed_at,
         phase,
-        is_flapping: row.flaps,
-        max_down_scope: row.widest_down,
-        stays_warning: row.stays_warning,
-        has_open_warning: db.resting.contains(&subject),
+        is_flapping: row.is_flapping,
+        max_down_scope: row.max_outage_scope,
+        stays_warning: row.alerted_as_warning,
+        has_open_warning: db.suspended_warnings.contains(&subject),
         details: row.details,
     };
     Some((id, open))
 }
 
 /// Opens, updates or resolves the subject's incident to match its condition.
-pub(super) fn follow(
+pub(super) fn apply_condition(
     db: &mut Database,
     subject: Subject,
     condition: impl FnOnce(Option<&OpenIncident>) -> Option<Condition>,
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) {
-    let (id, open) = open_of(db, subject).unzip();
-    let change = condition(open.as_ref()).and_then(|it| incident::reconcile(open.as_ref(), it, now));
+    let (id, open) = lock_open_incident(db, subject).unzip();
+    let change = condition(open.as_ref()).and_then(|condition| incident::reconcile(open.as_ref(), condition, now));
     if let Some(change) = change {
-        record(db, subject, id, (change, None), notes, now);
+        store_change(db, subject, id, (change, None), events, now);
     }
 }
 
 /// Stores a change to the subject's incident. `recovered_at` is when checks showed that the failure
 /// had ended.
-pub(super) fn record(
+pub(super) fn store_change(
     db: &mut Database,
     subject: Subject,
     incident: Option<IncidentId>,
     (change, recovered_at): (Change, Option<Timestamp>),
-    notes: &mut Vec<Note>,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> IncidentId {
     if let Some(warning) = incident.filter(|_| change.kind() == EventKind::Opened) {
-        db.resting.put(subject, warning);
+        db.suspended_warnings.put(subject, warning);
     }
     let incident = incident.filter(|_| change.kind() != EventKind::Opened);
-    let before = incident.and_then(|id| db.incidents.get(&id).cloned().map(|row| (id, row)));
-    let (id, mut row) = before.unwrap_or_else(|| {
+    let existing = incident.and_then(|id| db.incidents.get(&id).cloned().map(|row| (id, row)));
+    let (id, mut row) = existing.unwrap_or_else(|| {
         db.next_incident += 1;
         (db.next_incident, IncidentRow::new(subject, &change, now))
     });
 
-    row.flaps = change.is_flapping_after(row.flaps);
+    row.is_flapping = change.is_flapping_after(row.is_flapping);
     row.details = change.details().clone();
     let kind = change.kind();
     row.verdict = change.verdict;
@@ -137,40 +137,40 @@ pub(super) fn record(
     row.last_event += 1;
     row.changed_at = now;
     if change.verdict == Verdict::Down {
-        row.widest_down = row.widest_down.max(Some(change.scope));
+        row.max_outage_scope = row.max_outage_scope.max(Some(change.scope));
     }
 
     match kind {
-        EventKind::Opened => db.open.put(subject, id),
+        EventKind::Opened => db.open_incidents.put(subject, id),
         EventKind::Resolved => {
             row.resolved_at = Some(now);
-            match db.resting.get(&subject).copied() {
-                Some(warning) => db.open.put(subject, warning),
-                None => db.open.remove(&subject),
+            match db.suspended_warnings.get(&subject).copied() {
+                Some(warning) => db.open_incidents.put(subject, warning),
+                None => db.open_incidents.remove(&subject),
             }
-            db.resting.remove(&subject);
+            db.suspended_warnings.remove(&subject);
         }
         _ => {}
     }
 
-    if let Some(asked) = change.intent {
+    if let Some(request) = change.intent {
         let intent = IntentRow {
-            kind: asked.kind,
-            due_at: asked.due_at,
-            waits: (asked.due_at - now).as_millis(),
-            quiet: asked.is_low_priority,
-            suppressed: None,
+            kind: request.kind,
+            due_at: request.due_at,
+            delay_ms: (request.due_at - now).as_millis(),
+            is_low_priority: request.is_low_priority,
+            suppression_reason: None,
             outcome: None,
         };
         db.intents.put((id, row.last_event), intent);
-        db.unsettled.put((id, row.last_event), ());
+        db.pending_intents.put((id, row.last_event), ());
         let event = row.last_event;
-        notes.push(Note::Intent { incident: id, event, kind: asked.kind, outcome: None });
+        events.push(ControlEvent::IntentChanged { incident: id, event, kind: request.kind, outcome: None });
     }
 
     db.incidents.put(id, row.clone());
     let reasons = change.reasons;
-    notes.push(Note::Incident { id, subject, kind, row: Box::new(row), reasons });
+    events.push(ControlEvent::IncidentChanged { id, subject, kind, row: Box::new(row), reasons });
     id
 }
 
@@ -190,23 +190,23 @@ impl IncidentRow {
             recovered_at: None,
             last_event: 0,
             changed_at: now,
-            widest_down: None,
+            max_outage_scope: None,
             announcement: None,
-            flaps: false,
+            is_flapping: false,
             paged: false,
-            stays_warning: false,
+            alerted_as_warning: false,
             group: None,
             details: change.details().clone(),
         }
     }
 
     /// Converts the row to the production `Incident` type.
-    pub(super) fn stored(&self, cast: &Cast, id: IncidentId) -> Incident {
+    pub(super) fn to_incident(&self, topology: &Topology, id: IncidentId) -> Incident {
         Incident {
-            id: id_of(id),
+            id: number_to_uuid(id),
             subject_kind: self.subject.0,
-            subject_id: subject_id(cast, self.subject),
-            subject_name: crate::report::subject_name(cast, self.subject),
+            subject_id: subject_id(topology, self.subject),
+            subject_name: crate::report::subject_name(topology, self.subject),
             track: Track::Verdict,
             state: match self.resolved_at {
                 None => IncidentState::Open,
@@ -218,7 +218,7 @@ impl IncidentRow {
             cause: self.cause.clone(),
             summary: self.summary.clone(),
             regions: self.regions.iter().map(NoticeRegion::from).collect(),
-            group_id: self.group.map(id_of),
+            group_id: self.group.map(number_to_uuid),
             started_at: self.started_at,
             opened_at: self.opened_at,
             resolved_at: self.resolved_at,
@@ -227,9 +227,9 @@ impl IncidentRow {
             acknowledged_as: None,
             last_event: self.last_event,
             paged: self.paged,
-            stays_warning: self.stays_warning,
+            stays_warning: self.alerted_as_warning,
             announcement: self.announcement,
-            flaps: self.flaps,
+            flaps: self.is_flapping,
             details: self.details.clone(),
             recovered_at: self.recovered_at,
         }

@@ -3,9 +3,9 @@
 
 use super::confirmations;
 use super::database::{BatchRow, Database};
-use super::note::{Note, StoredResult};
-use super::reports::GroupReports;
-use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
+use super::note::{ControlEvent, StoredResult};
+use super::reports::PendingReports;
+use crate::world::cast::{AgentIndex, Topology, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::correlation::{LatestCheck, SlotReport, can_check_target};
 use hyperverge_control_core::ids::{BootId, MonitorId};
@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 /// A received batch that is waiting to be stored.
 #[derive(Debug, Clone)]
-pub struct Waiting {
+pub struct PendingBatch {
     pub agent: AgentIndex,
     /// The connection on which to send the response.
     pub connection: u64,
@@ -29,57 +29,57 @@ pub struct Waiting {
 
 /// The response to the agent that sent a batch.
 #[derive(Debug, Clone)]
-pub enum Answer {
+pub enum BatchResponse {
     Acknowledged(BatchAcknowledged),
-    Refused(Refusal),
+    Rejected(Refusal),
 }
 
 /// Stores a group of batches and returns their responses in the same order.
-pub fn store(
+pub fn store_batches(
     db: &mut Database,
-    cast: &Cast,
-    group: &[Waiting],
-    reports: &mut GroupReports,
-    notes: &mut Vec<Note>,
+    topology: &Topology,
+    group: &[PendingBatch],
+    reports: &mut PendingReports,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
-) -> Vec<Answer> {
-    group.iter().map(|waiting| one(db, cast, waiting, reports, notes, now)).collect()
+) -> Vec<BatchResponse> {
+    group.iter().map(|pending| store_batch(db, topology, pending, reports, events, now)).collect()
 }
 
 /// Returns the batch's lane. Lanes and batch numbers are trusted, because simulated agents never
 /// forge them.
-fn lane_of(batch: &ResultBatch) -> Lane {
+fn batch_lane(batch: &ResultBatch) -> Lane {
     Lane::from_wire(batch.lane).unwrap_or(Lane::Live)
 }
 
-fn one(
+fn store_batch(
     db: &mut Database,
-    cast: &Cast,
-    waiting: &Waiting,
-    reports: &mut GroupReports,
-    notes: &mut Vec<Note>,
+    topology: &Topology,
+    pending: &PendingBatch,
+    reports: &mut PendingReports,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
-) -> Answer {
-    let (agent, batch) = (waiting.agent, &waiting.batch);
-    let lane = lane_of(batch);
+) -> BatchResponse {
+    let (agent, batch) = (pending.agent, &pending.batch);
+    let lane = batch_lane(batch);
     let expected = db.lanes.lock(&(agent, lane)).copied().unwrap_or(1);
     let acknowledge = |row: BatchRow| {
-        Answer::Acknowledged(BatchAcknowledged {
+        BatchResponse::Acknowledged(BatchAcknowledged {
             lane: batch.lane,
             number: batch.number,
             stored: row.stored,
             duplicates: row.duplicates,
-            refused: row.refused,
+            refused: row.rejected,
         })
     };
 
     if batch.number < expected {
-        let known = db.batches.get(&(agent, lane, batch.number)).copied();
+        let existing = db.batches.get(&(agent, lane, batch.number)).copied();
         let rows = u32::try_from(batch.rows.len()).unwrap_or(u32::MAX);
-        return acknowledge(known.unwrap_or(BatchRow { duplicates: rows, ..BatchRow::default() }));
+        return acknowledge(existing.unwrap_or(BatchRow { duplicates: rows, ..BatchRow::default() }));
     }
     if batch.number > expected {
-        return Answer::Refused(Refusal {
+        return BatchResponse::Rejected(Refusal {
             code: RefusalCode::WrongNumber.into(),
             lane: batch.lane,
             number: batch.number,
@@ -88,141 +88,141 @@ fn one(
         });
     }
 
-    let row = rows(db, cast, waiting, reports, notes, now);
+    let row = store_rows(db, topology, pending, reports, events, now);
     // A rejected row leaves a gap, so its batch must not advance the completeness watermark.
-    let through = batch.complete_through_ms.filter(|_| !batch.undated && row.refused == 0);
-    if let Some(through) = through.filter(|_| is_of_present_set(db, agent, batch)) {
-        raise_complete_through(db, agent, Timestamp::from_millis(through), now + MAX_CLOCK_SKEW);
+    let watermark = batch.complete_through_ms.filter(|_| !batch.undated && row.rejected == 0);
+    if let Some(watermark) = watermark.filter(|_| uses_current_assignment_set(db, agent, batch)) {
+        advance_watermark(db, agent, Timestamp::from_millis(watermark), now + MAX_CLOCK_SKEW);
     }
 
     db.batches.put((agent, lane, batch.number), row);
     db.lanes.put((agent, lane), expected + 1);
-    let BatchRow { refused, outdated, .. } = row;
-    notes.push(Note::Batch { agent, lane, number: batch.number, refused, outdated });
+    let BatchRow { rejected, outdated, .. } = row;
+    events.push(ControlEvent::BatchCommitted { agent, lane, number: batch.number, rejected, outdated });
     acknowledge(row)
 }
 
 /// Returns `true` if the batch was produced under the agent's current assignment set.
 ///
 /// A watermark from an older set would imply success for monitors that haven't been checked yet.
-fn is_of_present_set(db: &Database, agent: AgentIndex, batch: &ResultBatch) -> bool {
-    let present = db.sets.get(&agent).map(|set| set.content_version);
-    present.is_none_or(|present| batch.set_version.cast_signed() >= present)
+fn uses_current_assignment_set(db: &Database, agent: AgentIndex, batch: &ResultBatch) -> bool {
+    let current = db.assignment_sets.get(&agent).map(|set| set.content_version);
+    current.is_none_or(|current| batch.set_version.cast_signed() >= current)
 }
 
 /// Advances the agent's completeness watermark, up to `latest`.
 ///
 /// A stored watermark beyond `latest` is overwritten, because the clock must have been set back
 /// since it was written.
-fn raise_complete_through(
+fn advance_watermark(
     db: &mut Database,
     agent: AgentIndex,
-    through: Timestamp,
+    watermark: Timestamp,
     latest: Timestamp,
 ) {
-    let through = through.min(latest);
-    if db.complete.get(&agent).is_none_or(|known| *known < through || *known > latest) {
-        db.complete.put(agent, through);
+    let watermark = watermark.min(latest);
+    if db.complete_through.get(&agent).is_none_or(|stored| *stored < watermark || *stored > latest) {
+        db.complete_through.put(agent, watermark);
     }
 }
 
-fn rows(
+fn store_rows(
     db: &mut Database,
-    cast: &Cast,
-    waiting: &Waiting,
-    reports: &mut GroupReports,
-    notes: &mut Vec<Note>,
+    topology: &Topology,
+    pending: &PendingBatch,
+    reports: &mut PendingReports,
+    events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> BatchRow {
-    let (agent, batch) = (waiting.agent, &waiting.batch);
-    let region = cast.agents[agent].region;
-    let validator = validator(db, cast, agent, batch, now);
-    let monitor_of = |id: &MonitorId| cast.monitor_by_id.get(id).copied();
+    let (agent, batch) = (pending.agent, &pending.batch);
+    let region = topology.agents[agent].region;
+    let validator = build_validator(db, topology, agent, batch, now);
+    let monitor_index = |id: &MonitorId| topology.monitor_by_id.get(id).copied();
 
-    let mut count = BatchRow::default();
+    let mut counts = BatchRow::default();
     let mut accepted = Vec::with_capacity(batch.rows.len());
     for row in &batch.rows {
-        let found =
-            validator.validate_row(row).ok().and_then(|it| Some((monitor_of(&it.row.monitor_id)?, it)));
-        let Some((monitor, AcceptedRow { row, outcome, report })) = found else {
-            count.refuse(cast, &row.monitor_id, row.revision);
+        let validated =
+            validator.validate_row(row).ok().and_then(|valid| Some((monitor_index(&valid.row.monitor_id)?, valid)));
+        let Some((monitor, AcceptedRow { row, outcome, report })) = validated else {
+            counts.count_rejected(topology, &row.monitor_id, row.revision);
             continue;
         };
-        note_ability(db, (monitor, region), report.as_ref());
+        record_first_check(db, (monitor, region), report.as_ref());
         accepted
-            .push((seen(monitor, agent, region, &row, outcome, !batch.undated), report.clone()));
+            .push((to_stored_result(monitor, agent, region, &row, outcome, !batch.undated), report.clone()));
         reports.add((monitor, region, row.revision), agent, report);
     }
 
     for missed in &batch.missed {
-        let found = validator.validate_missed(missed).ok();
-        match found.and_then(|it| Some((monitor_of(&it.range.monitor_id)?, it))) {
-            Some((monitor, it)) => {
-                reports.add((monitor, region, it.range.revision), agent, it.report);
+        let validated = validator.validate_missed(missed).ok();
+        match validated.and_then(|valid| Some((monitor_index(&valid.range.monitor_id)?, valid))) {
+            Some((monitor, valid)) => {
+                reports.add((monitor, region, valid.range.revision), agent, valid.report);
             }
-            None => count.refuse(cast, &missed.monitor_id, missed.revision),
+            None => counts.count_rejected(topology, &missed.monitor_id, missed.revision),
         }
     }
 
     // Load the previous checks now, before the new rows replace them as the latest.
-    reports.read_newest(db, region);
-    for ((mut seen, confirmation), report) in accepted {
-        let index = seen.confirmation.map_or(0, |(_, index)| index);
-        let key = (seen.monitor, region, seen.revision, seen.slot, confirmation, index);
-        if db.results.put_new(key, report) {
-            confirmations::answer(db, &seen);
-            count.stored += 1;
-            seen.late = !note_newest(db, &seen, batch.undated);
-            notes.push(Note::Stored(seen));
+    reports.load_previous_checks(db, region);
+    for ((mut result, confirmation), report) in accepted {
+        let index = result.confirmation.map_or(0, |(_, index)| index);
+        let key = (result.monitor, region, result.revision, result.slot, confirmation, index);
+        if db.results.put_if_absent(key, report) {
+            confirmations::record_result(db, &result);
+            counts.stored += 1;
+            result.is_late = !update_latest_check(db, &result, batch.undated);
+            events.push(ControlEvent::ResultStored(result));
         } else {
-            count.duplicates += 1;
+            counts.duplicates += 1;
         }
     }
-    count
+    counts
 }
 
 impl BatchRow {
-    fn refuse(&mut self, cast: &Cast, monitor_id: &[u8], revision: u64) {
+    fn count_rejected(&mut self, topology: &Topology, monitor_id: &[u8], revision: u64) {
         let monitor =
-            MonitorId::from_slice(monitor_id).ok().and_then(|id| cast.monitor_by_id.get(&id));
-        let newest = monitor.map(|monitor| cast.monitors[*monitor].revision.unsigned_abs());
-        self.refused += 1;
-        self.outdated += u32::from(newest.is_some_and(|newest| revision < newest));
+            MonitorId::from_slice(monitor_id).ok().and_then(|id| topology.monitor_by_id.get(&id));
+        let latest_revision = monitor.map(|monitor| topology.monitors[*monitor].revision.unsigned_abs());
+        self.rejected += 1;
+        self.outdated += u32::from(latest_revision.is_some_and(|latest| revision < latest));
     }
 }
 
 /// Records the first check that qualifies a region to vote. Mirrors
 /// `control-plane/gateway/src/ingest/abilities.rs`.
-fn note_ability(
+fn record_first_check(
     db: &mut Database,
-    place: (MonitorIndex, RegionIndex),
+    key: (MonitorIndex, RegionIndex),
     report: Option<&SlotReport>,
 ) {
     if let Some(SlotReport::Check(check)) = report
-        && db.able.get(&place).is_none_or(|first| check.started_at < *first)
+        && db.first_check_at.get(&key).is_none_or(|first| check.started_at < *first)
         && can_check_target(check.outcome, check.reason.as_deref()) == Some(true)
     {
-        db.able.put(place, check.started_at);
+        db.first_check_at.put(key, check.started_at);
     }
 }
 
 /// Builds a validator from the agent's assignments for the monitors in `batch`.
-fn validator(
+fn build_validator(
     db: &Database,
-    cast: &Cast,
+    topology: &Topology,
     agent: AgentIndex,
     batch: &ResultBatch,
     now: Timestamp,
 ) -> RowValidator {
     let rows = batch.rows.iter().map(|row| &row.monitor_id);
-    let named = rows.chain(batch.missed.iter().map(|missed| &missed.monitor_id));
-    let monitors: BTreeSet<MonitorIndex> = named
-        .filter_map(|id| cast.monitor_by_id.get(&MonitorId::from_slice(id).ok()?).copied())
+    let monitor_ids = rows.chain(batch.missed.iter().map(|missed| &missed.monitor_id));
+    let monitors: BTreeSet<MonitorIndex> = monitor_ids
+        .filter_map(|id| topology.monitor_by_id.get(&MonitorId::from_slice(id).ok()?).copied())
         .collect();
     let assigned = monitors.into_iter().flat_map(|monitor| {
-        let rows = db.asked.get(&(agent, monitor)).into_iter().flatten();
+        let rows = db.assignment_history.get(&(agent, monitor)).into_iter().flatten();
         rows.map(move |row| AssignedSlots {
-            monitor_id: cast.monitors[monitor].id,
+            monitor_id: topology.monitors[monitor].id,
             revision: row.revision,
             slots: row.slots,
             first_slot: row.first_slot,
@@ -232,21 +232,21 @@ fn validator(
 
     let boot = BootId::from_slice(&batch.boot_id).unwrap_or_default();
     let boot = batch.undated.then_some(boot);
-    RowValidator::new(assigned, confirmations::orders(db, cast, agent, batch), boot, now)
+    RowValidator::new(assigned, confirmations::orders_for_batch(db, topology, agent, batch), boot, now)
 }
 
 /// Converts an accepted row to a `StoredResult`. Also returns the confirmation or boot ID that
 /// forms part of its key.
-fn seen(
+fn to_stored_result(
     monitor: MonitorIndex,
     agent: AgentIndex,
     region: RegionIndex,
     row: &NewResult,
     outcome: Outcome,
-    dated: bool,
+    has_timestamp: bool,
 ) -> (StoredResult, u128) {
     let index = u32::try_from(row.confirmation_index).unwrap_or(0);
-    let seen = StoredResult {
+    let result = StoredResult {
         monitor,
         region,
         agent,
@@ -257,33 +257,33 @@ fn seen(
         ended_at: row.ended.div_euclid(Micros::from_millis(1)),
         outcome,
         reason: row.reason.clone().unwrap_or_default(),
-        dated,
-        late: false,
+        has_timestamp,
+        is_late: false,
     };
-    (seen, row.confirmation_id.as_u128())
+    (result, row.confirmation_id.as_u128())
 }
 
 /// Updates the latest check for the result's monitor and region. Returns `true` if the result is
 /// newer than all stored results.
-fn note_newest(db: &mut Database, seen: &StoredResult, undated: bool) -> bool {
-    let place = (seen.monitor, seen.region);
-    let known = db.newest.get(&place).filter(|(revision, _)| *revision == seen.revision);
-    let known = known.map(|(_, newest)| *newest);
-    let newer =
-        known.is_none_or(|known| known.started_at < Timestamp::from_millis(seen.started_at));
+fn update_latest_check(db: &mut Database, result: &StoredResult, undated: bool) -> bool {
+    let key = (result.monitor, result.region);
+    let previous = db.latest_checks.get(&key).filter(|(revision, _)| *revision == result.revision);
+    let previous = previous.map(|(_, latest)| *latest);
+    let is_newer =
+        previous.is_none_or(|previous| previous.started_at < Timestamp::from_millis(result.started_at));
     if undated {
-        return newer;
+        return is_newer;
     }
 
     // A confirmation check doesn't fill its slot, because the scheduled check for that slot may
     // still arrive.
-    let own = if seen.confirmation.is_some() { seen.slot - 1 } else { seen.slot };
-    let slot = known.map_or(own, |known| match seen.confirmation {
-        Some(_) => known.slot,
-        None => known.slot.max(own),
+    let filled_slot = if result.confirmation.is_some() { result.slot - 1 } else { result.slot };
+    let slot = previous.map_or(filled_slot, |previous| match result.confirmation {
+        Some(_) => previous.slot,
+        None => previous.slot.max(filled_slot),
     });
-    let started_at = Timestamp::from_millis(seen.started_at);
-    let started_at = known.map_or(started_at, |known| known.started_at.max(started_at));
-    db.newest.put(place, (seen.revision, LatestCheck { slot, started_at }));
-    newer
+    let started_at = Timestamp::from_millis(result.started_at);
+    let started_at = previous.map_or(started_at, |previous| previous.started_at.max(started_at));
+    db.latest_checks.put(key, (result.revision, LatestCheck { slot, started_at }));
+    is_newer
 }

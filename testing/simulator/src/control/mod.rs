@@ -1,8 +1,8 @@
 //! The simulated control plane. Its replicas share a database, and run the same tasks and decision
 //! logic as production.
 //!
-//! Each [`Work`] item runs in one transaction. [`Control::begin`] computes the changes and the
-//! commit time, and [`Control::commit`] applies them unless they conflict with another replica's.
+//! Each [`Work`] item runs in one transaction. [`ControlPlane::begin`] computes the changes and the
+//! commit time, and [`ControlPlane::commit`] applies them unless they conflict with another replica's.
 //! The submodules are thin wrappers around the decision logic, named after their production
 //! counterparts.
 
@@ -28,18 +28,18 @@ mod transaction;
 mod trust;
 
 use crate::random::{Random, Stream};
-use crate::world::cast::{Cast, MonitorIndex};
+use crate::world::cast::{Topology, MonitorIndex};
 use database::Database;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_protocol::monitor::MonitorSpec;
-use note::Note;
+use note::ControlEvent;
 
 pub use replica::{Replica, Session};
 pub use rounds::Task;
-pub use transaction::{Outcome, Pending, Work};
+pub use transaction::{CommitOutcome, PendingTransaction, Work};
 
 /// The control plane time at virtual time 0, in milliseconds since the Unix epoch
 /// (2026-01-01T00:00:00Z).
@@ -47,26 +47,26 @@ pub const EPOCH_MS: i64 = 1_767_225_600_000;
 
 /// A simulated control plane: a set of replicas and their shared database.
 #[derive(Debug)]
-pub struct Control {
+pub struct ControlPlane {
     pub db: Database,
     pub replicas: Vec<Replica>,
     /// Total adjustment of the database clock, in milliseconds.
-    pub stepped: i64,
+    pub clock_offset_ms: i64,
     /// Start and end of the period in which the database is unreachable.
-    pub database_away: Option<(i64, i64)>,
+    pub database_outage: Option<(i64, i64)>,
     random: Random,
     /// Whether HyperVerge's alerting logic runs. If `false`, results are only stored.
-    decides: bool,
+    alerting_enabled: bool,
 }
 
-impl Control {
+impl ControlPlane {
     /// Creates a control plane with the topology's monitors and no connected agents.
-    pub fn new(cast: &Cast, decides: bool) -> Self {
+    pub fn new(topology: &Topology, alerting_enabled: bool) -> Self {
         let mut db = Database::default();
-        for monitor in 0..cast.monitors.len() {
+        for monitor in 0..topology.monitors.len() {
             let (verdict, scope) = (Verdict::Unknown, None);
             let state = MonitorState {
-                monitor_id: cast.monitors[monitor].id,
+                monitor_id: topology.monitors[monitor].id,
                 generation: 0,
                 verdict,
                 scope,
@@ -78,71 +78,71 @@ impl Control {
             };
             db.monitor_states.put(monitor, state);
 
-            let spec = cast.monitors[monitor].monitor.spec.clone();
-            let first = Revision {
+            let spec = topology.monitors[monitor].monitor.spec.clone();
+            let first_revision = Revision {
                 number: 1,
                 spec,
                 created_at: Timestamp::from_millis(EPOCH_MS),
                 deleted: false,
             };
-            db.revisions.put((monitor, 1), first);
+            db.revisions.put((monitor, 1), first_revision);
         }
 
-        let enrolled = db.roll_back();
-        db.commit(enrolled);
+        let transaction = db.roll_back();
+        db.commit(transaction);
         Self {
             db,
-            replicas: (0..cast.replicas).map(|_| Replica::new()).collect(),
-            stepped: 0,
-            database_away: None,
-            random: Random::new(cast.seed, Stream::Control),
-            decides,
+            replicas: (0..topology.replicas).map(|_| Replica::new()).collect(),
+            clock_offset_ms: 0,
+            database_outage: None,
+            random: Random::new(topology.seed, Stream::Control),
+            alerting_enabled,
         }
     }
 
     /// Converts the virtual time `now` to database time.
     pub fn clock(&self, now: i64) -> i64 {
-        EPOCH_MS + now + self.stepped
+        EPOCH_MS + now + self.clock_offset_ms
     }
 
     /// Returns `true` if the database is accepting transactions.
-    pub fn is_reachable(&self, now: i64) -> bool {
-        self.database_away.is_none_or(|(_, until)| now >= until)
+    pub fn is_database_reachable(&self, now: i64) -> bool {
+        self.database_outage.is_none_or(|(_, until)| now >= until)
     }
 
     /// Updates a monitor as the API would, or deletes it if `spec` is `None`.
     ///
     /// The change commits immediately, so pending transactions that depend on the old state will
     /// conflict.
-    pub fn change(
+    pub fn update_monitor(
         &mut self,
-        cast: &Cast,
+        topology: &Topology,
         monitor: MonitorIndex,
         spec: Option<&MonitorSpec>,
         now: i64,
-    ) -> Vec<Note> {
-        let (mut notes, clock) = (Vec::new(), self.clock(now));
-        changes::change(
+    ) -> Vec<ControlEvent> {
+        let (mut events, clock) = (Vec::new(), self.clock(now));
+        changes::update_monitor(
             &mut self.db,
-            cast,
+            topology,
             (monitor, spec),
-            &mut notes,
+            &mut events,
             Timestamp::from_millis(clock),
         );
         let transaction = self.db.roll_back();
         self.db.commit(transaction);
-        notes
+        events
     }
 
     /// Returns `true` if HyperVerge's alerting logic runs.
-    pub fn decides(&self) -> bool {
-        self.decides
+    pub fn is_alerting_enabled(&self) -> bool {
+        self.alerting_enabled
     }
 
     /// Picks a random replica that can accept a new session.
-    pub fn pick(&mut self, now: i64) -> Option<usize> {
-        let able: Vec<usize> =
-            (0..self.replicas.len()).filter(|index| self.replicas[*index].runs(now)).collect();
-        self.random.one(&able).copied()
+    pub fn pick_replica(&mut self, now: i64) -> Option<usize> {
+        let running: Vec<usize> =
+            (0..self.replicas.len()).filter(|index| self.replicas[*index].is_running(now)).collect();
+        self.random.choose(&running).copied()
     }
 }

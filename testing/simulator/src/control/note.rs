@@ -27,10 +27,10 @@ pub struct StoredResult {
     pub outcome: Outcome,
     pub reason: String,
     /// Whether the result has a reliable timestamp.
-    pub dated: bool,
+    pub has_timestamp: bool,
     /// Whether the result arrived out of order. Late results are stored, but say nothing about the
     /// current state.
-    pub late: bool,
+    pub is_late: bool,
 }
 
 /// A notification that was sent to one or more channels.
@@ -42,44 +42,44 @@ pub struct SentNotice {
     /// The incidents covered by the notification: a single incident or the members of a group.
     pub members: Vec<IncidentId>,
     /// The members whose start this notification announces.
-    pub begins: Vec<IncidentId>,
+    pub newly_announced: Vec<IncidentId>,
     pub group: Option<u64>,
     pub channels: Vec<usize>,
     pub summary: String,
     /// Time spent waiting for related incidents, in milliseconds.
-    pub waited: i64,
+    pub group_wait_ms: i64,
     /// Whether this notification also reports the incident's opening, which was never sent.
     pub opening_included: bool,
     /// Whether the failure is below quorum.
-    pub quiet: bool,
+    pub is_low_priority: bool,
     /// The content of the notification.
     pub notice: Option<Box<Notice>>,
 }
 
 /// The role of an incident in the group that it joined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Joined {
+pub enum GroupRole {
     /// The group's notifications are sent through this incident.
-    Leads,
+    Leader,
     /// The group's notification announces this incident.
     Notified,
     /// The group's notification announces this incident, although it only requested a low-priority
     /// notification.
-    Quietly,
+    LowPriority,
     /// The incident is listed in the group, but not announced.
-    Listed,
+    ListedOnly,
 }
 
 /// A user's action on a monitor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Changed {
+pub enum MonitorAction {
     Edited,
     Paused,
     Resumed,
     Deleted,
 }
 
-impl Changed {
+impl MonitorAction {
     /// Returns the human-readable name of the action.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -93,23 +93,23 @@ impl Changed {
 
 /// An event emitted by a committed control plane transaction.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Note {
+pub enum ControlEvent {
     /// A user changed a monitor.
-    Changed {
+    MonitorChanged {
         monitor: MonitorIndex,
-        how: Changed,
+        action: MonitorAction,
     },
-    Stored(StoredResult),
+    ResultStored(StoredResult),
     /// A batch was committed. Each of its rows was stored, skipped as a duplicate or rejected.
-    Batch {
+    BatchCommitted {
         agent: AgentIndex,
         lane: Lane,
         number: u64,
-        refused: u32,
+        rejected: u32,
         /// Number of rejected rows that belong to an outdated monitor revision.
         outdated: u32,
     },
-    Verdict {
+    VerdictChanged {
         monitor: MonitorIndex,
         from: Verdict,
         to: Verdict,
@@ -117,7 +117,7 @@ pub enum Note {
         since: i64,
         evaluation: Box<Evaluation>,
     },
-    Incident {
+    IncidentChanged {
         id: IncidentId,
         subject: Subject,
         kind: EventKind,
@@ -125,7 +125,7 @@ pub enum Note {
         reasons: Vec<String>,
     },
     /// A notification intent was queued or, if `outcome` is set, completed.
-    Intent {
+    IntentChanged {
         incident: IncidentId,
         event: i64,
         kind: NoticeKind,
@@ -137,36 +137,36 @@ pub enum Note {
         kind: NoticeKind,
         reason: String,
     },
-    ConfirmationAsked {
+    ConfirmationRequested {
         monitor: MonitorIndex,
         confirmation: u64,
         origin: Option<AgentIndex>,
-        asked: usize,
+        region_count: usize,
     },
     ConfirmationSkipped {
         monitor: MonitorIndex,
         agent: AgentIndex,
-        why: SkipReason,
+        reason: SkipReason,
     },
     OrdersSigned,
-    VoteLost(AgentIndex),
-    VoteRegained(AgentIndex),
+    AgentDistrusted(AgentIndex),
+    AgentTrusted(AgentIndex),
     GroupFormed {
         id: u64,
         cause: Cause,
         lead: IncidentId,
         /// Whether the group's failures are below quorum.
-        quiet: bool,
+        is_low_priority: bool,
     },
     GroupJoined {
         group: u64,
         incident: IncidentId,
-        how: Joined,
+        role: GroupRole,
     },
     GroupClosed(u64),
     /// A transaction made a write that the production store would reject.
-    Refused(String),
-    AgentLost(AgentIndex),
-    AgentFound(AgentIndex),
-    SetChanged(AgentIndex),
+    WriteRejected(String),
+    AgentOffline(AgentIndex),
+    AgentOnline(AgentIndex),
+    AssignmentsChanged(AgentIndex),
 }

@@ -1,9 +1,9 @@
 //! Loads the input for notification decisions.
 
 use super::database::{Database, IncidentId, IncidentRow};
-use super::incidents::{id_of, number_of, platform_incidents};
+use super::incidents::{number_to_uuid, uuid_to_number, platform_incidents};
 use super::{confirmations, evaluation, trust};
-use crate::world::cast::{Cast, MonitorIndex};
+use crate::world::cast::{Topology, MonitorIndex};
 use hyperverge_control_core::correlation::{AGENT_OFFLINE, Scope, Verdict};
 use hyperverge_control_core::ids;
 use hyperverge_control_core::ids::{GroupId, MonitorId};
@@ -25,88 +25,88 @@ pub(super) fn open_groups(db: &Database) -> impl Iterator<Item = (u64, &StoredGr
 }
 
 /// Returns `true` if no unresolved member is keeping the group open.
-pub(super) fn is_over(db: &Database, id: u64, group: &StoredGroup) -> bool {
-    unresolved(db, id, group).next().is_none()
+pub(super) fn can_resolve_group(db: &Database, id: u64, group: &StoredGroup) -> bool {
+    unresolved_members(db, id, group).next().is_none()
 }
 
-fn unresolved<'a>(
+fn unresolved_members<'a>(
     db: &'a Database,
     id: u64,
     group: &'a StoredGroup,
 ) -> impl Iterator<Item = &'a IncidentRow> {
-    let open = db.open.iter().chain(db.resting.iter()).filter_map(|(_, id)| db.incidents.get(id));
+    let open = db.open_incidents.iter().chain(db.suspended_warnings.iter()).filter_map(|(_, id)| db.incidents.get(id));
     open.filter(move |row| row.group == Some(id) && (row.paged || group.quiet))
 }
 
-pub(super) fn monitor_of(row: &IncidentRow) -> Option<MonitorIndex> {
+pub(super) fn incident_monitor(row: &IncidentRow) -> Option<MonitorIndex> {
     (row.subject.0 == SubjectKind::Monitor).then_some(row.subject.1)
 }
 
 /// Loads the incidents that are down or have pending notifications, and their related state.
-pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnapshot {
-    let waiting: BTreeSet<IncidentId> =
-        db.unsettled.iter().map(|((incident, _), ())| *incident).collect();
-    let open = db.open.iter().map(|(_, id)| *id);
+pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) -> PagingSnapshot {
+    let pending: BTreeSet<IncidentId> =
+        db.pending_intents.iter().map(|((incident, _), ())| *incident).collect();
+    let open = db.open_incidents.iter().map(|(_, id)| *id);
     let down = open.filter(|id| {
-        let is_recent = |it: &IncidentRow| {
-            it.verdict == Verdict::Degraded && it.started_at > now - RECENT_WARNING_WINDOW
+        let is_recent_warning = |row: &IncidentRow| {
+            row.verdict == Verdict::Degraded && row.started_at > now - RECENT_WARNING_WINDOW
         };
-        let row = db.incidents.get(id).filter(|it| monitor_of(it).is_some());
-        row.is_some_and(|it| it.verdict == Verdict::Down || is_recent(it))
+        let row = db.incidents.get(id).filter(|row| incident_monitor(row).is_some());
+        row.is_some_and(|row| row.verdict == Verdict::Down || is_recent_warning(row))
     });
 
     let groups: BTreeMap<GroupId, (StoredGroup, u32)> = open_groups(db)
         .map(|(id, group)| {
-            let count = unresolved(db, id, group).count();
-            (id_of(id), (group.clone(), u32::try_from(count).unwrap_or(u32::MAX)))
+            let count = unresolved_members(db, id, group).count();
+            (number_to_uuid(id), (group.clone(), u32::try_from(count).unwrap_or(u32::MAX)))
         })
         .collect();
-    let leads = groups.values().map(|(group, _)| number_of(group.lead_incident_id));
-    let loaded: BTreeSet<IncidentId> = waiting.iter().copied().chain(down).chain(leads).collect();
-    let rows = || loaded.iter().filter_map(|id| Some((*id, db.incidents.get(id)?)));
+    let leads = groups.values().map(|(group, _)| uuid_to_number(group.lead_incident_id));
+    let incident_ids: BTreeSet<IncidentId> = pending.iter().copied().chain(down).chain(leads).collect();
+    let rows = || incident_ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?)));
 
-    let intents = db.unsettled.iter().filter_map(|((incident, event), ())| {
+    let intents = db.pending_intents.iter().filter_map(|((incident, event), ())| {
         let intent = db.intents.get(&(*incident, *event))?;
-        let (kind, due_at, quiet) = (intent.kind, intent.due_at, intent.quiet);
+        let (kind, due_at, is_low_priority) = (intent.kind, intent.due_at, intent.is_low_priority);
         Some(QueuedIntent {
-            incident_id: id_of(*incident),
-            pending: PendingIntent { event_number: *event, kind, due_at, is_low_priority: quiet },
-            suppression_reason: intent.suppressed.clone(),
+            incident_id: number_to_uuid(*incident),
+            pending: PendingIntent { event_number: *event, kind, due_at, is_low_priority },
+            suppression_reason: intent.suppression_reason.clone(),
         })
     });
 
     let monitors = rows().filter_map(|(id, row)| {
-        let monitor = monitor_of(row)?;
-        let facts = facts(db, cast, monitor, waiting.contains(&id), now);
-        Some((cast.monitors[monitor].id, facts))
+        let monitor = incident_monitor(row)?;
+        let facts = load_monitor_facts(db, topology, monitor, pending.contains(&id), now);
+        Some((topology.monitors[monitor].id, facts))
     });
     let mut monitors: BTreeMap<MonitorId, MonitorFacts> = monitors.collect();
     let incidents: BTreeMap<ids::IncidentId, Incident> =
-        rows().map(|(id, row)| (id_of(id), row.stored(cast, id))).collect();
-    add_certificates(cast, &incidents, &mut monitors);
+        rows().map(|(id, row)| (number_to_uuid(id), row.to_incident(topology, id))).collect();
+    add_certificates(topology, &incidents, &mut monitors);
 
-    let named: BTreeSet<String> =
+    let parent_names: BTreeSet<String> =
         monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned()).collect();
-    let parents = named.into_iter().filter_map(|name| {
-        let index = cast.monitors.iter().position(|it| it.name() == name)?;
-        Some((name, parent(db, cast, index, now)?))
+    let parents = parent_names.into_iter().filter_map(|name| {
+        let index = topology.monitors.iter().position(|monitor| monitor.name() == name)?;
+        Some((name, load_parent_facts(db, topology, index, now)?))
     });
 
-    let alone = |row: &IncidentRow| row.verdict == Verdict::Down && row.regions.len() == 1;
-    let waits_alone = waiting.iter().filter_map(|id| db.incidents.get(id)).any(alone);
+    let is_single_region_outage = |row: &IncidentRow| row.verdict == Verdict::Down && row.regions.len() == 1;
+    let has_single_region_outage = pending.iter().filter_map(|id| db.incidents.get(id)).any(is_single_region_outage);
     PagingSnapshot {
         parents: parents.collect(),
-        delivery_statuses: rows().map(|(id, _)| (id_of(id), reception(db, id))).collect(),
-        region_last_healthy_at: match waits_alone {
-            true => trust::fleet(db, cast).last_healthy_by_region(now),
+        delivery_statuses: rows().map(|(id, _)| (number_to_uuid(id), delivery_status(db, id))).collect(),
+        region_last_healthy_at: match has_single_region_outage {
+            true => trust::load_fleet(db, topology).last_healthy_by_region(now),
             false => BTreeMap::new(),
         },
-        offline_regions: silent_regions(db, cast),
-        affected: affected(db, cast, &waiting),
+        offline_regions: offline_regions(db, topology),
+        affected: affected_monitors(db, topology, &pending),
         objectives: BTreeMap::new(),
         upgraded_at: None,
         fully_suppressed: BTreeSet::new(),
-        suppressions: cast.suppressions.clone(),
+        suppressions: topology.suppressions.clone(),
         intents: intents.collect(),
         incidents,
         monitors,
@@ -115,158 +115,158 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: Timestamp) -> PagingSnap
 }
 
 fn add_certificates(
-    cast: &Cast,
+    topology: &Topology,
     incidents: &BTreeMap<ids::IncidentId, Incident>,
     monitors: &mut BTreeMap<MonitorId, MonitorFacts>,
 ) {
     for incident in incidents.values().filter(|incident| is_certificate_related(incident)) {
         let monitor = incident.monitor_id().and_then(|id| {
-            let index = *cast.monitor_by_id.get(&id)?;
+            let index = *topology.monitor_by_id.get(&id)?;
             Some((monitors.get_mut(&id)?, index))
         });
         if let Some((facts, index)) = monitor {
-            facts.certificate = Some(cast.monitors[index].monitor.certificate.clone());
+            facts.certificate = Some(topology.monitors[index].monitor.certificate.clone());
         }
     }
 }
 
-pub(super) fn facts(
+pub(super) fn load_monitor_facts(
     db: &Database,
-    cast: &Cast,
+    topology: &Topology,
     monitor: MonitorIndex,
-    waits: bool,
+    has_pending_intent: bool,
     now: Timestamp,
 ) -> MonitorFacts {
-    let stored = || db.monitor_states.get(&monitor).map(|state| state.verdict);
-    let revised = db.revisions.get(&(monitor, cast.monitors[monitor].revision));
+    let stored_verdict = || db.monitor_states.get(&monitor).map(|state| state.verdict);
+    let revision = db.revisions.get(&(monitor, topology.monitors[monitor].revision));
     MonitorFacts {
-        spec: Arc::clone(&cast.monitors[monitor].spec),
+        spec: Arc::clone(&topology.monitors[monitor].spec),
         // Recompute the verdict if a notification is pending, because the stored verdict may be
         // stale.
-        verdict: match waits {
-            true => evaluation::watched(db, cast, monitor).current_verdict(now),
-            false => stored().unwrap_or(Verdict::Unknown),
+        verdict: match has_pending_intent {
+            true => evaluation::load_monitor(db, topology, monitor).current_verdict(now),
+            false => stored_verdict().unwrap_or(Verdict::Unknown),
         },
         recovered_at: db.monitor_states.get(&monitor).and_then(|state| state.recovered_at),
-        revised_at: revised.filter(|it| it.number > 1).map(|it| it.created_at),
-        is_intermittent: db.recent.get(&monitor).is_some_and(|recent| recent.is_rate_suspected()),
-        failed_at: waits.then(|| evaluation::watched(db, cast, monitor).quorum_failed_at(now)).flatten(),
-        addresses: [cast.monitors[monitor].monitor.address.clone()].into(),
+        revised_at: revision.filter(|revision| revision.number > 1).map(|revision| revision.created_at),
+        is_intermittent: db.recent_checks.get(&monitor).is_some_and(|recent| recent.is_rate_suspected()),
+        failed_at: has_pending_intent.then(|| evaluation::load_monitor(db, topology, monitor).quorum_failed_at(now)).flatten(),
+        addresses: [topology.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,
         output: None,
     }
 }
 
-fn parent(
+fn load_parent_facts(
     db: &Database,
-    cast: &Cast,
+    topology: &Topology,
     monitor: MonitorIndex,
     now: Timestamp,
 ) -> Option<ParentFacts> {
     let state = db.monitor_states.get(&monitor)?;
-    let confirmation = db.newest_confirmation.get(&monitor).and_then(|id| db.confirmations.get(id));
+    let confirmation = db.latest_confirmation.get(&monitor).and_then(|id| db.confirmations.get(id));
     Some(ParentFacts {
         verdict: state.verdict,
         since: state.since,
-        confirmation: confirmation.map(|confirmation| confirmations::last(confirmation, now)),
-        last_outage: last_down(db, monitor),
-        last_healthy_at: evaluation::watched(db, cast, monitor).last_healthy_at(now),
+        confirmation: confirmation.map(|confirmation| confirmations::summarise_round(confirmation, now)),
+        last_outage: last_outage(db, monitor),
+        last_healthy_at: evaluation::load_monitor(db, topology, monitor).last_healthy_at(now),
     })
 }
 
-fn last_down(db: &Database, monitor: MonitorIndex) -> Option<LastOutage> {
+fn last_outage(db: &Database, monitor: MonitorIndex) -> Option<LastOutage> {
     let rows = db.incidents.iter().map(|(_, row)| row);
-    let of_it = rows.filter(|row| row.subject == (SubjectKind::Monitor, monitor));
-    let mut down = of_it.filter(|row| row.verdict == Verdict::Down || row.paged).peekable();
-    down.peek()?;
+    let incidents = rows.filter(|row| row.subject == (SubjectKind::Monitor, monitor));
+    let mut outages = incidents.filter(|row| row.verdict == Verdict::Down || row.paged).peekable();
+    outages.peek()?;
 
-    let (mut pages_now, mut open, mut over_at) = (false, false, None);
-    for row in down {
-        open |= row.resolved_at.is_none();
-        pages_now |= row.resolved_at.is_none() && row.verdict == Verdict::Down;
-        over_at = over_at.max(row.resolved_at);
+    let (mut is_down, mut has_open, mut resolved_at) = (false, false, None);
+    for row in outages {
+        has_open |= row.resolved_at.is_none();
+        is_down |= row.resolved_at.is_none() && row.verdict == Verdict::Down;
+        resolved_at = resolved_at.max(row.resolved_at);
     }
-    Some(LastOutage { is_ongoing: pages_now, resolved_at: if open { None } else { over_at } })
+    Some(LastOutage { is_ongoing: is_down, resolved_at: if has_open { None } else { resolved_at } })
 }
 
 /// Counts the monitors that share each possible common cause of the candidate incidents.
-pub(super) fn count_neighbours(
+pub(super) fn count_monitors_by_cause(
     db: &Database,
-    cast: &Cast,
+    topology: &Topology,
     snapshot: &PagingSnapshot,
     input: &Input,
     now: Timestamp,
 ) -> BTreeMap<Cause, u32> {
-    let wanted = causes_to_count(input);
-    if wanted.is_empty() {
+    let causes = causes_to_count(input);
+    if causes.is_empty() {
         return BTreeMap::new();
     }
 
-    let monitors = || cast.monitors.iter().enumerate();
+    let monitors = || topology.monitors.iter().enumerate();
     let regions = monitors().map(|(index, monitor)| {
-        let seats = monitor.seats.iter();
-        let watched = seats.filter(|region| db.current.contains(&(index, **region)));
-        (monitor.id, watched.map(|region| cast.regions[*region].name.clone()).collect())
+        let regions = monitor.regions.iter();
+        let assigned = regions.filter(|region| db.assignments.contains(&(index, **region)));
+        (monitor.id, assigned.map(|region| topology.regions[*region].name.clone()).collect())
     });
     let neighbours = MonitorPopulation {
         sample_weight: None,
-        last_healthy_at: trust::fleet(db, cast).last_healthy_by_monitor(now),
-        addresses: monitors().map(|(_, it)| (it.id, [it.monitor.address.clone()].into())).collect(),
+        last_healthy_at: trust::load_fleet(db, topology).last_healthy_by_monitor(now),
+        addresses: monitors().map(|(_, entry)| (entry.id, [entry.monitor.address.clone()].into())).collect(),
         regions: regions.collect(),
     };
     let failing = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
-    count_population(&wanted, &neighbours, &failing)
+    count_population(&causes, &neighbours, &failing)
 }
 
-pub(super) fn recipients(cast: &Cast) -> RecipientResolver {
-    let channels = cast.channels.iter().enumerate().map(|(index, name)| {
+pub(super) fn recipient_resolver(topology: &Topology) -> RecipientResolver {
+    let channels = topology.channels.iter().enumerate().map(|(index, name)| {
         let (name, is_default) = (name.clone(), index == 0);
         (
-            id_of(index as u64),
+            number_to_uuid(index as u64),
             ChannelTarget { name, is_default, is_human_facing: true, ..ChannelTarget::default() },
         )
     });
     RecipientResolver {
         channels: channels.collect(),
-        routes: cast.routes.clone(),
+        routes: topology.routes.clone(),
         evaluated_at: Timestamp::UNIX_EPOCH,
     }
 }
 
 /// Returns an incident's delivery status. Simulated receivers accept every message immediately.
-fn reception(db: &Database, incident: IncidentId) -> AlertDeliveryStatus {
-    match db.held.range((incident, 0)..=(incident, usize::MAX)).next() {
+fn delivery_status(db: &Database, incident: IncidentId) -> AlertDeliveryStatus {
+    match db.sent_alerts.range((incident, 0)..=(incident, usize::MAX)).next() {
         Some(_) => AlertDeliveryStatus::Accepted,
         None => AlertDeliveryStatus::Failed,
     }
 }
 
-fn silent_regions(db: &Database, cast: &Cast) -> BTreeSet<String> {
-    let silent = platform_incidents(db).filter(|(_, cause)| cause.is_some_and(|it| it == AGENT_OFFLINE));
-    let regions = silent.filter(|((kind, _), _)| *kind == SubjectKind::Region);
-    regions.map(|((_, region), _)| cast.regions[region].name.clone()).collect()
+fn offline_regions(db: &Database, topology: &Topology) -> BTreeSet<String> {
+    let offline = platform_incidents(db).filter(|(_, cause)| cause.is_some_and(|cause| cause == AGENT_OFFLINE));
+    let regions = offline.filter(|((kind, _), _)| *kind == SubjectKind::Region);
+    regions.map(|((_, region), _)| topology.regions[region].name.clone()).collect()
 }
 
 /// Returns the monitors affected by each agent or region that has been offline for several minutes.
-pub(super) fn affected(
+pub(super) fn affected_monitors(
     db: &Database,
-    cast: &Cast,
-    waiting: &BTreeSet<IncidentId>,
+    topology: &Topology,
+    incident_ids: &BTreeSet<IncidentId>,
 ) -> BTreeMap<ids::IncidentId, AffectedMonitors> {
-    let rows = waiting.iter().filter_map(|id| Some((*id, db.incidents.get(id)?)));
+    let rows = incident_ids.iter().filter_map(|id| Some((*id, db.incidents.get(id)?)));
     let offline = rows.filter(|(_, row)| {
-        monitor_of(row).is_none()
+        incident_monitor(row).is_none()
             && row.scope == Scope::Global
             && row.cause.as_deref() == Some(AGENT_OFFLINE)
     });
 
-    let of = |(id, row): (IncidentId, &IncidentRow)| {
+    let to_entry = |(id, row): (IncidentId, &IncidentRow)| {
         let region = row.regions.first().map(|region| region.region.as_str());
-        let monitors = cast.monitors.iter().enumerate().map(|(index, monitor)| {
+        let monitors = topology.monitors.iter().enumerate().map(|(index, monitor)| {
             let state = db.monitor_states.get(&index);
             (&*monitor.spec, state.map_or(Verdict::Unknown, |state| state.verdict))
         });
-        (id_of(id), AffectedMonitors::for_region(region.unwrap_or_default(), monitors))
+        (number_to_uuid(id), AffectedMonitors::for_region(region.unwrap_or_default(), monitors))
     };
-    offline.map(of).collect()
+    offline.map(to_entry).collect()
 }

@@ -1,22 +1,22 @@
 //! Schedules a replica's periodic tasks and batch ingestion.
 
-use super::ingest::Waiting;
+use super::ingest::PendingBatch;
 use super::transaction::Work;
-use super::{Control, confirmations, correlator, trust};
-use crate::world::cast::Cast;
+use super::{ControlPlane, confirmations, correlator, trust};
+use crate::world::cast::Topology;
 use hyperverge_agent_core::schedule::ConfirmationRound;
 use hyperverge_control_core::time::Timestamp;
 
 /// Maximum number of batches stored in one transaction.
-const GROUP: usize = 64;
+const MAX_BATCHES_PER_TRANSACTION: usize = 64;
 /// Minimum time between agent trust evaluations while the correlator is idle, in milliseconds.
-const COMPARE_EVERY_MS: i64 = 1_000;
+const TRUST_CHECK_INTERVAL_MS: i64 = 1_000;
 
 /// A periodic task run by each replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Task {
     /// Stores heartbeats and sends updated assignment sets.
-    Rounds,
+    SyncSessions,
     Liveness,
     Planner,
     Correlator,
@@ -24,12 +24,12 @@ pub enum Task {
 
 impl Task {
     /// All periodic tasks.
-    pub const ALL: [Self; 4] = [Self::Rounds, Self::Liveness, Self::Planner, Self::Correlator];
+    pub const ALL: [Self; 4] = [Self::SyncSessions, Self::Liveness, Self::Planner, Self::Correlator];
 
     /// Returns the interval between runs, in milliseconds.
     pub fn period(self) -> i64 {
         match self {
-            Self::Rounds | Self::Liveness => 1_000,
+            Self::SyncSessions | Self::Liveness => 1_000,
             Self::Planner => 5_000,
             Self::Correlator => 500,
         }
@@ -37,7 +37,7 @@ impl Task {
 
     pub(super) fn lease(self) -> Option<(&'static str, i64)> {
         match self {
-            Self::Rounds => None,
+            Self::SyncSessions => None,
             Self::Liveness => Some(("liveness", 15_000)),
             Self::Planner => Some(("planner", 30_000)),
             Self::Correlator => Some(("correlator", 30_000)),
@@ -45,106 +45,106 @@ impl Task {
     }
 }
 
-impl Control {
+impl ControlPlane {
     /// Starts an iteration of `task` and returns the work to perform, if any.
-    pub fn round(&mut self, replica: usize, task: Task, now: i64) -> Vec<Work> {
+    pub fn start_task(&mut self, replica: usize, task: Task, now: i64) -> Vec<Work> {
         // Every replica that can reach the database records that it is listening, even without the
         // lease.
-        if task == Task::Liveness && self.is_reachable(now) {
+        if task == Task::Liveness && self.is_database_reachable(now) {
             let clock = self.clock(now);
-            self.replicas[replica].listen(clock);
+            self.replicas[replica].record_liveness_round(clock);
         }
 
-        if task != Task::Rounds && self.replicas[replica].busy.contains(&task) {
+        if task != Task::SyncSessions && self.replicas[replica].running_tasks.contains(&task) {
             // A task that is woken while running is run again once it finishes.
-            if !self.replicas[replica].woken.contains(&task) {
-                self.replicas[replica].woken.push(task);
+            if !self.replicas[replica].woken_tasks.contains(&task) {
+                self.replicas[replica].woken_tasks.push(task);
             }
             return Vec::new();
         }
 
-        if !self.decides && matches!(task, Task::Correlator) {
+        if !self.alerting_enabled && matches!(task, Task::Correlator) {
             return Vec::new();
         }
-        if !self.is_reachable(now) {
+        if !self.is_database_reachable(now) {
             return Vec::new();
         }
-        if task == Task::Correlator && !self.is_worth_it(replica, now) {
+        if task == Task::Correlator && !self.should_run_correlator(replica, now) {
             return Vec::new();
         }
 
         match task {
-            Task::Rounds => self.heartbeats(replica),
+            Task::SyncSessions => self.take_heartbeats(replica),
             _ => {
-                self.replicas[replica].busy.push(task);
-                vec![Work::Lease(task)]
+                self.replicas[replica].running_tasks.push(task);
+                vec![Work::AcquireLease(task)]
             }
         }
     }
 
     /// Returns `true` if the correlator has work to do.
-    fn is_worth_it(&mut self, replica: usize, now: i64) -> bool {
+    fn should_run_correlator(&mut self, replica: usize, now: i64) -> bool {
         let clock = self.clock(now);
         if correlator::has_work(&self.db, Timestamp::from_millis(clock)) {
             return true;
         }
 
-        let compared = &mut self.replicas[replica].compared;
-        if !trust::is_suspicious(&self.db) {
-            *compared = None;
+        let last_check = &mut self.replicas[replica].last_trust_check_at;
+        if !trust::needs_evaluation(&self.db) {
+            *last_check = None;
             return false;
         }
 
-        let due = compared.is_none_or(|last| !(last..last + COMPARE_EVERY_MS).contains(&clock));
-        if due {
-            *compared = Some(clock);
+        let is_due = last_check.is_none_or(|last| !(last..last + TRUST_CHECK_INTERVAL_MS).contains(&clock));
+        if is_due {
+            *last_check = Some(clock);
         }
-        due
+        is_due
     }
 
-    fn heartbeats(&mut self, replica: usize) -> Vec<Work> {
+    fn take_heartbeats(&mut self, replica: usize) -> Vec<Work> {
         let sessions = self.replicas[replica].sessions.iter_mut();
-        let beats: Vec<_> = sessions
+        let heartbeats: Vec<_> = sessions
             .filter_map(|(agent, session)| {
-                std::mem::take(&mut session.beat).then_some((*agent, session.connection))
+                std::mem::take(&mut session.has_pending_heartbeat).then_some((*agent, session.connection))
             })
             .collect();
-        if beats.is_empty() { Vec::new() } else { vec![Work::Heartbeats(beats)] }
+        if heartbeats.is_empty() { Vec::new() } else { vec![Work::Heartbeats(heartbeats)] }
     }
 
     /// Queues a received batch and returns the ingest work to start, if any.
-    pub fn submit(&mut self, replica: usize, waiting: Waiting) -> Option<Work> {
-        self.replicas[replica].queue.push_back(waiting);
-        self.next_group(replica)
+    pub fn submit_batch(&mut self, replica: usize, batch: PendingBatch) -> Option<Work> {
+        self.replicas[replica].queue.push_back(batch);
+        self.next_ingest_work(replica)
     }
 
-    pub(super) fn next_group(&mut self, replica: usize) -> Option<Work> {
-        let at = &mut self.replicas[replica];
-        if at.ingesting || at.queue.is_empty() {
+    pub(super) fn next_ingest_work(&mut self, replica: usize) -> Option<Work> {
+        let state = &mut self.replicas[replica];
+        if state.ingesting || state.queue.is_empty() {
             return None;
         }
 
-        at.ingesting = true;
-        let many = at.queue.len().min(GROUP);
-        let mut group: Vec<Waiting> = at.queue.drain(..many).collect();
-        group.sort_by_key(|waiting| (waiting.agent, waiting.batch.lane));
+        state.ingesting = true;
+        let count = state.queue.len().min(MAX_BATCHES_PER_TRANSACTION);
+        let mut group: Vec<PendingBatch> = state.queue.drain(..count).collect();
+        group.sort_by_key(|pending| (pending.agent, pending.batch.lane));
         Some(Work::Ingest(group))
     }
 
     /// Returns the confirmation orders not yet sent to the replica's sessions, and marks them as
     /// sent.
-    pub fn new_orders(&mut self, cast: &Cast, replica: usize, now: i64) -> Vec<(u64, ConfirmationRound)> {
+    pub fn take_unsent_orders(&mut self, topology: &Topology, replica: usize, now: i64) -> Vec<(u64, ConfirmationRound)> {
         let clock = self.clock(now);
-        let mut new = Vec::new();
+        let mut unsent = Vec::new();
         for (agent, session) in &mut self.replicas[replica].sessions {
             for (id, order) in
-                confirmations::open_orders(&self.db, cast, *agent, Timestamp::from_millis(clock))
+                confirmations::open_orders(&self.db, topology, *agent, Timestamp::from_millis(clock))
             {
-                if session.orders.insert(id) {
-                    new.push((session.connection, order));
+                if session.sent_orders.insert(id) {
+                    unsent.push((session.connection, order));
                 }
             }
         }
-        new
+        unsent
     }
 }

@@ -23,7 +23,7 @@ pub struct Table<K, V> {
 
 /// A transaction's writes and locks on one table.
 #[derive(Debug)]
-pub struct Redo<K, V> {
+pub struct RedoLog<K, V> {
     writes: Vec<(K, Option<V>)>,
     locks: Vec<(K, u64)>,
 }
@@ -84,12 +84,12 @@ impl<K: Ord + Clone, V> Table<K, V> {
     }
 
     /// Inserts a row unless the key already exists. Returns `true` if the row was inserted.
-    pub fn put_new(&mut self, key: K, row: V) -> bool {
-        let new = !self.rows.contains_key(&key);
-        if new {
+    pub fn put_if_absent(&mut self, key: K, row: V) -> bool {
+        let is_new = !self.rows.contains_key(&key);
+        if is_new {
             self.put(key, row);
         }
-        new
+        is_new
     }
 
     /// Removes a row.
@@ -100,7 +100,7 @@ impl<K: Ord + Clone, V> Table<K, V> {
     }
 
     /// Undoes all uncommitted writes and returns them as a redo log.
-    pub fn roll_back(&mut self) -> Redo<K, V> {
+    pub fn roll_back(&mut self) -> RedoLog<K, V> {
         let mut writes = Vec::with_capacity(self.undo.len());
         for (key, old) in std::mem::take(&mut self.undo).into_iter().rev() {
             let new = match old {
@@ -110,16 +110,16 @@ impl<K: Ord + Clone, V> Table<K, V> {
             writes.push((key, new));
         }
         writes.reverse();
-        Redo { writes, locks: std::mem::take(&mut self.locks) }
+        RedoLog { writes, locks: std::mem::take(&mut self.locks) }
     }
 
     /// Returns `true` if none of the rows locked by `redo` have changed.
-    pub fn is_unchanged(&self, redo: &Redo<K, V>) -> bool {
+    pub fn is_unchanged(&self, redo: &RedoLog<K, V>) -> bool {
         redo.locks.iter().all(|(key, version)| self.versions.get(key) == Some(version))
     }
 
     /// Commits the writes in `redo`.
-    pub fn apply(&mut self, redo: Redo<K, V>) {
+    pub fn apply(&mut self, redo: RedoLog<K, V>) {
         let locked = redo.locks.iter().map(|(key, _)| key);
         for key in locked.chain(redo.writes.iter().map(|(key, _)| key)) {
             if let Some(version) = self.versions.get_mut(key) {
@@ -135,7 +135,7 @@ impl<K: Ord + Clone, V> Table<K, V> {
     }
 }
 
-impl<K, V> Redo<K, V> {
+impl<K, V> RedoLog<K, V> {
     /// Returns `true` if the log contains no writes.
     pub fn is_empty(&self) -> bool {
         self.writes.is_empty()
@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_rolled_back_comes_with_the_commit() {
+    fn rolled_back_writes_are_applied_on_commit() {
         let mut table = Table::default();
         table.put(1, "a");
         let first = table.roll_back();
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn one_of_two_that_lock_the_same_reads_anew() {
+    fn concurrent_locks_on_same_row_conflict() {
         let mut table: Table<i32, &str> = Table::default();
         table.lock(&1);
         let first = table.roll_back();
@@ -176,16 +176,16 @@ mod tests {
     }
 
     #[test]
-    fn who_locked_what_changed_meanwhile_conflicts() {
+    fn concurrent_write_to_locked_row_conflicts() {
         let mut table = Table::default();
         table.lock(&1);
         table.put(1, "mine");
-        let mine = table.roll_back();
+        let first = table.roll_back();
         table.lock(&1);
         table.put(1, "theirs");
-        let theirs = table.roll_back();
-        assert!(table.is_unchanged(&mine) && table.is_unchanged(&theirs));
-        table.apply(theirs);
-        assert!(!table.is_unchanged(&mine));
+        let second = table.roll_back();
+        assert!(table.is_unchanged(&first) && table.is_unchanged(&second));
+        table.apply(second);
+        assert!(!table.is_unchanged(&first));
     }
 }

@@ -11,43 +11,43 @@ mod pick;
 mod shrink;
 
 use crate::random::{Random, Stream};
-use crate::scenario::{Fault, FaultKind, Scenario, Side, Unreadable, read};
+use crate::scenario::{Fault, FaultKind, Scenario, Component, ScenarioError, read};
 use hyperverge_protocol::duration::Span;
-use pick::{monitor, region};
+use pick::{random_monitor, random_region};
 use serde_json::{Value, json};
 
 pub use shrink::shrink;
 
 /// Length of the initial fault-free period in which monitors are assigned, in seconds.
-const CALM: i64 = 180;
+const WARM_UP_SECS: i64 = 180;
 /// Length of the period in which faults can start, in seconds.
-const STORM: i64 = 360;
+const FAULT_WINDOW_SECS: i64 = 360;
 /// Maximum duration of a fault, in seconds.
-const LONGEST: i64 = 240;
-const LONGEST_PARTIAL: i64 = 1_500;
+const MAX_FAULT_SECS: i64 = 240;
+const MAX_PARTIAL_FAULT_SECS: i64 = 1_500;
 
 /// Generates the scenario for `seed`.
-pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
+pub fn scenario(seed: u64) -> Result<Scenario, ScenarioError> {
     let mut random = Random::new(seed, Stream::Scenarios);
-    let regions: Vec<Value> = (0..random.between(2, 5)).map(|at| region(at, &mut random)).collect();
-    let alone = random.chance(0.12);
-    let many = if random.chance(0.25) { random.between(10, 20) } else { random.between(2, 9) };
+    let regions: Vec<Value> = (0..random.between(2, 5)).map(|index| random_region(index, &mut random)).collect();
+    let allow_single_vote = random.chance(0.12);
+    let monitor_count = if random.chance(0.25) { random.between(10, 20) } else { random.between(2, 9) };
     let monitors: Vec<Value> =
-        (0..many).map(|at| monitor(at, regions.len(), alone, &mut random)).collect();
+        (0..monitor_count).map(|index| random_monitor(index, regions.len(), allow_single_vote, &mut random)).collect();
     let replicas = if random.chance(0.4) { 2 } else { 1 };
-    let names: Vec<String> = regions.iter().filter_map(name_of).collect();
-    let whom: Vec<String> = monitors.iter().filter_map(name_of).collect();
+    let region_names: Vec<String> = regions.iter().filter_map(name_field).collect();
+    let monitor_names: Vec<String> = monitors.iter().filter_map(name_field).collect();
 
     let mut faults = Vec::new();
     for _ in 0..random.between(1, 5) {
-        let fault = fault(&names, &whom, replicas, &mut random);
-        let elsewhere = |other: &Fault| is_own_sight(other.kind) && other.regions != fault.regions;
-        let clashes = is_own_sight(fault.kind) && faults.iter().any(elsewhere);
-        if !clashes {
+        let fault = random_fault(&region_names, &monitor_names, replicas, &mut random);
+        let breaks_other_region = |other: &Fault| causes_false_failures(other.kind) && other.regions != fault.regions;
+        let conflicts = causes_false_failures(fault.kind) && faults.iter().any(breaks_other_region);
+        if !conflicts {
             faults.push(fault);
         }
     }
-    faults.extend(partial(seed, &whom));
+    faults.extend(random_partial_fault(seed, &monitor_names));
     let faults: Vec<Value> =
         faults.iter().filter_map(|fault| serde_json::to_value(fault).ok()).collect();
 
@@ -63,29 +63,29 @@ pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
             "group_wait": if random.chance(0.3) { "0s" } else { "5s" },
             "transaction": if random.chance(0.2) { "200ms" } else { "10ms" },
         },
-        "routes": routes(&mut random),
-        "maintenance_windows": windows(&whom, &mut random),
+        "routes": random_routes(&mut random),
+        "maintenance_windows": random_maintenance_windows(&monitor_names, &mut random),
         "faults": faults,
-        "changes": changes::changes(&monitors, &names, &mut random),
+        "changes": changes::random_changes(&monitors, &region_names, &mut random),
     });
-    let text = toml::to_string(&file).map_err(|error| Unreadable::Syntax(error.to_string()))?;
+    let text = toml::to_string(&file).map_err(|error| ScenarioError::Syntax(error.to_string()))?;
     read(&text, "generated")
 }
 
 /// For one seed in ten, returns a fault that fails a fraction of a monitor's requests for long
 /// enough to be detected as a failure rate.
-fn partial(seed: u64, monitors: &[String]) -> Option<Fault> {
+fn random_partial_fault(seed: u64, monitors: &[String]) -> Option<Fault> {
     let mut random = Random::new(!seed, Stream::Scenarios);
-    let name = random.one(monitors).filter(|_| random.chance(0.1))?.clone();
-    let mut seconds = |least, most| Span::from_secs(random.between(least, most).unsigned_abs());
-    let mut fault = Fault::new(FaultKind::Status, seconds(CALM, CALM + STORM));
-    (fault.lasts, fault.monitors) = (Some(seconds(LONGEST, LONGEST_PARTIAL)), vec![name]);
-    fault.share = *random.one(&[0.1, 0.2, 0.33, 0.5, 0.8])?;
+    let name = random.choose(monitors).filter(|_| random.chance(0.1))?.clone();
+    let mut random_span = |min, max| Span::from_secs(random.between(min, max).unsigned_abs());
+    let mut fault = Fault::new(FaultKind::ServerError, random_span(WARM_UP_SECS, WARM_UP_SECS + FAULT_WINDOW_SECS));
+    (fault.duration, fault.monitors) = (Some(random_span(MAX_FAULT_SECS, MAX_PARTIAL_FAULT_SECS)), vec![name]);
+    fault.failure_rate = *random.choose(&[0.1, 0.2, 0.33, 0.5, 0.8])?;
     Some(fault)
 }
 
 /// Randomly returns either no routes or routes that match low-priority incidents.
-fn routes(random: &mut Random) -> Value {
+fn random_routes(random: &mut Random) -> Value {
     if random.chance(0.6) {
         return json!([]);
     }
@@ -96,36 +96,36 @@ fn routes(random: &mut Random) -> Value {
 }
 
 /// Occasionally returns a maintenance window, so that some notifications are suppressed.
-fn windows(monitors: &[String], random: &mut Random) -> Value {
-    let Some(name) = random.one(monitors).filter(|_| random.chance(0.2)).cloned() else {
+fn random_maintenance_windows(monitors: &[String], random: &mut Random) -> Value {
+    let Some(name) = random.choose(monitors).filter(|_| random.chance(0.2)).cloned() else {
         return json!([]);
     };
-    let (at, lasts) = (random.between(CALM, CALM + STORM), random.between(10, LONGEST));
+    let (start, duration) = (random.between(WARM_UP_SECS, WARM_UP_SECS + FAULT_WINDOW_SECS), random.between(10, MAX_FAULT_SECS));
     json!([{
         "name": "planned",
-        "at": format!("{at}s"),
-        "for": format!("{lasts}s"),
+        "at": format!("{start}s"),
+        "for": format!("{duration}s"),
         "matchers": { "monitors": [name] },
     }])
 }
 
-fn name_of(value: &Value) -> Option<String> {
+fn name_field(value: &Value) -> Option<String> {
     value.get("name")?.as_str().map(str::to_owned)
 }
 
 /// Returns `true` if the fault makes an agent report failures for healthy targets.
-fn is_own_sight(kind: FaultKind) -> bool {
+fn causes_false_failures(kind: FaultKind) -> bool {
     matches!(kind, FaultKind::AgentDns | FaultKind::AgentEgress)
 }
 
-const KINDS: [FaultKind; 21] = [
+const FAULT_KINDS: [FaultKind; 21] = [
     FaultKind::Refuse,
     FaultKind::Hang,
     FaultKind::Reset,
-    FaultKind::Status,
+    FaultKind::ServerError,
     FaultKind::Slow,
-    FaultKind::Certificate,
-    FaultKind::Name,
+    FaultKind::ExpiredCertificate,
+    FaultKind::NxDomain,
     FaultKind::Flap,
     FaultKind::AgentDns,
     FaultKind::AgentResolver,
@@ -142,56 +142,56 @@ const KINDS: [FaultKind; 21] = [
     FaultKind::ControlClock,
 ];
 
-fn fault(regions: &[String], monitors: &[String], replicas: i64, random: &mut Random) -> Fault {
+fn random_fault(regions: &[String], monitors: &[String], replicas: i64, random: &mut Random) -> Fault {
     // Favour target faults, because targets fail more often than HyperVerge's components.
-    let targets = random.chance(0.5);
+    let is_target_fault = random.chance(0.5);
     let kinds: Vec<FaultKind> =
-        KINDS.into_iter().filter(|kind| (kind.side() == Side::Target) == targets).collect();
-    let kind = random.one(&kinds).copied().unwrap_or(FaultKind::Refuse);
+        FAULT_KINDS.into_iter().filter(|kind| (kind.component() == Component::Target) == is_target_fault).collect();
+    let kind = random.choose(&kinds).copied().unwrap_or(FaultKind::Refuse);
     let span = |seconds: i64| Span::from_secs(seconds.unsigned_abs());
-    let one = |of: &[String], random: &mut Random| random.one(of).cloned().into_iter().collect();
+    let choose_one = |names: &[String], random: &mut Random| random.choose(names).cloned().into_iter().collect();
 
-    let mut fault = Fault::new(kind, span(random.between(CALM, CALM + STORM)));
-    if !kind.is_moment() {
-        fault.lasts = Some(span(random.between(3, LONGEST)));
+    let mut fault = Fault::new(kind, span(random.between(WARM_UP_SECS, WARM_UP_SECS + FAULT_WINDOW_SECS)));
+    if !kind.is_instantaneous() {
+        fault.duration = Some(span(random.between(3, MAX_FAULT_SECS)));
     }
-    match kind.side() {
-        Side::Target => {
-            let all = random.chance(0.25);
-            fault.monitors = if all { vec!["*".to_owned()] } else { one(monitors, random) };
+    match kind.component() {
+        Component::Target => {
+            let affects_all = random.chance(0.25);
+            fault.monitors = if affects_all { vec!["*".to_owned()] } else { choose_one(monitors, random) };
             if random.chance(0.3) {
-                fault.regions = one(regions, random);
+                fault.regions = choose_one(regions, random);
             }
             if random.chance(0.15) {
-                fault.share = 0.5;
+                fault.failure_rate = 0.5;
             }
         }
-        Side::Agent | Side::Link => fault.regions = one(regions, random),
-        Side::Control => {
-            let which = u32::try_from(random.between(1, replicas)).ok();
-            fault.replica = which.filter(|_| random.chance(0.5));
+        Component::Agent | Component::Link => fault.regions = choose_one(regions, random),
+        Component::Control => {
+            let replica = u32::try_from(random.between(1, replicas)).ok();
+            fault.replica = replica.filter(|_| random.chance(0.5));
         }
     }
-    details(&mut fault, random);
+    randomise_parameters(&mut fault, random);
     fault
 }
 
 /// Sets random values for the parameters that the fault's kind requires.
-fn details(fault: &mut Fault, random: &mut Random) {
-    let mut ms = |least, most| Span::from_millis(random.between(least, most).unsigned_abs());
+fn randomise_parameters(fault: &mut Fault, random: &mut Random) {
+    let mut random_span = |min, max| Span::from_millis(random.between(min, max).unsigned_abs());
     match fault.kind {
-        FaultKind::Slow => fault.latency = Some(ms(100, 12_000)),
+        FaultKind::Slow => fault.latency = Some(random_span(100, 12_000)),
         FaultKind::Flap => {
-            (fault.down, fault.up) = (Some(ms(5_000, 60_000)), Some(ms(5_000, 60_000)));
+            (fault.down, fault.up) = (Some(random_span(5_000, 60_000)), Some(random_span(5_000, 60_000)));
         }
-        FaultKind::LinkDelay => fault.delay = Some(ms(100, 4_000)),
+        FaultKind::LinkDelay => fault.delay = Some(random_span(100, 4_000)),
         FaultKind::LinkLoss => fault.loss = Some(0.3),
         FaultKind::AgentClock | FaultKind::ControlClock => {
             // Limit backward steps. No result counts as new until the clock has caught up, and that
             // must happen in time for the run to settle.
-            let back = if fault.kind == FaultKind::AgentClock { 3_600_000 } else { 120_000 };
-            let (ahead, by) = (ms(1_000, 3_600_000), ms(1_000, back));
-            fault.by = Some(if random.chance(0.5) { ahead.to_string() } else { format!("-{by}") });
+            let max_backward_ms = if fault.kind == FaultKind::AgentClock { 3_600_000 } else { 120_000 };
+            let (forward, backward) = (random_span(1_000, 3_600_000), random_span(1_000, max_backward_ms));
+            fault.clock_offset = Some(if random.chance(0.5) { forward.to_string() } else { format!("-{backward}") });
         }
         FaultKind::AgentCrash => fault.reboot = random.chance(0.3),
         _ => {}

@@ -1,14 +1,14 @@
 //! Shrinks a failing scenario to a minimal reproduction.
 
 use crate::command::simulate;
-use crate::scenario::{File, Scenario, read};
+use crate::scenario::{ScenarioFile, Scenario, read};
 
 /// Maximum number of simulations to run while shrinking a scenario.
-const RUNS: usize = 60;
+const MAX_RUNS: usize = 60;
 
 /// Returns the smallest scenario found that violates the same invariant.
 pub fn shrink(scenario: &Scenario, seed: u64) -> Scenario {
-    let Some(broken) = breaks(scenario, seed) else { return scenario.clone() };
+    let Some(violation) = violation_signature(scenario, seed) else { return scenario.clone() };
     let mut smallest = scenario.clone();
     let mut runs = 0;
     loop {
@@ -16,26 +16,26 @@ pub fn shrink(scenario: &Scenario, seed: u64) -> Scenario {
             runs += 1;
             let text = toml::to_string(&file).ok()?;
             let scenario = read(&text, &smallest.name).ok()?;
-            (runs <= RUNS && breaks(&scenario, seed).as_ref() == Some(&broken)).then_some(scenario)
+            (runs <= MAX_RUNS && violation_signature(&scenario, seed).as_ref() == Some(&violation)).then_some(scenario)
         });
         match smaller {
-            Some(smaller) if runs <= RUNS => smallest = smaller,
+            Some(smaller) if runs <= MAX_RUNS => smallest = smaller,
             _ => return smallest,
         }
     }
 }
 
 /// Returns the scenario's first violation, with numbers and generated names removed.
-fn breaks(scenario: &Scenario, seed: u64) -> Option<String> {
+fn violation_signature(scenario: &Scenario, seed: u64) -> Option<String> {
     let first = simulate(scenario, seed).violations.into_iter().next()?;
     let words = first.split_whitespace();
-    let plain = |word: &&str| !word.contains(|c: char| c.is_ascii_digit());
-    Some(words.filter(plain).collect::<Vec<_>>().join(" "))
+    let has_no_digits = |word: &&str| !word.contains(|c: char| c.is_ascii_digit());
+    Some(words.filter(has_no_digits).collect::<Vec<_>>().join(" "))
 }
 
 /// Returns every variant of `file` with one fault, change or monitor removed, or with a single
 /// replica.
-fn candidates(file: &File) -> Vec<File> {
+fn candidates(file: &ScenarioFile) -> Vec<ScenarioFile> {
     let mut smaller = Vec::new();
     for index in 0..file.faults.len() {
         let mut file = file.clone();

@@ -19,8 +19,8 @@
 //! | `uptime` | Verdict history matches the true downtime |
 //! | `settled` | Everything resolves once the faults end |
 //!
-//! To add an invariant, write a method in the relevant module, call it from [`Reference::note`],
-//! [`Reference::tick`] or [`Reference::finish`], and add a test to `tests.rs` that violates it.
+//! To add an invariant, write a method in the relevant module, call it from [`ReferenceModel::handle_event`],
+//! [`ReferenceModel::tick`] or [`ReferenceModel::finish`], and add a test to `tests.rs` that violates it.
 
 mod believed;
 mod course;
@@ -37,278 +37,278 @@ mod tests;
 mod uptime;
 mod verdicts;
 
-use crate::control::Control;
+use crate::control::ControlPlane;
 use crate::control::database::IncidentId;
-use crate::control::note::Note;
-use crate::limits::VIOLATIONS;
-use crate::scenario::{FaultKind, Scenario, ms};
-use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
-use crate::world::truth::Truth;
-use believed::Believed;
-use course::{Course, slowest};
+use crate::control::note::ControlEvent;
+use crate::limits::MAX_REPORTED_VIOLATIONS;
+use crate::scenario::{FaultKind, Scenario, to_millis};
+use crate::world::cast::{AgentIndex, Topology, MonitorIndex};
+use crate::world::truth::GroundTruth;
+use believed::TrustChecker;
+use course::{TimelinessChecker, slow_detection_limit};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_protocol::wire::ResultBatch;
-use notices::Notices;
-use observed::{Age, Observed};
-use promises::Promises;
-use results::Results;
-use silence::Silence;
-use verdicts::Verdicts;
+use notices::NoticeChecker;
+use observed::{MaxVoteAge, Observations};
+use promises::GuaranteeChecker;
+use results::ResultChecker;
+use silence::MissingDataChecker;
+use verdicts::VerdictChecker;
 
-pub use course::Judged;
+pub use course::CheckCoverage;
 
 /// How long votes may still be affected after a control plane outage or clock step, in
 /// milliseconds. Covers the grace period and a lease expiry.
-const AFTERMATH_MS: i64 = 120_000;
+const RECOVERY_GRACE_MS: i64 = 120_000;
 
 /// Checks all invariants over the course of a simulation.
 #[derive(Debug)]
-pub struct Reference {
+pub struct ReferenceModel {
     /// Timestamped descriptions of the invariant violations found so far.
     pub violations: Vec<String>,
     /// How many cases each invariant covered. Only complete after the run has finished.
-    pub judged: Judged,
-    observed: Observed,
-    notices: Notices,
-    results: Results,
-    silence: Silence,
-    believed: Believed,
-    verdicts: Verdicts,
-    course: Course,
-    promises: Promises,
+    pub coverage: CheckCoverage,
+    observations: Observations,
+    notices: NoticeChecker,
+    results: ResultChecker,
+    silence: MissingDataChecker,
+    trust: TrustChecker,
+    verdicts: VerdictChecker,
+    timeliness: TimelinessChecker,
+    guarantees: GuaranteeChecker,
     /// Whether the scenario steps the database clock, which makes the ages of results unreliable.
-    clock_is_set: bool,
+    has_clock_step: bool,
     /// Periods after a backward clock step, in which new checks can have earlier timestamps than
     /// old ones.
-    set_back: Vec<(i64, i64)>,
+    clock_rewinds: Vec<(i64, i64)>,
 }
 
 /// The simulation state that invariants are checked against.
-pub(crate) struct At<'a> {
-    pub(crate) cast: &'a Cast,
-    pub(crate) truth: &'a Truth,
-    pub(crate) control: &'a Control,
+pub(crate) struct CheckContext<'a> {
+    pub(crate) topology: &'a Topology,
+    pub(crate) truth: &'a GroundTruth,
+    pub(crate) control: &'a ControlPlane,
     /// Current virtual time, in milliseconds.
     pub(crate) now: i64,
 }
 
 /// Returns `true` if the monitor was changed so recently that results from before the change may
 /// still count.
-fn was_changed_lately(at: &At<'_>, monitor: MonitorIndex) -> bool {
-    let watched = &at.cast.monitors[monitor];
-    watched.changed_at.is_some_and(|then| at.now - then < AFTERMATH_MS + slowest(watched))
+fn was_recently_changed(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> bool {
+    let config = &ctx.topology.monitors[monitor];
+    config.changed_at.is_some_and(|changed_at| ctx.now - changed_at < RECOVERY_GRACE_MS + slow_detection_limit(config))
 }
 
 /// Returns the minimum number of voting regions and the corresponding quorum.
 ///
 /// Once any region has checked the target, regions that never have may be excluded from the vote.
-fn fewest_votes(at: &At<'_>, monitor: MonitorIndex) -> (usize, usize) {
-    let watched = &at.cast.monitors[monitor];
-    let has_checked = |region: &&usize| at.control.db.able.contains(&(monitor, **region));
-    match watched.seats.iter().filter(has_checked).count() {
-        0 => (watched.seats.len(), watched.needed),
+fn min_voters_and_quorum(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> (usize, usize) {
+    let config = &ctx.topology.monitors[monitor];
+    let has_checked = |region: &&usize| ctx.control.db.first_check_at.contains(&(monitor, **region));
+    match config.regions.iter().filter(has_checked).count() {
+        0 => (config.regions.len(), config.quorum),
         voters => {
-            let needed =
-                watched.spec.policy.quorum.votes(u32::try_from(voters).unwrap_or(u32::MAX));
-            (voters, needed as usize)
+            let quorum =
+                config.spec.policy.quorum.votes(u32::try_from(voters).unwrap_or(u32::MAX));
+            (voters, quorum as usize)
         }
     }
 }
 
-impl Reference {
+impl ReferenceModel {
     /// Creates the model for a simulation that has not started yet.
-    pub fn new(scenario: &Scenario, cast: &Cast) -> Self {
+    pub fn new(scenario: &Scenario, topology: &Topology) -> Self {
         let mut faults = scenario.faults.iter();
-        let steps = scenario.faults.iter().filter(|it| it.kind == FaultKind::ControlClock);
-        let steps = steps.filter_map(|fault| Some((ms(fault.at), fault.step()?)));
-        let steps: Vec<(i64, i64)> = steps.filter(|(_, by)| *by < 0).collect();
+        let steps = scenario.faults.iter().filter(|fault| fault.kind == FaultKind::ControlClock);
+        let steps = steps.filter_map(|fault| Some((to_millis(fault.at), fault.clock_step_ms()?)));
+        let steps: Vec<(i64, i64)> = steps.filter(|(_, offset)| *offset < 0).collect();
         // The clock repeats a period as long as all backward steps combined.
-        let again: i64 = steps.iter().map(|(_, by)| -by).sum();
-        let set_back = steps.iter().map(|(at, _)| (*at, at + again + AFTERMATH_MS));
+        let total_rewind_ms: i64 = steps.iter().map(|(_, offset)| -offset).sum();
+        let clock_rewinds = steps.iter().map(|(at, _)| (*at, at + total_rewind_ms + RECOVERY_GRACE_MS));
 
         Self {
-            set_back: set_back.collect(),
+            clock_rewinds: clock_rewinds.collect(),
             violations: Vec::new(),
-            judged: Judged::default(),
-            observed: Observed::new(cast),
-            notices: Notices::default(),
-            results: Results::default(),
-            silence: Silence::new(cast),
-            believed: Believed::new(scenario, cast),
-            verdicts: Verdicts::new(cast),
-            course: Course::new(scenario),
-            promises: Promises::new(cast),
-            clock_is_set: faults.any(|fault| fault.kind == FaultKind::ControlClock),
+            coverage: CheckCoverage::default(),
+            observations: Observations::new(topology),
+            notices: NoticeChecker::default(),
+            results: ResultChecker::default(),
+            silence: MissingDataChecker::new(topology),
+            trust: TrustChecker::new(scenario, topology),
+            verdicts: VerdictChecker::new(topology),
+            timeliness: TimelinessChecker::new(scenario),
+            guarantees: GuaranteeChecker::new(topology),
+            has_clock_step: faults.any(|fault| fault.kind == FaultKind::ControlClock),
         }
     }
 
     /// Checks the invariants affected by a committed event.
-    pub(crate) fn note(&mut self, at: &At<'_>, note: &Note) {
-        let mut broken = Vec::new();
+    pub(crate) fn handle_event(&mut self, ctx: &CheckContext<'_>, note: &ControlEvent) {
+        let mut violations = Vec::new();
         match note {
-            Note::Stored(seen) => {
-                broken.extend(self.results.stored(at, seen));
-                self.observed.arrived(at, seen);
+            ControlEvent::ResultStored(result) => {
+                violations.extend(self.results.on_result_stored(ctx, result));
+                self.observations.record_result(ctx, result);
             }
-            Note::Batch { agent, lane, number, refused, outdated } => {
-                let (batch, refused) = ((*agent, *lane, *number), (*refused, *outdated));
-                broken.extend(self.results.committed(at, batch, refused, self.clock_is_set));
-                self.silence.heard(at, *agent);
+            ControlEvent::BatchCommitted { agent, lane, number, rejected: refused, outdated } => {
+                let (batch, rejected) = ((*agent, *lane, *number), (*refused, *outdated));
+                violations.extend(self.results.on_batch_committed(ctx, batch, rejected, self.has_clock_step));
+                self.silence.record_batch(ctx, *agent);
             }
-            Note::Verdict { monitor, from, to, .. } => {
-                self.course.turned(*monitor, *to, at.now);
-                self.notices.turned(*monitor, *to, at.now);
-                self.promises.turned(*monitor, *to, at.now);
+            ControlEvent::VerdictChanged { monitor, from, to, .. } => {
+                self.timeliness.on_verdict_changed(*monitor, *to, ctx.now);
+                self.notices.on_verdict_changed(*monitor, *to, ctx.now);
+                self.guarantees.on_verdict_changed(*monitor, *to, ctx.now);
                 match to {
                     // A paused control plane may commit a decision that it made before the pause.
-                    Verdict::Down if from == to && self.course.control_is_away(at.now, 0) => {}
+                    Verdict::Down if from == to && self.timeliness.is_control_plane_down(ctx.now, 0) => {}
                     Verdict::Down => {
-                        broken.extend(self.no_quorum(at, *monitor, "is down"));
+                        violations.extend(self.check_quorum(ctx, *monitor, "is down"));
                         if *from != Verdict::Down {
-                            broken.extend(self.no_present_quorum(at, *monitor));
+                            violations.extend(self.check_current_quorum(ctx, *monitor));
                         }
                     }
-                    Verdict::Up => broken.extend(self.silence.came_up(at, *monitor)),
+                    Verdict::Up => violations.extend(self.silence.check_up_verdict(ctx, *monitor)),
                     Verdict::Degraded | Verdict::Unknown => {}
                 }
             }
-            Note::Incident { id, subject, kind, row, .. } => {
-                broken.extend(self.notices.incident(at, *id, *subject, *kind));
-                broken.extend(Believed::incident(at, *subject, *kind, row));
+            ControlEvent::IncidentChanged { id, subject, kind, row, .. } => {
+                violations.extend(self.notices.on_incident_event(ctx, *id, *subject, *kind));
+                violations.extend(TrustChecker::check_incident(ctx, *subject, *kind, row));
             }
-            Note::GroupJoined { group, incident, how } => {
-                let (wrong, begins) = self.notices.joined(at, *group, *incident, *how);
-                broken.extend(wrong);
-                broken.extend(self.notified_without_quorum(at, begins.as_slice()));
+            ControlEvent::GroupJoined { group, incident, role } => {
+                let (violation, announced) = self.notices.on_group_joined(ctx, *group, *incident, *role);
+                violations.extend(violation);
+                violations.extend(self.check_announced_quorums(ctx, announced.as_slice()));
             }
-            Note::Notified(sent) => {
-                let (wrong, begins) = self.notices.notified(at, sent);
-                broken.extend(wrong);
-                if !self.clock_is_set {
-                    broken.extend(self.promises.notified(at, sent));
+            ControlEvent::Notified(sent) => {
+                let (notice_violations, announced) = self.notices.on_notification(ctx, sent);
+                violations.extend(notice_violations);
+                if !self.has_clock_step {
+                    violations.extend(self.guarantees.check_notification(ctx, sent));
                 }
-                broken.extend(self.notified_without_quorum(at, &begins));
+                violations.extend(self.check_announced_quorums(ctx, &announced));
             }
-            Note::Changed { monitor, .. } => self.observed.changed(*monitor),
-            Note::ConfirmationSkipped { monitor, why, .. } => {
-                self.course.kept(*monitor, *why, at.now)
+            ControlEvent::MonitorChanged { monitor, .. } => self.observations.reset_monitor(*monitor),
+            ControlEvent::ConfirmationSkipped { monitor, reason, .. } => {
+                self.timeliness.on_confirmation_skipped(*monitor, *reason, ctx.now)
             }
-            Note::VoteRegained(agent) => self.observed.forgiven(at, *agent),
-            Note::AgentLost(agent) => self.results.lost(*agent),
-            Note::Refused(what) => broken.push(what.clone()),
+            ControlEvent::AgentTrusted(agent) => self.observations.on_trust_regained(ctx, *agent),
+            ControlEvent::AgentOffline(agent) => self.results.on_agent_offline(*agent),
+            ControlEvent::WriteRejected(message) => violations.push(message.clone()),
             _ => {}
         }
-        self.violated(at.now, broken);
+        self.record_violations(ctx.now, violations);
     }
 
     /// Checks that each announced incident's monitor has a quorum, or had one while the incident
     /// was open.
-    fn notified_without_quorum(&self, at: &At<'_>, begins: &[IncidentId]) -> Vec<String> {
-        let (now, once) = self.notices.should_have_quorum(begins);
-        let mut broken: Vec<String> =
-            now.iter().filter_map(|monitor| self.no_quorum(at, *monitor, "is paged")).collect();
-        for (monitor, since) in once {
-            let had_quorum = self.observed.had_quorum_at(monitor).is_some_and(|had| had >= since);
-            if !had_quorum && !self.is_set_back(at) && !rates::has_rate(at, monitor) {
-                let name = at.cast.monitors[monitor].name();
-                broken.push(format!("{name} is paged, and never had a quorum"));
+    fn check_announced_quorums(&self, ctx: &CheckContext<'_>, announced: &[IncidentId]) -> Vec<String> {
+        let (open, resolved) = self.notices.monitors_requiring_quorum(announced);
+        let mut violations: Vec<String> =
+            open.iter().filter_map(|monitor| self.check_quorum(ctx, *monitor, "is paged")).collect();
+        for (monitor, since) in resolved {
+            let had_quorum = self.observations.last_quorum_at(monitor).is_some_and(|quorum_at| quorum_at >= since);
+            if !had_quorum && !self.is_clock_rewound(ctx) && !rates::has_failure_rate(ctx, monitor) {
+                let name = ctx.topology.monitors[monitor].name();
+                violations.push(format!("{name} is paged, and never had a quorum"));
             }
         }
-        broken
+        violations
     }
 
     /// Runs the periodic checks. Called once per simulated second.
-    pub(crate) fn tick(&mut self, at: &At<'_>) {
-        if self.clock_is_set {
+    pub(crate) fn tick(&mut self, ctx: &CheckContext<'_>) {
+        if self.has_clock_step {
             return;
         }
 
-        let ours = self.course.control_is_away(at.now, AFTERMATH_MS);
-        let mut broken = self.believed.tick(at, &self.observed, ours);
-        let seen = (&self.observed, &mut self.silence, &self.course);
-        broken.extend(self.verdicts.tick(at, seen, ours));
-        broken.extend(self.promises.tick(at, &self.observed, ours));
-        if !ours {
-            broken.extend(self.silence.unnoticed(at));
+        let control_plane_down = self.timeliness.is_control_plane_down(ctx.now, RECOVERY_GRACE_MS);
+        let mut violations = self.trust.tick(ctx, &self.observations, control_plane_down);
+        let checkers = (&self.observations, &mut self.silence, &self.timeliness);
+        violations.extend(self.verdicts.tick(ctx, checkers, control_plane_down));
+        violations.extend(self.guarantees.tick(ctx, &self.observations, control_plane_down));
+        if !control_plane_down {
+            violations.extend(self.silence.check_offline_regions(ctx));
         }
-        self.violated(at.now, broken);
+        self.record_violations(ctx.now, violations);
     }
 
     /// Returns `true` if the clock was recently set back, in which case the model can't tell which
     /// checks are the latest.
-    fn is_set_back(&self, at: &At<'_>) -> bool {
-        self.set_back.iter().any(|(from, until)| (*from..*until).contains(&at.now))
+    fn is_clock_rewound(&self, ctx: &CheckContext<'_>) -> bool {
+        self.clock_rewinds.iter().any(|(from, until)| (*from..*until).contains(&ctx.now))
     }
 
     /// Returns a violation if the monitor is down or alerted without a quorum.
-    fn no_quorum(&self, at: &At<'_>, monitor: usize, what: &str) -> Option<String> {
-        if self.is_set_back(at) || was_changed_lately(at, monitor) || rates::has_rate(at, monitor) {
+    fn check_quorum(&self, ctx: &CheckContext<'_>, monitor: usize, claim: &str) -> Option<String> {
+        if self.is_clock_rewound(ctx) || was_recently_changed(ctx, monitor) || rates::has_failure_rate(ctx, monitor) {
             return None;
         }
-        self.observed
-            .no_quorum(at, monitor, self.clock_is_set, &self.believed)
-            .map(|why| format!("{} {what} {why}", at.cast.monitors[monitor].name()))
+        self.observations
+            .explain_missing_quorum(ctx, monitor, self.has_clock_step, &self.trust)
+            .map(|reason| format!("{} {claim} {reason}", ctx.topology.monitors[monitor].name()))
     }
 
     /// Returns a violation if a monitor goes down on the votes of regions whose latest check
     /// succeeded.
-    fn no_present_quorum(&self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
-        let watched = &at.cast.monitors[monitor];
-        let found = self.observed.present_votes(at, monitor, Age::Any).len();
-        let judged =
-            !self.clock_is_set && !was_changed_lately(at, monitor) && !rates::has_rate(at, monitor);
-        let (name, (_, needed)) = (watched.name(), fewest_votes(at, monitor));
-        (judged && found < needed).then(|| {
-            format!("{name} turns down while {found} regions of the {needed} it needs see it fail")
+    fn check_current_quorum(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex) -> Option<String> {
+        let config = &ctx.topology.monitors[monitor];
+        let vote_count = self.observations.current_down_votes(ctx, monitor, MaxVoteAge::Any).len();
+        let applies =
+            !self.has_clock_step && !was_recently_changed(ctx, monitor) && !rates::has_failure_rate(ctx, monitor);
+        let (name, (_, quorum)) = (config.name(), min_voters_and_quorum(ctx, monitor));
+        (applies && vote_count < quorum).then(|| {
+            format!("{name} turns down while {vote_count} regions of the {quorum} it needs see it fail")
         })
     }
 
     /// Checks a batch for which its agent has just received an acknowledgement.
-    pub(crate) fn acknowledged(
+    pub(crate) fn on_batch_acknowledged(
         &mut self,
-        at: &At<'_>,
+        ctx: &CheckContext<'_>,
         agent: AgentIndex,
         lane: Lane,
         batch: &ResultBatch,
     ) {
-        let broken = self.results.acknowledged(at, agent, lane, batch);
-        self.violated(at.now, broken);
+        let violations = self.results.check_acknowledged(ctx, agent, lane, batch);
+        self.record_violations(ctx.now, violations);
     }
 
     /// Runs the final checks at the end of the simulation.
-    pub(crate) fn finish(&mut self, at: &At<'_>, waiting: &[(AgentIndex, usize)]) {
-        let mut broken = Vec::new();
-        if self.course.had_time_to_settle() && !rates::any_may_last(at) {
-            broken.extend(settled::is_settled(at, waiting));
-            broken.extend(self.notices.all_resolved(at));
+    pub(crate) fn finish(&mut self, ctx: &CheckContext<'_>, unacked_batches: &[(AgentIndex, usize)]) {
+        let mut violations = Vec::new();
+        if self.timeliness.had_time_to_settle() && !rates::any_rate_may_persist(ctx) {
+            violations.extend(settled::check_settled(ctx, unacked_batches));
+            violations.extend(self.notices.check_all_resolved(ctx));
         }
 
-        let (judged, late) = self.course.judge(at, &self.notices);
-        self.judged = Judged {
-            agents: self.believed.known,
-            regions: self.silence.known,
-            verdicts: self.verdicts.compared,
-            ..judged
+        let (coverage, missed_deadlines) = self.timeliness.check_faults(ctx, &self.notices);
+        self.coverage = CheckCoverage {
+            agents: self.trust.detected_count,
+            regions: self.silence.detected_count,
+            verdicts: self.verdicts.comparison_count,
+            ..coverage
         };
-        broken.extend(late);
-        self.violated(at.now, broken);
+        violations.extend(missed_deadlines);
+        self.record_violations(ctx.now, violations);
     }
 
     /// Compares the run's verdict history with the ground truth. Skipped if the scenario steps the
     /// database clock.
-    pub(crate) fn compare_history(&mut self, at: &At<'_>) {
-        if !self.clock_is_set {
-            let (outages, broken) = uptime::compare_all(at);
-            self.judged.outages = outages;
-            self.violated(at.now, broken);
+    pub(crate) fn compare_history(&mut self, ctx: &CheckContext<'_>) {
+        if !self.has_clock_step {
+            let (outages, violations) = uptime::compare_all(ctx);
+            self.coverage.outages = outages;
+            self.record_violations(ctx.now, violations);
         }
     }
 
-    fn violated(&mut self, now: i64, broken: impl IntoIterator<Item = String>) {
-        for what in broken {
-            if self.violations.len() < VIOLATIONS {
-                self.violations.push(format!("at {now} ms: {what}"));
+    fn record_violations(&mut self, now: i64, violations: impl IntoIterator<Item = String>) {
+        for violation in violations {
+            if self.violations.len() < MAX_REPORTED_VIOLATIONS {
+                self.violations.push(format!("at {now} ms: {violation}"));
             }
         }
     }

@@ -1,9 +1,9 @@
 //! Checks incidents and notifications. A subject has at most one open incident besides a warning,
 //! each alert is resolved exactly once, and flapping causes no alert storm.
 
-use super::At;
+use super::CheckContext;
 use crate::control::database::{IncidentId, Subject};
-use crate::control::note::{Joined, SentNotice};
+use crate::control::note::{GroupRole, SentNotice};
 use crate::world::cast::MonitorIndex;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::EventKind;
@@ -16,56 +16,56 @@ use std::time::Duration;
 
 /// Maximum delay between a verdict change and its notification, excluding the group wait, in
 /// milliseconds.
-const NOTIFYING_MS: i64 = 5_000;
+const MAX_NOTIFY_DELAY_MS: i64 = 5_000;
 
 /// Maximum number of times a below-quorum incident can be announced as it gets worse.
-const GETS_WORSE: usize = 4;
+const MAX_LOW_PRIORITY_ALERTS: usize = 4;
 
 /// Notification counts for one incident, keyed by channel.
 #[derive(Debug, Default)]
-struct NotifiedIncident {
+struct NotificationCounts {
     opened: BTreeMap<usize, usize>,
-    quietly: BTreeMap<usize, usize>,
+    low_priority: BTreeMap<usize, usize>,
     resolved: BTreeMap<usize, usize>,
     /// Channels that were notified through the incident's group.
-    with_group: BTreeSet<usize>,
+    via_group: BTreeSet<usize>,
 }
 
 /// An incident as tracked by the reference model.
 #[derive(Debug, Clone, Copy)]
-struct Known {
+struct TrackedIncident {
     subject: Subject,
     opened_at: i64,
     resolved_at: Option<i64>,
     /// When the incident was announced as an outage with a quorum.
-    began: Option<i64>,
+    announced_at: Option<i64>,
 }
 
 /// Checks the lifecycle of incidents and their notifications.
 #[derive(Debug, Default)]
-pub(super) struct Notices {
+pub(super) struct NoticeChecker {
     /// Each subject's open incidents, oldest first.
     open: BTreeMap<Subject, Vec<IncidentId>>,
-    incidents: BTreeMap<IncidentId, Known>,
-    of_monitor: BTreeMap<MonitorIndex, Vec<IncidentId>>,
+    incidents: BTreeMap<IncidentId, TrackedIncident>,
+    by_monitor: BTreeMap<MonitorIndex, Vec<IncidentId>>,
     /// Notification counts by incident. A group's notifications are counted under its lead
     /// incident.
-    notified: BTreeMap<IncidentId, NotifiedIncident>,
+    counts: BTreeMap<IncidentId, NotificationCounts>,
     /// Control plane times of the notifications about each monitor, including group notifications.
-    times: BTreeMap<MonitorIndex, Vec<i64>>,
+    notified_at: BTreeMap<MonitorIndex, Vec<i64>>,
     /// When each monitor last stopped being down.
     up_since: BTreeMap<MonitorIndex, i64>,
     /// Monitors that have recovered at least once since their last notification.
-    returning: BTreeSet<MonitorIndex>,
+    recovered_since_alert: BTreeSet<MonitorIndex>,
     /// Times at which outage alerts were sent.
-    down_at: Vec<i64>,
+    outage_alert_times: Vec<i64>,
 }
 
-impl Notices {
+impl NoticeChecker {
     /// Records a verdict change.
-    pub(super) fn turned(&mut self, monitor: MonitorIndex, to: Verdict, now: i64) {
+    pub(super) fn on_verdict_changed(&mut self, monitor: MonitorIndex, to: Verdict, now: i64) {
         if matches!(to, Verdict::Up | Verdict::Degraded) {
-            self.returning.insert(monitor);
+            self.recovered_since_alert.insert(monitor);
         }
         match to {
             Verdict::Up | Verdict::Degraded => _ = self.up_since.entry(monitor).or_insert(now),
@@ -76,22 +76,22 @@ impl Notices {
     }
 
     /// Records an incident event and returns the violation it causes, if any.
-    pub(super) fn incident(
+    pub(super) fn on_incident_event(
         &mut self,
-        at: &At<'_>,
+        ctx: &CheckContext<'_>,
         id: IncidentId,
         subject: Subject,
         kind: EventKind,
     ) -> Option<String> {
-        let name = || crate::report::subject_name(at.cast, subject);
+        let name = || crate::report::subject_name(ctx.topology, subject);
         match kind {
             EventKind::Opened => {
-                let (opened_at, resolved_at, began) = (at.now, None, None);
-                self.incidents.insert(id, Known { subject, opened_at, resolved_at, began });
+                let (opened_at, resolved_at, announced_at) = (ctx.now, None, None);
+                self.incidents.insert(id, TrackedIncident { subject, opened_at, resolved_at, announced_at });
                 if subject.0 == SubjectKind::Monitor {
-                    self.of_monitor.entry(subject.1).or_default().push(id);
+                    self.by_monitor.entry(subject.1).or_default().push(id);
                 }
-                if subject.0 == SubjectKind::Monitor && !at.cast.monitors[subject.1].spec.enabled {
+                if subject.0 == SubjectKind::Monitor && !ctx.topology.monitors[subject.1].spec.enabled {
                     return Some(format!("{} has an incident and is paused", name()));
                 }
 
@@ -99,20 +99,20 @@ impl Notices {
                 let other = open
                     .last()
                     .copied()
-                    .filter(|other| open.len() > 1 || !is_outage_in_warning(at, *other, id));
+                    .filter(|other| open.len() > 1 || !is_outage_during_warning(ctx, *other, id));
                 open.push(id);
                 other.map(|other| format!("{} has two open incidents, #{other} and #{id}", name()))
             }
             EventKind::Resolved => {
-                let was = self.open.get_mut(&subject).and_then(Vec::pop);
-                if was != Some(id) {
+                let last_open = self.open.get_mut(&subject).and_then(Vec::pop);
+                if last_open != Some(id) {
                     return Some(format!("#{id} of {} ended and was not open", name()));
                 }
-                let known = self.incidents.get_mut(&id)?;
-                known.resolved_at = Some(at.now);
-                let notified = known.began.is_some();
-                (notified && subject.0 == SubjectKind::Monitor)
-                    .then(|| self.ended_too_soon(at, subject.1))
+                let tracked = self.incidents.get_mut(&id)?;
+                tracked.resolved_at = Some(ctx.now);
+                let was_announced = tracked.announced_at.is_some();
+                (was_announced && subject.0 == SubjectKind::Monitor)
+                    .then(|| self.check_flap_settling(ctx, subject.1))
                     .flatten()
             }
             _ => None,
@@ -121,181 +121,181 @@ impl Notices {
 
     /// Records a sent notification. Returns any violations, and the incidents that it announces as
     /// outages.
-    pub(super) fn notified(
+    pub(super) fn on_notification(
         &mut self,
-        at: &At<'_>,
-        sent: &SentNotice,
+        ctx: &CheckContext<'_>,
+        notice: &SentNotice,
     ) -> (Vec<String>, Vec<IncidentId>) {
-        let of = self.notified.entry(sent.incident).or_default();
-        let kind = match sent.kind {
-            NoticeKind::Opened if sent.quiet => Some(&mut of.quietly),
-            NoticeKind::Opened => Some(&mut of.opened),
-            NoticeKind::Resolved => Some(&mut of.resolved),
+        let counts = self.counts.entry(notice.incident).or_default();
+        let counter = match notice.kind {
+            NoticeKind::Opened if notice.is_low_priority => Some(&mut counts.low_priority),
+            NoticeKind::Opened => Some(&mut counts.opened),
+            NoticeKind::Resolved => Some(&mut counts.resolved),
             NoticeKind::Widened | NoticeKind::Reminder => None,
         };
-        if let Some(channels) = kind {
-            sent.channels.iter().for_each(|channel| *channels.entry(*channel).or_default() += 1);
+        if let Some(channels) = counter {
+            notice.channels.iter().for_each(|channel| *channels.entry(*channel).or_default() += 1);
         }
-        if sent.kind == NoticeKind::Resolved && sent.opening_included {
-            sent.channels.iter().for_each(|channel| *of.opened.entry(*channel).or_default() += 1);
+        if notice.kind == NoticeKind::Resolved && notice.opening_included {
+            notice.channels.iter().for_each(|channel| *counts.opened.entry(*channel).or_default() += 1);
         }
-        if sent.kind == NoticeKind::Widened {
+        if notice.kind == NoticeKind::Widened {
             // A route may only match after the scope escalates, so count this as the opening alert
             // for its channels.
-            for channel in sent.channels.iter().filter(|it| !of.quietly.contains_key(it)) {
-                of.opened.entry(*channel).or_insert(1);
+            for channel in notice.channels.iter().filter(|channel| !counts.low_priority.contains_key(channel)) {
+                counts.opened.entry(*channel).or_insert(1);
             }
         }
-        if sent.kind == NoticeKind::Opened {
-            for member in sent.members.iter().filter(|member| **member != sent.incident) {
-                let of = self.notified.entry(*member).or_default();
-                of.with_group.extend(&sent.channels);
+        if notice.kind == NoticeKind::Opened {
+            for member in notice.members.iter().filter(|member| **member != notice.incident) {
+                let counts = self.counts.entry(*member).or_default();
+                counts.via_group.extend(&notice.channels);
             }
         }
 
-        if sent.quiet {
+        if notice.is_low_priority {
             return (Vec::new(), Vec::new());
         }
-        if sent.kind != NoticeKind::Resolved {
-            self.down_at.push(at.now);
+        if notice.kind != NoticeKind::Resolved {
+            self.outage_alert_times.push(ctx.now);
         }
 
         // When a group forms around an already announced incident, only the new members count as
         // state changes.
-        let comes = sent.kind == NoticeKind::Widened && !sent.begins.contains(&sent.incident);
-        for member in if comes { &sent.begins } else { &sent.members } {
-            if let Some(Known { subject: (SubjectKind::Monitor, monitor), .. }) =
+        let only_adds_members = notice.kind == NoticeKind::Widened && !notice.newly_announced.contains(&notice.incident);
+        for member in if only_adds_members { &notice.newly_announced } else { &notice.members } {
+            if let Some(TrackedIncident { subject: (SubjectKind::Monitor, monitor), .. }) =
                 self.incidents.get(member)
                 // Spreading to more regions doesn't count as a state change.
-                && (self.returning.remove(monitor)
-                    || sent.kind != NoticeKind::Widened
-                    || (sent.begins.contains(member) && *member != sent.incident))
+                && (self.recovered_since_alert.remove(monitor)
+                    || notice.kind != NoticeKind::Widened
+                    || (notice.newly_announced.contains(member) && *member != notice.incident))
             {
-                self.times.entry(*monitor).or_default().push(at.control.clock(at.now));
+                self.notified_at.entry(*monitor).or_default().push(ctx.control.clock(ctx.now));
             }
         }
 
-        let opens = sent.kind == NoticeKind::Opened || sent.opening_included;
+        let is_opening = notice.kind == NoticeKind::Opened || notice.opening_included;
         // New members are notified through the lead, and were already marked as announced when they
         // joined.
-        let own = opens && sent.begins.contains(&sent.incident);
-        let broken = own.then(|| self.begins(at, sent.incident)).flatten();
-        let says = opens || sent.kind == NoticeKind::Widened;
-        (broken.into_iter().collect(), if says { sent.begins.clone() } else { Vec::new() })
+        let announces_lead = is_opening && notice.newly_announced.contains(&notice.incident);
+        let violation = announces_lead.then(|| self.mark_announced(ctx, notice.incident)).flatten();
+        let announces = is_opening || notice.kind == NoticeKind::Widened;
+        (violation.into_iter().collect(), if announces { notice.newly_announced.clone() } else { Vec::new() })
     }
 
     /// Records that an incident joined a group. Returns any violation, and the incident's ID if it
     /// is announced as an outage.
-    pub(super) fn joined(
+    pub(super) fn on_group_joined(
         &mut self,
-        at: &At<'_>,
+        ctx: &CheckContext<'_>,
         group: u64,
         incident: IncidentId,
-        how: Joined,
+        role: GroupRole,
     ) -> (Option<String>, Option<IncidentId>) {
-        let quiet = at.control.db.groups.get(&group).is_none_or(|group| group.quiet);
-        if how != Joined::Notified || quiet {
+        let is_low_priority = ctx.control.db.groups.get(&group).is_none_or(|group| group.quiet);
+        if role != GroupRole::Notified || is_low_priority {
             return (None, None);
         }
-        (self.begins(at, incident), Some(incident))
+        (self.mark_announced(ctx, incident), Some(incident))
     }
 
     /// Marks an incident as announced, and returns a violation if it already was.
-    fn begins(&mut self, at: &At<'_>, incident: IncidentId) -> Option<String> {
-        let known = self.incidents.get_mut(&incident)?;
-        let before = known.began.replace(at.now);
-        before.map(|before| format!("the beginning of #{incident} was told at {before} ms already"))
+    fn mark_announced(&mut self, ctx: &CheckContext<'_>, incident: IncidentId) -> Option<String> {
+        let tracked = self.incidents.get_mut(&incident)?;
+        let previous = tracked.announced_at.replace(ctx.now);
+        previous.map(|previous| format!("the beginning of #{incident} was told at {previous} ms already"))
     }
 
     /// Returns the monitors of the open incidents, which must have a quorum now, and the monitors
     /// of the resolved incidents, which must have had one since the returned opening time.
-    pub(super) fn should_have_quorum(
+    pub(super) fn monitors_requiring_quorum(
         &self,
-        begins: &[IncidentId],
+        announced: &[IncidentId],
     ) -> (BTreeSet<MonitorIndex>, Vec<(MonitorIndex, i64)>) {
-        let (mut now, mut once) = (BTreeSet::new(), Vec::new());
-        for known in begins.iter().filter_map(|id| self.incidents.get(id)) {
-            let (SubjectKind::Monitor, monitor) = known.subject else { continue };
-            match known.resolved_at {
-                None => _ = now.insert(monitor),
-                Some(_) => once.push((monitor, known.opened_at)),
+        let (mut open, mut resolved) = (BTreeSet::new(), Vec::new());
+        for tracked in announced.iter().filter_map(|id| self.incidents.get(id)) {
+            let (SubjectKind::Monitor, monitor) = tracked.subject else { continue };
+            match tracked.resolved_at {
+                None => _ = open.insert(monitor),
+                Some(_) => resolved.push((monitor, tracked.opened_at)),
             }
         }
-        (now, once)
+        (open, resolved)
     }
 
     /// Returns `true` if an outage alert was sent in the minute before `deadline`. Related
     /// incidents are delayed until that minute has passed.
-    pub(super) fn tells_of_others(&self, due: i64) -> bool {
-        self.down_at.iter().any(|at| (due - MIN_GROUP_UPDATE_INTERVAL.as_millis()..=due).contains(at))
+    pub(super) fn has_recent_outage_alert(&self, deadline: i64) -> bool {
+        self.outage_alert_times.iter().any(|at| (deadline - MIN_GROUP_UPDATE_INTERVAL.as_millis()..=deadline).contains(at))
     }
 
     /// Returns `true` if the monitor's incident that was open at `down_at` was announced by
     /// `deadline`.
-    pub(super) fn began_loudly(&self, monitor: MonitorIndex, at: i64, due: i64) -> bool {
-        let ids = self.of_monitor.get(&monitor).map(Vec::as_slice).unwrap_or_default();
-        let mut then = ids.iter().filter_map(|id| self.incidents.get(id)).filter(|known| {
-            known.opened_at <= at && known.resolved_at.is_none_or(|resolved| resolved > at)
+    pub(super) fn was_announced_by(&self, monitor: MonitorIndex, down_at: i64, deadline: i64) -> bool {
+        let ids = self.by_monitor.get(&monitor).map(Vec::as_slice).unwrap_or_default();
+        let mut open_incidents = ids.iter().filter_map(|id| self.incidents.get(id)).filter(|tracked| {
+            tracked.opened_at <= down_at && tracked.resolved_at.is_none_or(|resolved| resolved > down_at)
         });
-        then.any(|known| known.began.is_some_and(|began| began <= due))
+        open_incidents.any(|tracked| tracked.announced_at.is_some_and(|announced_at| announced_at <= deadline))
     }
 
     /// Returns a violation if a flapping monitor's incident resolved before the monitor had been
     /// healthy for the policy's settle time.
-    fn ended_too_soon(&self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
-        let watched = &at.cast.monitors[monitor];
-        if watched.changed_at == Some(at.now) {
+    fn check_flap_settling(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex) -> Option<String> {
+        let config = &ctx.topology.monitors[monitor];
+        if config.changed_at == Some(ctx.now) {
             return None;
         }
 
-        let Flap { changes, within, settle } = watched.monitor.spec.policy.flap;
-        let ms = |span: Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
-        let late = at.cast.group_wait + NOTIFYING_MS;
-        let times = self.times.get(&monitor)?;
-        let clock = at.control.clock(at.now);
+        let Flap { changes, within, settle } = config.monitor.spec.policy.flap;
+        let to_ms = |span: Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
+        let max_delay = ctx.topology.group_wait_ms + MAX_NOTIFY_DELAY_MS;
+        let times = self.notified_at.get(&monitor)?;
+        let clock = ctx.control.clock(ctx.now);
         // Ignore notifications with future timestamps, which were sent before the clock was set
         // back.
         let age = |time: &i64| clock - time;
-        let recent = times.iter().filter(|time| (0..=ms(within.0) - late).contains(&age(time)));
+        let recent = times.iter().filter(|time| (0..=to_ms(within.0) - max_delay).contains(&age(time)));
         let recent = recent.count();
 
-        let flaps = changes > 0 && recent > changes as usize;
-        let well = self.up_since.get(&monitor).map_or(0, |since| at.now - since);
-        (flaps && well < ms(settle.0) - 1_000).then(|| {
-            let name = watched.name();
-            format!("{name} ended after {recent} notices and {well} ms of being well: it flaps")
+        let is_flapping = changes > 0 && recent > changes as usize;
+        let healthy_ms = self.up_since.get(&monitor).map_or(0, |since| ctx.now - since);
+        (is_flapping && healthy_ms < to_ms(settle.0) - 1_000).then(|| {
+            let name = config.name();
+            format!("{name} ended after {recent} notices and {healthy_ms} ms of being well: it flaps")
         })
     }
 
     /// Checks that every channel that received an alert also received exactly one resolution.
-    pub(super) fn all_resolved(&self, at: &At<'_>) -> Vec<String> {
-        let mut broken = Vec::new();
-        for (incident, notified) in &self.notified {
-            let channels = notified
+    pub(super) fn check_all_resolved(&self, ctx: &CheckContext<'_>) -> Vec<String> {
+        let mut violations = Vec::new();
+        for (incident, counts) in &self.counts {
+            let channels = counts
                 .opened
                 .keys()
-                .chain(notified.quietly.keys())
-                .chain(notified.resolved.keys());
+                .chain(counts.low_priority.keys())
+                .chain(counts.resolved.keys());
             for channel in channels.collect::<BTreeSet<_>>() {
-                let count = |of: &BTreeMap<usize, usize>| of.get(channel).copied().unwrap_or(0);
-                let (opened, quietly) = (count(&notified.opened), count(&notified.quietly));
-                let (began, ended) = (opened + quietly, count(&notified.resolved));
-                let unheard = began == 0 && !notified.with_group.contains(channel);
-                if opened > 1 || quietly > GETS_WORSE || unheard || ended != 1 {
-                    let channel = &at.cast.channels[*channel];
-                    broken.push(format!(
-                        "{channel} was told {began} times that #{incident} began and {ended} times that it ended"
+                let count = |by_channel: &BTreeMap<usize, usize>| by_channel.get(channel).copied().unwrap_or(0);
+                let (opened, low_priority) = (count(&counts.opened), count(&counts.low_priority));
+                let (alerts, resolutions) = (opened + low_priority, count(&counts.resolved));
+                let never_alerted = alerts == 0 && !counts.via_group.contains(channel);
+                if opened > 1 || low_priority > MAX_LOW_PRIORITY_ALERTS || never_alerted || resolutions != 1 {
+                    let channel = &ctx.topology.channels[*channel];
+                    violations.push(format!(
+                        "{channel} was told {alerts} times that #{incident} began and {resolutions} times that it ended"
                     ));
                 }
             }
         }
-        broken
+        violations
     }
 }
 
 /// Returns `true` if `new` is an outage and `old` is a warning that users were notified of.
-fn is_outage_in_warning(at: &At<'_>, old: IncidentId, new: IncidentId) -> bool {
-    let row = |id| at.control.db.incidents.get(&id);
-    row(old).is_some_and(|old| old.stays_warning && !old.paged)
+fn is_outage_during_warning(ctx: &CheckContext<'_>, old: IncidentId, new: IncidentId) -> bool {
+    let row = |id| ctx.control.db.incidents.get(&id);
+    row(old).is_some_and(|old| old.alerted_as_warning && !old.paged)
         && row(new).is_some_and(|new| matches!(new.verdict, Verdict::Down | Verdict::Unknown))
 }

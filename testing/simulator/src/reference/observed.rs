@@ -1,63 +1,63 @@
 //! Recounts region votes and quorums from the results that reached the control plane.
 
-use super::believed::Believed;
-use super::related::unrelated;
-use super::{At, fewest_votes};
+use super::believed::TrustChecker;
+use super::related::count_unrelated;
+use super::{CheckContext, min_voters_and_quorum};
 use crate::control::note::StoredResult;
-use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
+use crate::world::cast::{AgentIndex, Topology, MonitorIndex, RegionIndex};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::outcome::Outcome;
 
 /// Age on arrival, in milliseconds, beyond which a result only affects history.
-const HISTORY_MS: i64 = 600_000;
+const MAX_LIVE_AGE_MS: i64 = 600_000;
 /// Allowance for a vote ageing after it was counted, in milliseconds.
 const SLACK_MS: i64 = 10_000;
 /// Maximum error in an agent's estimate of control plane time, in milliseconds.
-const CLOCK_MS: i64 = 500;
+const MAX_CLOCK_ERROR_MS: i64 = 500;
 /// A timestamp more than this many milliseconds in the future must predate a backward clock step.
-const AHEAD_MS: i64 = 10_000;
+const MAX_FUTURE_SKEW_MS: i64 = 10_000;
 /// Maximum delay between a failure and the confirmation check that it triggers, in milliseconds.
-const ANSWER_MS: i64 = 2_000;
+const MAX_CONFIRMATION_DELAY_MS: i64 = 2_000;
 /// Maximum age of a result that still reflects the target's current state, in milliseconds.
-const LATELY_MS: i64 = 15_000;
+const RECENT_WINDOW_MS: i64 = 15_000;
 
 /// The state of one monitor in one region, derived from the results that arrived in time.
 #[derive(Debug, Clone, Copy, Default)]
-struct Sightings {
+struct RegionState {
     /// Number of consecutive failures.
     failures: u32,
     /// Number of consecutive successes.
     successes: u32,
     /// Number of consecutive results that say nothing about the target.
-    voteless: u32,
-    down: bool,
+    inconclusive: u32,
+    is_down: bool,
     /// Control plane time of the latest conclusive result, which was reported by `agent`.
-    newest: Option<i64>,
+    last_conclusive_at: Option<i64>,
     agent: AgentIndex,
     /// The latest slot whose scheduled check was counted. Results for earlier slots are ignored.
     slot: Option<i64>,
     /// Start time of the current streak of failures or successes.
-    since: Option<i64>,
+    streak_started_at: Option<i64>,
     /// Time of the latest result of any kind.
-    newest_at: Option<i64>,
+    last_result_at: Option<i64>,
     /// Time of the latest result that was not a target failure.
-    other_at: Option<i64>,
+    last_non_failure_at: Option<i64>,
     /// Whether the target was really failing for at least one check in the current streak.
-    honest: bool,
+    has_real_failure: bool,
 }
 
-impl Sightings {
+impl RegionState {
     fn is_fresh(&self, stale_after: i64, now: i64) -> bool {
-        self.newest.is_some_and(|newest| now - newest <= stale_after)
+        self.last_conclusive_at.is_some_and(|latest| now - latest <= stale_after)
     }
 
     /// Returns `true` if this region observed the target during `suspect`'s failures: it is failing
     /// too, or was healthy by then and has checked since.
-    fn witnesses(&self, own: &Self) -> bool {
-        let looked_since = self.newest >= own.since;
-        let well_by_then =
-            self.since.zip(own.newest).is_some_and(|(well, at)| well <= at + ANSWER_MS);
-        self.failures > 0 || (looked_since && well_by_then)
+    fn is_witness_for(&self, suspect: &Self) -> bool {
+        let checked_since = self.last_conclusive_at >= suspect.streak_started_at;
+        let was_healthy =
+            self.streak_started_at.zip(suspect.last_conclusive_at).is_some_and(|(healthy_since, failed_at)| healthy_since <= failed_at + MAX_CONFIRMATION_DELAY_MS);
+        self.failures > 0 || (checked_since && was_healthy)
     }
 
     /// Records a check that started before, and overlapped with, the check already counted at
@@ -65,234 +65,234 @@ impl Sightings {
     ///
     /// A failure extends the streak unless a non-failure started after it. Any other result splits
     /// the streak.
-    fn comes_late(&mut self, at: &At<'_>, seen: &StoredResult, fails: bool, newest: i64) {
-        if self.other_at.is_some_and(|other| seen.started_at <= other) {
+    fn record_out_of_order(&mut self, ctx: &CheckContext<'_>, result: &StoredResult, is_failure: bool, latest: i64) {
+        if self.last_non_failure_at.is_some_and(|non_failure_at| result.started_at <= non_failure_at) {
             return;
         }
-        if fails {
-            self.fail(at, seen);
+        if is_failure {
+            self.record_failure(ctx, result);
             return;
         }
-        self.other_at = Some(seen.started_at);
-        if self.failures > 0 && self.since.is_some_and(|since| since < seen.started_at) {
-            (self.failures, self.since) = (1, Some(newest));
+        self.last_non_failure_at = Some(result.started_at);
+        if self.failures > 0 && self.streak_started_at.is_some_and(|since| since < result.started_at) {
+            (self.failures, self.streak_started_at) = (1, Some(latest));
         }
     }
 
     /// Extends the failure streak.
-    fn fail(&mut self, at: &At<'_>, seen: &StoredResult) {
-        (self.successes, self.voteless) = (0, 0);
+    fn record_failure(&mut self, ctx: &CheckContext<'_>, result: &StoredResult) {
+        (self.successes, self.inconclusive) = (0, 0);
         if self.failures == 0 {
-            self.since = Some(seen.started_at);
+            self.streak_started_at = Some(result.started_at);
         }
         self.failures += 1;
-        self.down |= self.failures >= at.cast.monitors[seen.monitor].thresholds.fail_after;
+        self.is_down |= self.failures >= ctx.topology.monitors[result.monitor].thresholds.fail_after;
 
-        let then = |time: i64| time - at.control.clock(0);
-        let (from, until) = (then(seen.started_at), then(seen.ended_at));
-        let (monitor, region) = (seen.monitor, seen.region);
-        self.honest |= at.truth.fails_within(monitor, region, from - CLOCK_MS, until + CLOCK_MS);
+        let to_virtual_time = |time: i64| time - ctx.control.clock(0);
+        let (from, until) = (to_virtual_time(result.started_at), to_virtual_time(result.ended_at));
+        let (monitor, region) = (result.monitor, result.region);
+        self.has_real_failure |= ctx.truth.fails_within(monitor, region, from - MAX_CLOCK_ERROR_MS, until + MAX_CLOCK_ERROR_MS);
     }
 }
 
 /// The maximum age of the votes to count.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Age {
+pub(super) enum MaxVoteAge {
     Any,
     /// The policy's staleness limit plus this many milliseconds, which may be negative.
-    Within(i64),
+    PolicyPlus(i64),
 }
 
 /// Tracks each region's view of each monitor.
 #[derive(Debug)]
-pub(super) struct Observed {
+pub(super) struct Observations {
     /// Indexed by monitor and then by region.
-    by_place: Vec<Vec<Sightings>>,
+    states: Vec<Vec<RegionState>>,
     /// Virtual time at which each monitor last had a quorum of failing regions.
     quorum_at: Vec<Option<i64>>,
 }
 
-impl Observed {
-    pub(super) fn new(cast: &Cast) -> Self {
+impl Observations {
+    pub(super) fn new(topology: &Topology) -> Self {
         Self {
-            by_place: vec![vec![Sightings::default(); cast.regions.len()]; cast.monitors.len()],
-            quorum_at: vec![None; cast.monitors.len()],
+            states: vec![vec![RegionState::default(); topology.regions.len()]; topology.monitors.len()],
+            quorum_at: vec![None; topology.monitors.len()],
         }
     }
 
     /// Resets a monitor's state after a change, because the new revision has its own slots.
-    pub(super) fn changed(&mut self, monitor: MonitorIndex) {
-        self.by_place[monitor].fill(Sightings::default());
+    pub(super) fn reset_monitor(&mut self, monitor: MonitorIndex) {
+        self.states[monitor].fill(RegionState::default());
     }
 
     /// Records a result that has reached the control plane.
-    pub(super) fn arrived(&mut self, at: &At<'_>, seen: &StoredResult) {
-        if seen.revision != at.cast.monitors[seen.monitor].revision {
+    pub(super) fn record_result(&mut self, ctx: &CheckContext<'_>, result: &StoredResult) {
+        if result.revision != ctx.topology.monitors[result.monitor].revision {
             return;
         }
-        self.count(at, seen);
-        if self.by_place[seen.monitor][seen.region].down {
-            self.look_for_quorum(at, seen.monitor);
+        self.update_region_state(ctx, result);
+        if self.states[result.monitor][result.region].is_down {
+            self.update_quorum_time(ctx, result.monitor);
         }
     }
 
-    fn look_for_quorum(&mut self, at: &At<'_>, monitor: MonitorIndex) {
-        let votes = self.votes(at, monitor, Age::Within(0)).len();
-        if votes >= fewest_votes(at, monitor).1 {
-            self.quorum_at[monitor] = Some(at.now);
+    fn update_quorum_time(&mut self, ctx: &CheckContext<'_>, monitor: MonitorIndex) {
+        let votes = self.down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(0)).len();
+        if votes >= min_voters_and_quorum(ctx, monitor).1 {
+            self.quorum_at[monitor] = Some(ctx.now);
         }
     }
 
-    fn count(&mut self, at: &At<'_>, seen: &StoredResult) {
-        let place = &mut self.by_place[seen.monitor][seen.region];
-        let clock = at.control.clock(at.now);
-        if !seen.dated || clock - seen.started_at > HISTORY_MS {
+    fn update_region_state(&mut self, ctx: &CheckContext<'_>, result: &StoredResult) {
+        let state = &mut self.states[result.monitor][result.region];
+        let clock = ctx.control.clock(ctx.now);
+        if !result.has_timestamp || clock - result.started_at > MAX_LIVE_AGE_MS {
             return;
         }
 
-        let fails = seen.outcome == Outcome::Fail && seen.reason != "agent_fault";
+        let is_failure = result.outcome == Outcome::Fail && result.reason != "agent_fault";
         // Discard state from before a backward clock step, because it can't be ordered against new
         // results.
-        if place.newest_at.is_some_and(|newest| newest - clock > AHEAD_MS) {
-            *place = Sightings::default();
+        if state.last_result_at.is_some_and(|latest| latest - clock > MAX_FUTURE_SKEW_MS) {
+            *state = RegionState::default();
         }
-        if seen.confirmation.is_none() {
-            if place.slot.is_some_and(|slot| seen.slot <= slot) {
+        if result.confirmation.is_none() {
+            if state.slot.is_some_and(|slot| result.slot <= slot) {
                 return;
             }
-            place.slot = Some(seen.slot);
+            state.slot = Some(result.slot);
         }
 
-        let policy = &at.cast.monitors[seen.monitor].thresholds;
-        if let Some(newest) = place.newest_at.filter(|newest| seen.started_at <= *newest) {
-            if newest - seen.started_at <= policy.stale_after.as_millis() {
-                place.comes_late(at, seen, fails, newest);
+        let policy = &ctx.topology.monitors[result.monitor].thresholds;
+        if let Some(latest) = state.last_result_at.filter(|latest| result.started_at <= *latest) {
+            if latest - result.started_at <= policy.stale_after.as_millis() {
+                state.record_out_of_order(ctx, result, is_failure, latest);
             }
             return;
         }
 
-        let before = place.newest_at.replace(seen.started_at);
-        let gap = place.newest.map_or(0, |newest| seen.started_at - newest);
+        let previous_at = state.last_result_at.replace(result.started_at);
+        let gap = state.last_conclusive_at.map_or(0, |latest| result.started_at - latest);
         if gap > policy.stale_after.as_millis() {
-            let newest_at = place.newest_at;
-            let slot = place.slot;
-            *place = Sightings { slot, newest_at, other_at: before, ..Sightings::default() };
+            let last_result_at = state.last_result_at;
+            let slot = state.slot;
+            *state = RegionState { slot, last_result_at, last_non_failure_at: previous_at, ..RegionState::default() };
         }
-        if !fails {
-            place.other_at = Some(seen.started_at);
+        if !is_failure {
+            state.last_non_failure_at = Some(result.started_at);
         }
 
-        match seen.outcome {
+        match result.outcome {
             Outcome::Ok | Outcome::Degraded => {
-                (place.failures, place.voteless) = (0, 0);
+                (state.failures, state.inconclusive) = (0, 0);
                 // Restart the streak when the agent changes, because its success says nothing about
                 // its predecessor's results.
-                if place.successes == 0 || place.agent != seen.agent {
-                    place.since = Some(seen.started_at);
+                if state.successes == 0 || state.agent != result.agent {
+                    state.streak_started_at = Some(result.started_at);
                 }
-                place.successes += 1;
-                place.down &= place.successes < policy.recover_after;
-                place.honest &= place.down;
+                state.successes += 1;
+                state.is_down &= state.successes < policy.recover_after;
+                state.has_real_failure &= state.is_down;
             }
-            Outcome::Fail if fails => place.fail(at, seen),
+            Outcome::Fail if is_failure => state.record_failure(ctx, result),
             Outcome::Fail | Outcome::Policy | Outcome::Unsupported => {
-                (place.failures, place.successes) = (0, 0);
-                place.voteless += 1;
-                place.down &= place.voteless < policy.fail_after;
+                (state.failures, state.successes) = (0, 0);
+                state.inconclusive += 1;
+                state.is_down &= state.inconclusive < policy.fail_after;
                 return;
             }
         }
-        (place.newest, place.agent) = (Some(seen.started_at), seen.agent);
+        (state.last_conclusive_at, state.agent) = (Some(result.started_at), result.agent);
     }
 
     /// Discards an agent's earlier failures when it regains trust.
-    pub(super) fn forgiven(&mut self, at: &At<'_>, agent: AgentIndex) {
-        let region = at.cast.agents[agent].region;
-        for monitor in 0..self.by_place.len() {
-            let place = &mut self.by_place[monitor][region];
-            let held = at.control.db.current.get(&(monitor, region));
-            if held.is_some_and(|it| it.agent == agent) && (place.down || place.failures > 0) {
-                let (slot, newest_at) = (place.slot, place.newest_at);
-                *place = Sightings { slot, newest_at, other_at: newest_at, ..Sightings::default() };
+    pub(super) fn on_trust_regained(&mut self, ctx: &CheckContext<'_>, agent: AgentIndex) {
+        let region = ctx.topology.agents[agent].region;
+        for monitor in 0..self.states.len() {
+            let state = &mut self.states[monitor][region];
+            let assignment = ctx.control.db.assignments.get(&(monitor, region));
+            if assignment.is_some_and(|row| row.agent == agent) && (state.is_down || state.failures > 0) {
+                let (slot, last_result_at) = (state.slot, state.last_result_at);
+                *state = RegionState { slot, last_result_at, last_non_failure_at: last_result_at, ..RegionState::default() };
             }
         }
     }
 
     /// Returns the trusted regions that vote down and whose latest check did not succeed.
-    pub(super) fn present_votes(
+    pub(super) fn current_down_votes(
         &self,
-        at: &At<'_>,
+        ctx: &CheckContext<'_>,
         monitor: MonitorIndex,
-        age: Age,
+        age: MaxVoteAge,
     ) -> Vec<RegionIndex> {
-        let fails = |region: &RegionIndex| self.by_place[monitor][*region].successes == 0;
-        self.votes(at, monitor, age).into_iter().filter(fails).collect()
+        let is_failing = |region: &RegionIndex| self.states[monitor][*region].successes == 0;
+        self.down_votes(ctx, monitor, age).into_iter().filter(is_failing).collect()
     }
 
     /// Returns the trusted regions that vote down.
-    pub(super) fn votes(&self, at: &At<'_>, monitor: MonitorIndex, age: Age) -> Vec<RegionIndex> {
-        let watched = &at.cast.monitors[monitor];
-        let clock = at.control.clock(at.now);
-        let votes = |region: &&RegionIndex| {
-            let place = &self.by_place[monitor][**region];
+    pub(super) fn down_votes(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex, age: MaxVoteAge) -> Vec<RegionIndex> {
+        let config = &ctx.topology.monitors[monitor];
+        let clock = ctx.control.clock(ctx.now);
+        let votes_down = |region: &&RegionIndex| {
+            let state = &self.states[monitor][**region];
             let fresh = match age {
-                Age::Any => place.newest.is_some(),
-                Age::Within(slack) => {
-                    place.is_fresh(watched.thresholds.stale_after.as_millis() + slack, clock)
+                MaxVoteAge::Any => state.last_conclusive_at.is_some(),
+                MaxVoteAge::PolicyPlus(slack) => {
+                    state.is_fresh(config.thresholds.stale_after.as_millis() + slack, clock)
                 }
             };
-            place.down && fresh && !is_distrusted(at, monitor, **region)
+            state.is_down && fresh && !is_distrusted(ctx, monitor, **region)
         };
-        watched.seats.iter().filter(votes).copied().collect()
+        config.regions.iter().filter(votes_down).copied().collect()
     }
 
     /// Returns `true` if the region's vote comes from the currently assigned agent, and that agent
     /// has no backlog.
-    pub(super) fn is_current(&self, at: &At<'_>, monitor: MonitorIndex, region: usize) -> bool {
-        let place = &self.by_place[monitor][region];
-        let db = &at.control.db;
-        let stale = at.cast.monitors[monitor].thresholds.stale_after;
-        let clock = at.control.clock(at.now);
-        db.current.get(&(monitor, region)).is_some_and(|current| {
-            let complete = db.complete.get(&current.agent).copied();
-            let begun = current.slots.due_at(current.first_slot);
-            current.agent == place.agent
-                && complete.is_some_and(|through| {
-                    through >= begun
-                        && clock - through.as_millis() <= stale.as_millis() - SLACK_MS / 2
+    pub(super) fn is_vote_current(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex, region: usize) -> bool {
+        let state = &self.states[monitor][region];
+        let db = &ctx.control.db;
+        let stale_after_ms = ctx.topology.monitors[monitor].thresholds.stale_after;
+        let clock = ctx.control.clock(ctx.now);
+        db.assignments.get(&(monitor, region)).is_some_and(|current| {
+            let watermark = db.complete_through.get(&current.agent).copied();
+            let first_due_at = current.slots.due_at(current.first_slot);
+            current.agent == state.agent
+                && watermark.is_some_and(|reported_until| {
+                    reported_until >= first_due_at
+                        && clock - reported_until.as_millis() <= stale_after_ms.as_millis() - SLACK_MS / 2
                 })
         })
     }
 
     /// Returns the virtual time at which the monitor last had a quorum.
-    pub(super) fn had_quorum_at(&self, monitor: MonitorIndex) -> Option<i64> {
+    pub(super) fn last_quorum_at(&self, monitor: MonitorIndex) -> Option<i64> {
         self.quorum_at[monitor]
     }
 
     /// Explains why the monitor lacks a valid quorum, or returns `None` if it has one.
-    pub(super) fn no_quorum(
+    pub(super) fn explain_missing_quorum(
         &self,
-        at: &At<'_>,
+        ctx: &CheckContext<'_>,
         monitor: MonitorIndex,
-        any_age: bool,
-        believed: &Believed,
+        ignore_age: bool,
+        trust: &TrustChecker,
     ) -> Option<String> {
-        let age = if any_age { Age::Any } else { Age::Within(SLACK_MS) };
-        let (_, needed) = fewest_votes(at, monitor);
-        let down = self.votes(at, monitor, age);
-        let found = down.len();
-        if found < needed {
-            return Some(format!("with {found} fresh votes of the {needed} it needs"));
+        let age = if ignore_age { MaxVoteAge::Any } else { MaxVoteAge::PolicyPlus(SLACK_MS) };
+        let (_, quorum) = min_voters_and_quorum(ctx, monitor);
+        let down_regions = self.down_votes(ctx, monitor, age);
+        let vote_count = down_regions.len();
+        if vote_count < quorum {
+            return Some(format!("with {vote_count} fresh votes of the {quorum} it needs"));
         }
 
-        let places = || down.iter().map(|region| &self.by_place[monitor][*region]);
-        let honest = places().filter(|place| place.honest).count();
-        let unknown = places().filter(|it| !it.honest && !believed.is_known(at, it.agent)).count();
-        if honest == 0 && needed > 1 {
-            return Some(format!("though it hurt nowhere: {found} regions fail by themselves"));
+        let states = || down_regions.iter().map(|region| &self.states[monitor][*region]);
+        let real_failures = states().filter(|state| state.has_real_failure).count();
+        let undetected_faulty = states().filter(|state| !state.has_real_failure && !trust.should_be_distrusted(ctx, state.agent)).count();
+        if real_failures == 0 && quorum > 1 {
+            return Some(format!("though it hurt nowhere: {vote_count} regions fail by themselves"));
         }
-        (honest + unknown < needed).then(|| {
-            format!("though it hurt in {honest} of {found} regions, and the rest was known to fail by itself")
+        (real_failures + undetected_faulty < quorum).then(|| {
+            format!("though it hurt in {real_failures} of {vote_count} regions, and the rest was known to fail by itself")
         })
     }
 
@@ -301,52 +301,52 @@ impl Observed {
     /// Returns 0 unless these are most of the agent's targets and the other regions see few
     /// failures. Monitors with a quorum of failing regions are excluded, whatever the cause: with a
     /// quorum of two, a faulty region and a region with a real failure look the same.
-    pub(super) fn fails_alone(&self, at: &At<'_>, agent: AgentIndex) -> usize {
-        let clock = at.control.clock(at.now);
-        let region = at.cast.agents[agent].region;
-        let (mut compared, mut alone) = (0, Vec::new());
-        let (mut others_looked, mut others_failed) = (0, 0);
-        for (monitor, places) in self.by_place.iter().enumerate() {
-            let watched = &at.cast.monitors[monitor];
-            let stale = watched.thresholds.stale_after - TimeDelta::from_millis(SLACK_MS / 2);
-            let others: Vec<&Sightings> = watched
-                .seats
+    pub(super) fn count_isolated_failures(&self, ctx: &CheckContext<'_>, agent: AgentIndex) -> usize {
+        let clock = ctx.control.clock(ctx.now);
+        let region = ctx.topology.agents[agent].region;
+        let (mut compared, mut isolated) = (0, Vec::new());
+        let (mut peer_checks, mut peer_failures) = (0, 0);
+        for (monitor, states) in self.states.iter().enumerate() {
+            let config = &ctx.topology.monitors[monitor];
+            let max_age_ms = config.thresholds.stale_after - TimeDelta::from_millis(SLACK_MS / 2);
+            let peers: Vec<&RegionState> = config
+                .regions
                 .iter()
-                .filter(|other| **other != region && !is_distrusted(at, monitor, **other))
-                .map(|other| &places[*other])
-                .filter(|place| place.is_fresh(stale.as_millis(), clock))
+                .filter(|other| **other != region && !is_distrusted(ctx, monitor, **other))
+                .map(|other| &states[*other])
+                .filter(|state| state.is_fresh(max_age_ms.as_millis(), clock))
                 .collect();
-            let lately = others.iter().filter(|place| place.is_fresh(LATELY_MS, clock));
-            others_looked += lately.clone().count();
-            others_failed += lately.filter(|place| place.failures > 0).count();
+            let recent = peers.iter().filter(|state| state.is_fresh(RECENT_WINDOW_MS, clock));
+            peer_checks += recent.clone().count();
+            peer_failures += recent.filter(|state| state.failures > 0).count();
 
-            let own = &places[region];
-            let fails =
-                |place: &Sightings| place.failures > 0 && place.is_fresh(stale.as_millis(), clock);
-            let failing_at_all = watched.seats.iter().filter(|it| fails(&places[**it])).count();
-            let held = at.control.db.current.get(&(monitor, region));
-            let looks = held.is_some_and(|it| it.agent == agent) && own.agent == agent;
-            if !looks || !watched.seats.contains(&region) || others.is_empty() {
+            let agent_state = &states[region];
+            let is_failing =
+                |state: &RegionState| state.failures > 0 && state.is_fresh(max_age_ms.as_millis(), clock);
+            let failing_regions = config.regions.iter().filter(|index| is_failing(&states[**index])).count();
+            let assignment = ctx.control.db.assignments.get(&(monitor, region));
+            let is_assigned = assignment.is_some_and(|row| row.agent == agent) && agent_state.agent == agent;
+            if !is_assigned || !config.regions.contains(&region) || peers.is_empty() {
                 continue;
             }
 
             compared += 1;
-            let witnesses: Vec<_> = others.iter().filter(|other| other.witnesses(own)).collect();
-            let failing = witnesses.iter().filter(|place| place.failures > 0).count();
-            let is_quorum = watched.needed > 1 && failing_at_all >= watched.needed;
-            if fails(own) && witnesses.len() > 2 * failing && !is_quorum {
-                alone.push(monitor);
+            let witnesses: Vec<_> = peers.iter().filter(|other| other.is_witness_for(agent_state)).collect();
+            let failing = witnesses.iter().filter(|state| state.failures > 0).count();
+            let is_quorum = config.quorum > 1 && failing_regions >= config.quorum;
+            if is_failing(agent_state) && witnesses.len() > 2 * failing && !is_quorum {
+                isolated.push(monitor);
             }
         }
 
-        let most = alone.len() * 3 >= compared * 2 && others_failed * 3 <= others_looked;
-        if most && others_looked > 0 { unrelated(at.cast, &alone) } else { 0 }
+        let is_outlier = isolated.len() * 3 >= compared * 2 && peer_failures * 3 <= peer_checks;
+        if is_outlier && peer_checks > 0 { count_unrelated(ctx.topology, &isolated) } else { 0 }
     }
 }
 
 /// Returns `true` if the agent assigned to the monitor in `region` is distrusted.
-pub(super) fn is_distrusted(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> bool {
-    let db = &at.control.db;
-    let holder = db.current.get(&(monitor, region)).map(|current| current.agent);
-    holder.is_some_and(|agent| db.distrusted.get(&agent).is_some())
+pub(super) fn is_distrusted(ctx: &CheckContext<'_>, monitor: MonitorIndex, region: RegionIndex) -> bool {
+    let db = &ctx.control.db;
+    let assigned_agent = db.assignments.get(&(monitor, region)).map(|current| current.agent);
+    assigned_agent.is_some_and(|agent| db.distrusted.get(&agent).is_some())
 }

@@ -1,16 +1,16 @@
 //! Determines whether targets share a site or network, independently of the production code.
 
-use crate::world::cast::{Cast, MonitorIndex};
+use crate::world::cast::{Topology, MonitorIndex};
 use std::collections::BTreeSet;
 
 /// Number of unrelated failing targets needed to distinguish an agent fault from target faults.
-pub(super) const ENOUGH: usize = 3;
+pub(super) const MIN_UNRELATED_TARGETS: usize = 3;
 
 /// Counts the targets that share neither a site nor a network.
-pub(super) fn unrelated(cast: &Cast, monitors: &[MonitorIndex]) -> usize {
-    let of = |monitor: &MonitorIndex| &cast.monitors[*monitor].monitor;
-    let sites: BTreeSet<String> = monitors.iter().map(|it| site(&of(it).host)).collect();
-    let networks: BTreeSet<&str> = monitors.iter().map(|it| network(&of(it).address)).collect();
+pub(super) fn count_unrelated(topology: &Topology, monitors: &[MonitorIndex]) -> usize {
+    let target = |monitor: &MonitorIndex| &topology.monitors[*monitor].monitor;
+    let sites: BTreeSet<String> = monitors.iter().map(|index| site(&target(index).host)).collect();
+    let networks: BTreeSet<&str> = monitors.iter().map(|index| network(&target(index).address)).collect();
     sites.len().min(networks.len())
 }
 

@@ -1,6 +1,6 @@
 //! Checks that acknowledged results are never lost or counted twice.
 
-use super::At;
+use super::CheckContext;
 use crate::control::database::ResultKey;
 use crate::control::note::StoredResult;
 use crate::world::cast::AgentIndex;
@@ -11,31 +11,31 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Tracks stored results and committed batches.
 #[derive(Debug, Default)]
-pub(super) struct Results {
+pub(super) struct ResultChecker {
     /// Keys of all stored results that have a reliable timestamp.
     stored: BTreeSet<ResultKey>,
     /// The number of rejected rows in each committed batch.
     committed: BTreeMap<(AgentIndex, Lane, u64), u32>,
     /// Agents that were marked offline. Their results are rejected once their monitors have been
     /// reassigned.
-    lost: BTreeSet<AgentIndex>,
+    offline_agents: BTreeSet<AgentIndex>,
 }
 
-impl Results {
-    pub(super) fn stored(&mut self, at: &At<'_>, seen: &StoredResult) -> Option<String> {
-        if !seen.dated {
+impl ResultChecker {
+    pub(super) fn on_result_stored(&mut self, ctx: &CheckContext<'_>, result: &StoredResult) -> Option<String> {
+        if !result.has_timestamp {
             return None;
         }
-        let (confirmation, index) = seen.confirmation.unwrap_or_default();
-        let key = (seen.monitor, seen.region, seen.revision, seen.slot, confirmation, index);
-        let again = !self.stored.insert(key);
-        let name = at.cast.monitors[seen.monitor].name();
-        again.then(|| format!("slot {} of {name} is counted twice", seen.slot))
+        let (confirmation, index) = result.confirmation.unwrap_or_default();
+        let key = (result.monitor, result.region, result.revision, result.slot, confirmation, index);
+        let is_duplicate = !self.stored.insert(key);
+        let name = ctx.topology.monitors[result.monitor].name();
+        is_duplicate.then(|| format!("slot {} of {name} is counted twice", result.slot))
     }
 
     /// Records that an agent went offline, so its monitors may be reassigned.
-    pub(super) fn lost(&mut self, agent: AgentIndex) {
-        self.lost.insert(agent);
+    pub(super) fn on_agent_offline(&mut self, agent: AgentIndex) {
+        self.offline_agents.insert(agent);
     }
 
     /// Records a committed batch, and returns a violation if rows were unexpectedly rejected.
@@ -43,39 +43,39 @@ impl Results {
     /// Agents only report assigned checks, so rows may only be rejected after a clock step or a
     /// reassignment. The exception is `outdated` rows, because an agent may learn of a new revision
     /// late.
-    pub(super) fn committed(
+    pub(super) fn on_batch_committed(
         &mut self,
-        at: &At<'_>,
+        ctx: &CheckContext<'_>,
         (agent, lane, number): (AgentIndex, Lane, u64),
-        (refused, outdated): (u32, u32),
-        clock_is_set: bool,
+        (rejected, outdated): (u32, u32),
+        has_clock_step: bool,
     ) -> Option<String> {
-        self.committed.insert((agent, lane, number), refused);
-        let name = &at.cast.agents[agent].name;
-        (refused > outdated && !clock_is_set && !self.lost.contains(&agent))
-            .then(|| format!("{refused} rows of batch {number} of {name} are refused"))
+        self.committed.insert((agent, lane, number), rejected);
+        let name = &ctx.topology.agents[agent].name;
+        (rejected > outdated && !has_clock_step && !self.offline_agents.contains(&agent))
+            .then(|| format!("{rejected} rows of batch {number} of {name} are refused"))
     }
 
     /// Checks that an acknowledged batch was fully stored, since the agent now discards it.
-    pub(super) fn acknowledged(
+    pub(super) fn check_acknowledged(
         &self,
-        at: &At<'_>,
+        ctx: &CheckContext<'_>,
         agent: AgentIndex,
         lane: Lane,
         batch: &ResultBatch,
     ) -> Option<String> {
-        let (name, number) = (&at.cast.agents[agent].name, batch.number);
-        let Some(refused) = self.committed.get(&(agent, lane, number)) else {
+        let (name, number) = (&ctx.topology.agents[agent].name, batch.number);
+        let Some(rejected) = self.committed.get(&(agent, lane, number)) else {
             return Some(format!("batch {number} of {name} is acknowledged and not stored"));
         };
         if batch.undated {
             return None;
         }
 
-        let region = at.cast.agents[agent].region;
+        let region = ctx.topology.agents[agent].region;
         let is_missing = |row: &&hyperverge_protocol::wire::ResultRow| {
             let id = MonitorId::from_slice(&row.monitor_id).unwrap_or_default();
-            let Some(monitor) = at.cast.monitor_by_id.get(&id) else { return false };
+            let Some(monitor) = ctx.topology.monitor_by_id.get(&id) else { return false };
             let confirmation =
                 ConfirmationId::from_slice(&row.burst_id).map_or(0, |id| id.as_u128());
             let revision = row.revision.cast_signed();
@@ -90,7 +90,7 @@ impl Results {
         };
 
         let missing = batch.rows.iter().filter(is_missing).count();
-        (missing > *refused as usize).then(|| {
+        (missing > *rejected as usize).then(|| {
             format!("batch {number} of {name} is acknowledged and {missing} rows are lost")
         })
     }

@@ -1,116 +1,116 @@
 //! Checks that missing data counts as neither up nor down, and that an offline region gets one
 //! incident of its own.
 
-use super::{At, fewest_votes};
+use super::{CheckContext, min_voters_and_quorum};
 use crate::scenario::FaultKind;
-use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
+use crate::world::cast::{AgentIndex, Topology, MonitorIndex};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::TimeDelta;
 
 /// Maximum time for an agent to seal and deliver a batch, in milliseconds.
 const SLACK_MS: i64 = 30_000;
 /// Maximum time that a monitor may stay up without enough data, in milliseconds.
-const TURNED_MS: i64 = 5_000;
+const VERDICT_DEADLINE_MS: i64 = 5_000;
 /// Maximum time until an offline region has an incident, in milliseconds. Covers a minute without
 /// heartbeats, the liveness rounds, and messages still in flight on a slow link.
-const SILENT_MS: i64 = 70_000;
+const REGION_INCIDENT_DEADLINE_MS: i64 = 70_000;
 /// Time from the start of a run until all agents have connected, in milliseconds.
-const STARTED_MS: i64 = 150_000;
+const WARM_UP_MS: i64 = 150_000;
 
 /// Checks how the control plane handles missing data.
 #[derive(Debug)]
-pub(super) struct Silence {
+pub(super) struct MissingDataChecker {
     /// Commit time of each agent's latest batch, in virtual time and in control plane time.
-    heard: Vec<Option<(i64, i64)>>,
+    last_batch_at: Vec<Option<(i64, i64)>>,
     /// For each monitor, the time since which it has been up with too few regions reporting.
-    unheard: Vec<Option<i64>>,
+    up_without_data_since: Vec<Option<i64>>,
     /// Whether each region's current outage has been checked. Cleared when the region is back
     /// online.
-    judged: Vec<bool>,
+    region_checked: Vec<bool>,
     /// Number of offline regions that correctly had an incident.
-    pub(super) known: u64,
+    pub(super) detected_count: u64,
 }
 
-impl Silence {
-    pub(super) fn new(cast: &Cast) -> Self {
+impl MissingDataChecker {
+    pub(super) fn new(topology: &Topology) -> Self {
         Self {
-            heard: vec![None; cast.agents.len()],
-            unheard: vec![None; cast.monitors.len()],
-            judged: vec![false; cast.regions.len()],
-            known: 0,
+            last_batch_at: vec![None; topology.agents.len()],
+            up_without_data_since: vec![None; topology.monitors.len()],
+            region_checked: vec![false; topology.regions.len()],
+            detected_count: 0,
         }
     }
 
-    pub(super) fn heard(&mut self, at: &At<'_>, agent: AgentIndex) {
-        self.heard[agent] = Some((at.now, at.control.clock(at.now)));
+    pub(super) fn record_batch(&mut self, ctx: &CheckContext<'_>, agent: AgentIndex) {
+        self.last_batch_at[agent] = Some((ctx.now, ctx.control.clock(ctx.now)));
     }
 
     /// Returns a violation if too few regions have reported recently for the monitor to be up.
-    pub(super) fn came_up(&self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
-        let watched = &at.cast.monitors[monitor];
-        let patience = watched.thresholds.stale_after + TimeDelta::from_millis(SLACK_MS);
+    pub(super) fn check_up_verdict(&self, ctx: &CheckContext<'_>, monitor: MonitorIndex) -> Option<String> {
+        let config = &ctx.topology.monitors[monitor];
+        let max_age = config.thresholds.stale_after + TimeDelta::from_millis(SLACK_MS);
         // Use the smaller age, because the control plane only has its own clock, which may have
         // been set back.
-        let clock = at.control.clock(at.now);
-        let age = |(now, then): (i64, i64)| (at.now - now).min(clock - then);
-        let heard =
-            |agent: AgentIndex| self.heard[agent].is_some_and(|it| age(it) <= patience.as_millis());
-        let speaks = |region: &&usize| at.cast.agents_of(**region).any(heard);
-        let speaking = watched.seats.iter().filter(speaks).count();
+        let clock = ctx.control.clock(ctx.now);
+        let age = |(virtual_time, clock_time): (i64, i64)| (ctx.now - virtual_time).min(clock - clock_time);
+        let reported_recently =
+            |agent: AgentIndex| self.last_batch_at[agent].is_some_and(|times| age(times) <= max_age.as_millis());
+        let is_reporting = |region: &&usize| ctx.topology.agents_in(**region).any(reported_recently);
+        let reporting = config.regions.iter().filter(is_reporting).count();
 
-        let (voters, needed) = fewest_votes(at, monitor);
-        let enough = voters.saturating_sub(needed) + 1;
-        let name = watched.name();
-        (speaking < enough)
-            .then(|| format!("{name} is up with {speaking} regions heard; {enough} must be"))
+        let (voters, quorum) = min_voters_and_quorum(ctx, monitor);
+        let required = voters.saturating_sub(quorum) + 1;
+        let name = config.name();
+        (reporting < required)
+            .then(|| format!("{name} is up with {reporting} regions heard; {required} must be"))
     }
 
     /// Returns a violation if a monitor stays up for too long without enough regions reporting.
-    pub(super) fn stays_up(&mut self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
-        let Some(wrong) = self.came_up(at, monitor) else {
-            self.unheard[monitor] = None;
+    pub(super) fn check_still_up(&mut self, ctx: &CheckContext<'_>, monitor: MonitorIndex) -> Option<String> {
+        let Some(violation) = self.check_up_verdict(ctx, monitor) else {
+            self.up_without_data_since[monitor] = None;
             return None;
         };
-        let since = *self.unheard[monitor].get_or_insert(at.now);
-        (TURNED_MS..TURNED_MS + 1_000)
-            .contains(&(at.now - since))
-            .then(|| format!("{wrong}, and that for {TURNED_MS} ms"))
+        let since = *self.up_without_data_since[monitor].get_or_insert(ctx.now);
+        (VERDICT_DEADLINE_MS..VERDICT_DEADLINE_MS + 1_000)
+            .contains(&(ctx.now - since))
+            .then(|| format!("{violation}, and that for {VERDICT_DEADLINE_MS} ms"))
     }
 
     /// Resets the monitor's timer, because it is not up or the control plane caused the lack of
     /// data.
-    pub(super) fn excused(&mut self, monitor: MonitorIndex) {
-        self.unheard[monitor] = None;
+    pub(super) fn reset_timer(&mut self, monitor: MonitorIndex) {
+        self.up_without_data_since[monitor] = None;
     }
 
     /// Returns a violation for each region that has been offline for too long without an incident.
-    pub(super) fn unnoticed(&mut self, at: &At<'_>) -> Vec<String> {
-        let mut broken = Vec::new();
-        for region in 0..self.judged.len() {
-            let mute = |kind| {
+    pub(super) fn check_offline_regions(&mut self, ctx: &CheckContext<'_>) -> Vec<String> {
+        let mut violations = Vec::new();
+        for region in 0..self.region_checked.len() {
+            let takes_agent_offline = |kind| {
                 matches!(
                     kind,
                     FaultKind::AgentCrash | FaultKind::AgentSuspend | FaultKind::Partition
                 )
             };
-            let silent = at.cast.agents_of(region).all(|agent| {
-                at.truth.of_agent(agent, at.now).any(|extent| {
-                    mute(extent.kind)
-                        && extent.from >= STARTED_MS
-                        && at.now - extent.from >= SILENT_MS
+            let is_offline = ctx.topology.agents_in(region).all(|agent| {
+                ctx.truth.active_agent_faults(agent, ctx.now).any(|effect| {
+                    takes_agent_offline(effect.kind)
+                        && effect.from >= WARM_UP_MS
+                        && ctx.now - effect.from >= REGION_INCIDENT_DEADLINE_MS
                 })
             });
 
-            if !silent {
-                self.judged[region] = false;
-            } else if !std::mem::replace(&mut self.judged[region], true) {
-                let known = at.control.db.open.get(&(SubjectKind::Region, region)).is_some();
-                self.known += u64::from(known);
-                let name = &at.cast.regions[region].name;
-                let wrong = (!known).then(|| format!("{name} is silent and has no incident"));
-                broken.extend(wrong);
+            if !is_offline {
+                self.region_checked[region] = false;
+            } else if !std::mem::replace(&mut self.region_checked[region], true) {
+                let has_incident = ctx.control.db.open_incidents.get(&(SubjectKind::Region, region)).is_some();
+                self.detected_count += u64::from(has_incident);
+                let name = &ctx.topology.regions[region].name;
+                let violation = (!has_incident).then(|| format!("{name} is silent and has no incident"));
+                violations.extend(violation);
             }
         }
-        broken
+        violations
     }
 }

@@ -4,13 +4,13 @@
 //! if no quorum can be failing. Either transition may lag by two intervals. A late start shortens
 //! an outage and a late end lengthens it, so the two errors never add up.
 
-use super::At;
-use super::believed::{is_mute, is_of_sight};
-use super::rates::may_have_rate;
+use super::CheckContext;
+use super::believed::{disrupts_reporting, causes_false_failures};
+use super::rates::may_have_failure_rate;
 use crate::control::{EPOCH_MS, history};
-use crate::scenario::{FaultKind, Side};
-use crate::world::cast::{CastMonitor, MonitorIndex, RegionIndex};
-use crate::world::truth::{Extent, Failure};
+use crate::scenario::{FaultKind, Component};
+use crate::world::cast::{MonitorConfig, MonitorIndex, RegionIndex};
+use crate::world::truth::{FaultEffect, FailureLevel};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::uptime::VerdictChange;
@@ -20,160 +20,160 @@ use std::ops::Range;
 const STEP_MS: i64 = 1_000;
 /// How long results may be missing before and after an infrastructure fault, in milliseconds. An
 /// agent loses unwritten results, and runs no checks until it has its assignments again.
-const GAP_MS: i64 = 60_000;
+const GAP_MARGIN_MS: i64 = 60_000;
 /// Maximum number of consecutive failures that can be attributed to a failure rate.
-const EXPLAINED_CHECKS: i64 = 20;
+const MAX_FAILURE_RATE_STREAK: i64 = 20;
 /// Number of intervals by which a failure rate can be backdated to an earlier, possibly unrelated,
 /// failure.
-const EARLIER_CHECKS: i64 = 15;
+const MAX_BACKDATE_INTERVALS: i64 = 15;
 
 /// Checks every monitor's history. Returns the number of definite outages and any violations.
-pub(super) fn compare_all(at: &At<'_>) -> (u64, Vec<String>) {
-    let (mut outages, mut broken) = (0, Vec::new());
-    for monitor in 0..at.cast.monitors.len() {
-        let changes = history::verdicts(
-            &at.control.db,
-            at.cast,
+pub(super) fn compare_all(ctx: &CheckContext<'_>) -> (u64, Vec<String>) {
+    let (mut outages, mut violations) = (0, Vec::new());
+    for monitor in 0..ctx.topology.monitors.len() {
+        let changes = history::compute_verdicts(
+            &ctx.control.db,
+            ctx.topology,
             monitor,
-            Timestamp::from_millis(EPOCH_MS + at.now),
+            Timestamp::from_millis(EPOCH_MS + ctx.now),
         );
-        let (found, wrong) = compare(at, monitor, &changes);
-        outages += found;
-        broken.extend(wrong);
+        let (count, mismatches) = compare(ctx, monitor, &changes);
+        outages += count;
+        violations.extend(mismatches);
     }
-    (outages, broken)
+    (outages, violations)
 }
 
 /// Checks one monitor's verdict `changes`. Returns the number of definite outages and any
 /// violations.
 pub(super) fn compare(
-    at: &At<'_>,
+    ctx: &CheckContext<'_>,
     monitor: MonitorIndex,
     changes: &[VerdictChange],
 ) -> (u64, Vec<String>) {
-    let past = Past::of(at, monitor);
+    let timeline = MonitorTimeline::new(ctx, monitor);
     let is_down = |now: i64| {
-        let newest = changes.iter().rfind(|(since, _)| since.as_millis() - EPOCH_MS <= now);
-        newest.is_some_and(|(_, verdict)| *verdict == Some(Verdict::Down))
+        let latest = changes.iter().rfind(|(since, _)| since.as_millis() - EPOCH_MS <= now);
+        latest.is_some_and(|(_, verdict)| *verdict == Some(Verdict::Down))
     };
 
-    let regions = 0..at.cast.regions.len();
-    let failures: Vec<_> = regions.map(|region| past.sure_failures(region)).collect();
-    let surely_fails = |region: usize, now| failures[region].iter().any(|it| it.contains(&now));
-    let outages = spans(at, |now| past.has_quorum(now, |region| surely_fails(region, now)));
+    let regions = 0..ctx.topology.regions.len();
+    let failures: Vec<_> = regions.map(|region| timeline.definite_failures(region)).collect();
+    let definitely_fails = |region: usize, now| failures[region].iter().any(|span| span.contains(&now));
+    let outages = ranges_where(ctx, |now| timeline.has_quorum(now, |region| definitely_fails(region, now)));
 
     // With a failure rate, the monitor may be down between failures, and a short streak of failures
     // need not be an outage.
-    let had_rate = |now: i64| may_have_rate(at, monitor, now + EARLIER_CHECKS * past.interval);
-    let is_sure = |now: i64| {
-        let is_long = |it: &Range<i64>| it.end - it.start > EXPLAINED_CHECKS * past.interval;
-        outages.iter().any(|it| it.contains(&now) && (!had_rate(now) || is_long(it)))
+    let had_rate = |now: i64| may_have_failure_rate(ctx, monitor, now + MAX_BACKDATE_INTERVALS * timeline.max_interval);
+    let must_be_down = |now: i64| {
+        let is_long = |span: &Range<i64>| span.end - span.start > MAX_FAILURE_RATE_STREAK * timeline.max_interval;
+        outages.iter().any(|span| span.contains(&now) && (!had_rate(now) || is_long(span)))
     };
-    let may_be_down = |now| had_rate(now) || past.has_quorum(now, |it| past.may_fail(it, now));
-    let missed = spans(at, |now| is_sure(now) && !is_down(now));
-    let invented = spans(at, |now| is_down(now) && !may_be_down(now));
+    let may_be_down = |now| had_rate(now) || timeline.has_quorum(now, |region| timeline.may_fail(region, now));
+    let missed = ranges_where(ctx, |now| must_be_down(now) && !is_down(now));
+    let spurious = ranges_where(ctx, |now| is_down(now) && !may_be_down(now));
 
-    let name = at.cast.monitors[monitor].name();
-    let wrong = [("lacks an outage", missed), ("has a false outage", invented)];
-    let wrong = wrong.into_iter().filter_map(|(what, spans)| {
+    let name = ctx.topology.monitors[monitor].name();
+    let mismatches = [("lacks an outage", missed), ("has a false outage", spurious)];
+    let violations = mismatches.into_iter().filter_map(|(problem, spans)| {
         let Range { start, end } = spans.first()?;
-        Some(format!("the history of {name} {what} from {start} to {end} ms"))
+        Some(format!("the history of {name} {problem} from {start} to {end} ms"))
     });
-    (outages.len() as u64, wrong.collect())
+    (outages.len() as u64, violations.collect())
 }
 
 /// Returns the time ranges of the run in which `predicate` is true.
-fn spans(at: &At<'_>, holds: impl Fn(i64) -> bool) -> Vec<Range<i64>> {
-    let mut found: Vec<Range<i64>> = Vec::new();
-    for now in (0..at.now / STEP_MS).map(|step| step * STEP_MS).filter(|now| holds(*now)) {
-        match found.last_mut() {
+fn ranges_where(ctx: &CheckContext<'_>, predicate: impl Fn(i64) -> bool) -> Vec<Range<i64>> {
+    let mut ranges: Vec<Range<i64>> = Vec::new();
+    for now in (0..ctx.now / STEP_MS).map(|step| step * STEP_MS).filter(|now| predicate(*now)) {
+        match ranges.last_mut() {
             Some(last) if last.end == now => last.end += STEP_MS,
-            _ => found.push(now..now + STEP_MS),
+            _ => ranges.push(now..now + STEP_MS),
         }
     }
-    found
+    ranges
 }
 
 /// A monitor's configuration and data gaps over the whole run, in virtual time.
-struct Past<'a> {
-    at: &'a At<'a>,
+struct MonitorTimeline<'a> {
+    ctx: &'a CheckContext<'a>,
     monitor: MonitorIndex,
     /// Each revision with the time at which it took effect.
-    revisions: Vec<(i64, CastMonitor)>,
+    revisions: Vec<(i64, MonitorConfig)>,
     /// The longest check interval of any revision, in milliseconds.
-    interval: i64,
+    max_interval: i64,
     /// For each region, the periods in which its results may be missing or ignored.
     gaps: Vec<Vec<Range<i64>>>,
 }
 
-impl<'a> Past<'a> {
-    fn of(at: &'a At<'a>, monitor: MonitorIndex) -> Self {
-        let revisions = at.control.db.revisions_of(monitor).map(|revision| {
+impl<'a> MonitorTimeline<'a> {
+    fn new(ctx: &'a CheckContext<'a>, monitor: MonitorIndex) -> Self {
+        let revisions = ctx.control.db.monitor_revisions(monitor).map(|revision| {
             let spec = (!revision.deleted).then_some(&revision.spec);
-            (revision.created_at.as_millis() - EPOCH_MS, at.cast.changed(monitor, spec))
+            (revision.created_at.as_millis() - EPOCH_MS, ctx.topology.monitor_with_spec(monitor, spec))
         });
         let revisions: Vec<_> = revisions.collect();
-        let interval = revisions.iter().map(|(_, it)| it.interval).max().unwrap_or(0);
-        let gaps = (0..at.cast.regions.len()).map(|region| gaps(at, monitor, region)).collect();
-        Self { at, monitor, revisions, interval, gaps }
+        let max_interval = revisions.iter().map(|(_, config)| config.interval).max().unwrap_or(0);
+        let gaps = (0..ctx.topology.regions.len()).map(|region| data_gaps(ctx, monitor, region)).collect();
+        Self { ctx, monitor, revisions, max_interval, gaps }
     }
 
     /// Returns the monitor's configuration at `now`, or `None` if it was paused or deleted.
-    fn running(&self, now: i64) -> Option<&CastMonitor> {
-        let newest = self.revisions.iter().rfind(|(since, _)| *since <= now);
-        newest.map(|(_, watched)| watched).filter(|watched| watched.spec.enabled)
+    fn active_config(&self, now: i64) -> Option<&MonitorConfig> {
+        let latest = self.revisions.iter().rfind(|(since, _)| *since <= now);
+        latest.map(|(_, config)| config).filter(|config| config.spec.enabled)
     }
 
     fn is_checked(&self, region: RegionIndex, now: i64) -> bool {
-        self.running(now).is_some_and(|watched| watched.seats.contains(&region))
+        self.active_config(now).is_some_and(|config| config.regions.contains(&region))
     }
 
-    fn has_quorum(&self, now: i64, fails: impl Fn(RegionIndex) -> bool) -> bool {
-        self.running(now).is_some_and(|watched| {
-            watched.seats.iter().filter(|region| fails(**region)).count() >= watched.needed
+    fn has_quorum(&self, now: i64, is_failing: impl Fn(RegionIndex) -> bool) -> bool {
+        self.active_config(now).is_some_and(|config| {
+            config.regions.iter().filter(|region| is_failing(**region)).count() >= config.quorum
         })
     }
 
     /// Returns the periods in which a region must be down, because at least `fail_after`
     /// consecutive checks fail.
-    fn sure_failures(&self, region: RegionIndex) -> Vec<Range<i64>> {
-        let hits = |it: &Extent| {
-            it.failure == Failure::Down && it.share >= 1.0 && it.regions.contains(&region)
+    fn definite_failures(&self, region: RegionIndex) -> Vec<Range<i64>> {
+        let affects_region = |fault: &FaultEffect| {
+            fault.failure == FailureLevel::Down && fault.failure_rate >= 1.0 && fault.regions.contains(&region)
         };
-        let failures = spans(self.at, |now| {
-            self.at.truth.hitting_at(self.monitor, now).any(hits)
+        let failures = ranges_where(self.ctx, |now| {
+            self.ctx.truth.active_monitor_faults(self.monitor, now).any(affects_region)
                 && self.is_checked(region, now)
                 && !self.gaps[region].iter().any(|gap| gap.contains(&now))
         });
 
-        let checks = self.revisions.iter().map(|(_, it)| it.thresholds.fail_after).max();
-        let least = (i64::from(checks.unwrap_or(0)) + 1) * self.interval;
-        let long = failures.into_iter().filter(|span| span.end - span.start >= least);
-        long.map(|span| span.start + 2 * self.interval..span.end - STEP_MS).collect()
+        let fail_after = self.revisions.iter().map(|(_, config)| config.thresholds.fail_after).max();
+        let min_duration = (i64::from(fail_after.unwrap_or(0)) + 1) * self.max_interval;
+        let long_failures = failures.into_iter().filter(|span| span.end - span.start >= min_duration);
+        long_failures.map(|span| span.start + 2 * self.max_interval..span.end - STEP_MS).collect()
     }
 
     /// Returns `true` if the region may be down, or has no vote and therefore lowers the quorum.
     fn may_fail(&self, region: RegionIndex, now: i64) -> bool {
-        let Self { at, monitor, .. } = *self;
-        let Some(policy) = self.running(now).map(|watched| watched.thresholds) else {
+        let Self { ctx, monitor, .. } = *self;
+        let Some(policy) = self.active_config(now).map(|config| config.thresholds) else {
             return false;
         };
-        let fails = |from, until| {
-            let errs = |agent| at.truth.agent_had(agent, from, until, is_of_sight);
-            at.truth.fails_within(monitor, region, from, until)
-                || at.cast.agents_of(region).any(errs)
+        let fails_between = |from, until| {
+            let was_faulty = |agent| ctx.truth.agent_had_fault(agent, from, until, causes_false_failures);
+            ctx.truth.fails_within(monitor, region, from, until)
+                || ctx.topology.agents_in(region).any(was_faulty)
         };
 
         // A region stays down across a short gap, and across fewer than `recover_after` successes.
-        let recovery = (i64::from(policy.recover_after) + 1) * self.interval;
-        let meets = |gap: &Range<i64>| gap.start < now + recovery && now - recovery < gap.end;
-        let has_gap = self.gaps[region].iter().any(meets);
+        let recovery = (i64::from(policy.recover_after) + 1) * self.max_interval;
+        let overlaps = |gap: &Range<i64>| gap.start < now + recovery && now - recovery < gap.end;
+        let has_gap = self.gaps[region].iter().any(overlaps);
         let lag =
-            if has_gap { recovery + policy.stale_after.as_millis() } else { 2 * self.interval };
-        let first_check = at.control.db.able.get(&(monitor, region));
-        fails(now - lag, now + STEP_MS)
-            || (fails(now - recovery, now)
-                && (fails(now, now + recovery) || now + recovery > at.now))
+            if has_gap { recovery + policy.stale_after.as_millis() } else { 2 * self.max_interval };
+        let first_check = ctx.control.db.first_check_at.get(&(monitor, region));
+        fails_between(now - lag, now + STEP_MS)
+            || (fails_between(now - recovery, now)
+                && (fails_between(now, now + recovery) || now + recovery > ctx.now))
             || first_check.is_none_or(|first| first.as_millis() - EPOCH_MS > now)
     }
 }
@@ -182,29 +182,29 @@ impl<'a> Past<'a> {
 ///
 /// A disconnected agent delivers its results later, so it only causes a gap if its assignment
 /// changes in the meantime.
-fn gaps(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> Vec<Range<i64>> {
-    let is_here = |agent: &usize| at.cast.agents[*agent].region == region;
-    let is_changed = at.cast.monitors[monitor].changed_at.is_some();
-    let loses_results = |it: &&Extent| match it.kind.side() {
-        Side::Target => false,
-        Side::Control => is_changed,
-        _ if !it.agents.iter().any(is_here) => false,
-        Side::Link => is_changed || at.cast.agents_of(region).count() > 1,
-        Side::Agent => is_mute(it.kind) || it.kind == FaultKind::AgentResolver,
+fn data_gaps(ctx: &CheckContext<'_>, monitor: MonitorIndex, region: RegionIndex) -> Vec<Range<i64>> {
+    let is_in_region = |agent: &usize| ctx.topology.agents[*agent].region == region;
+    let is_changed = ctx.topology.monitors[monitor].changed_at.is_some();
+    let loses_results = |fault: &&FaultEffect| match fault.kind.component() {
+        Component::Target => false,
+        Component::Control => is_changed,
+        _ if !fault.agents.iter().any(is_in_region) => false,
+        Component::Link => is_changed || ctx.topology.agents_in(region).count() > 1,
+        Component::Agent => disrupts_reporting(fault.kind) || fault.kind == FaultKind::AgentResolver,
     };
 
     // A restarted agent can't resume until the control plane gives it assignments and the time.
-    let back_at = |until: i64| {
-        let ours = at.truth.extents.iter().filter(|it| it.kind.side() == Side::Control);
-        ours.filter(|it| it.from <= until + GAP_MS).map(|it| it.until).fold(until, i64::max)
+    let resume_time = |until: i64| {
+        let control_faults = ctx.truth.effects.iter().filter(|fault| fault.kind.component() == Component::Control);
+        control_faults.filter(|fault| fault.from <= until + GAP_MARGIN_MS).map(|fault| fault.until).fold(until, i64::max)
     };
     let end =
-        |it: &Extent| if it.kind == FaultKind::AgentCrash { back_at(it.until) } else { it.until };
-    let faults = at.truth.extents.iter().filter(loses_results).map(|it| (it.from, end(it)));
+        |fault: &FaultEffect| if fault.kind == FaultKind::AgentCrash { resume_time(fault.until) } else { fault.until };
+    let faults = ctx.truth.effects.iter().filter(loses_results).map(|fault| (fault.from, end(fault)));
 
-    let periods = at.control.db.distrust_periods.iter().filter(|((agent, _), _)| is_here(agent));
+    let periods = ctx.control.db.distrust_periods.iter().filter(|((agent, _), _)| is_in_region(agent));
     let distrust = periods.map(|((_, from), until)| {
-        (from.as_millis() - EPOCH_MS, until.map_or(at.now, |it| it.as_millis() - EPOCH_MS))
+        (from.as_millis() - EPOCH_MS, until.map_or(ctx.now, |time| time.as_millis() - EPOCH_MS))
     });
-    faults.chain(distrust).map(|(from, until)| from - GAP_MS..until + GAP_MS).collect()
+    faults.chain(distrust).map(|(from, until)| from - GAP_MARGIN_MS..until + GAP_MARGIN_MS).collect()
 }

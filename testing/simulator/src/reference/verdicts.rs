@@ -1,151 +1,151 @@
 //! Checks that each verdict agrees with the received results at all times, and never gets stuck.
 
-use super::course::{Course, TRANSACTIONS, slowest};
-use super::observed::{Age, Observed};
-use super::silence::Silence;
-use super::{At, fewest_votes, rates, was_changed_lately};
+use super::course::{TimelinessChecker, MAX_TRANSACTIONS, slow_detection_limit};
+use super::observed::{MaxVoteAge, Observations};
+use super::silence::MissingDataChecker;
+use super::{CheckContext, min_voters_and_quorum, rates, was_recently_changed};
 use crate::scenario::FaultKind;
-use crate::world::cast::{Cast, MonitorIndex};
-use crate::world::truth::Failure;
+use crate::world::cast::{Topology, MonitorIndex};
+use crate::world::truth::FailureLevel;
 use hyperverge_control_core::correlation::Verdict;
 
 /// Maximum time that a verdict may lag behind the results, excluding transaction time, in
 /// milliseconds. A region that has caught up is only evaluated in a later round.
-const LAG_MS: i64 = 10_000;
+const MAX_LAG_MS: i64 = 10_000;
 /// A vote within this many milliseconds of becoming stale may or may not be counted.
-const OLD_MS: i64 = 5_000;
+const STALENESS_MARGIN_MS: i64 = 5_000;
 
 /// The time at which each kind of verdict mismatch started.
 #[derive(Debug, Default, Clone, Copy)]
-struct Since {
-    missed: Option<i64>,
-    invented: Option<i64>,
-    failing: Option<i64>,
+struct MismatchTimers {
+    missed_quorum: Option<i64>,
+    false_outage: Option<i64>,
+    undetected_outage: Option<i64>,
 }
 
 /// Compares stored verdicts with the received results and the ground truth.
 #[derive(Debug)]
-pub(super) struct Verdicts {
-    since: Vec<Since>,
+pub(super) struct VerdictChecker {
+    timers: Vec<MismatchTimers>,
     /// Number of verdicts compared so far.
-    pub(super) compared: u64,
+    pub(super) comparison_count: u64,
 }
 
-impl Verdicts {
-    pub(super) fn new(cast: &Cast) -> Self {
-        Self { since: vec![Since::default(); cast.monitors.len()], compared: 0 }
+impl VerdictChecker {
+    pub(super) fn new(topology: &Topology) -> Self {
+        Self { timers: vec![MismatchTimers::default(); topology.monitors.len()], comparison_count: 0 }
     }
 
     /// Checks every monitor's verdict. Stale verdicts are tolerated while the control plane is
     /// unavailable.
     pub(super) fn tick(
         &mut self,
-        at: &At<'_>,
-        (observed, silence, course): (&Observed, &mut Silence, &Course),
-        ours: bool,
+        ctx: &CheckContext<'_>,
+        (observations, silence, timeliness): (&Observations, &mut MissingDataChecker, &TimelinessChecker),
+        control_plane_down: bool,
     ) -> Vec<String> {
-        let mut broken = Vec::new();
-        for monitor in 0..self.since.len() {
-            let Some(state) = at.control.db.monitor_states.get(&monitor) else { continue };
-            let watched = &at.cast.monitors[monitor];
-            if !watched.spec.enabled && state.verdict != Verdict::Unknown {
-                broken.push(format!("{} is {} and paused", watched.name(), state.verdict));
+        let mut violations = Vec::new();
+        for monitor in 0..self.timers.len() {
+            let Some(state) = ctx.control.db.monitor_states.get(&monitor) else { continue };
+            let config = &ctx.topology.monitors[monitor];
+            if !config.spec.enabled && state.verdict != Verdict::Unknown {
+                violations.push(format!("{} is {} and paused", config.name(), state.verdict));
             }
-            if !watched.spec.enabled || was_changed_lately(at, monitor) {
-                self.since[monitor] = Since::default();
-                silence.excused(monitor);
+            if !config.spec.enabled || was_recently_changed(ctx, monitor) {
+                self.timers[monitor] = MismatchTimers::default();
+                silence.reset_timer(monitor);
                 continue;
             }
 
-            self.compared += 1;
-            broken.extend(rates::tick(at, course, monitor));
-            if rates::has_rate(at, monitor) {
-                self.since[monitor] = Since::default();
+            self.comparison_count += 1;
+            violations.extend(rates::check_failure_rate(ctx, timeliness, monitor));
+            if rates::has_failure_rate(ctx, monitor) {
+                self.timers[monitor] = MismatchTimers::default();
             }
-            broken.extend(self.differs(at, observed, monitor, state.verdict, ours));
-            broken.extend(self.overlooked(at, course, monitor, state.verdict));
-            if state.verdict == Verdict::Up && !ours {
-                broken.extend(silence.stays_up(at, monitor));
+            violations.extend(self.check_against_votes(ctx, observations, monitor, state.verdict, control_plane_down));
+            violations.extend(self.check_against_truth(ctx, timeliness, monitor, state.verdict));
+            if state.verdict == Verdict::Up && !control_plane_down {
+                violations.extend(silence.check_still_up(ctx, monitor));
             } else {
-                silence.excused(monitor);
+                silence.reset_timer(monitor);
             }
         }
-        broken
+        violations
     }
 
-    fn differs(
+    fn check_against_votes(
         &mut self,
-        at: &At<'_>,
-        observed: &Observed,
+        ctx: &CheckContext<'_>,
+        observations: &Observations,
         monitor: MonitorIndex,
-        stored: Verdict,
-        ours: bool,
+        verdict: Verdict,
+        control_plane_down: bool,
     ) -> Option<String> {
-        let (needed, name) = (at.cast.monitors[monitor].needed, at.cast.monitors[monitor].name());
-        let lag = LAG_MS + TRANSACTIONS * at.cast.transaction;
-        let since = &mut self.since[monitor];
-        let current = |region: &usize| observed.is_current(at, monitor, *region);
-        let votes = || observed.present_votes(at, monitor, Age::Within(-OLD_MS));
-        let missed =
-            stored != Verdict::Down && votes().iter().filter(|it| current(it)).count() >= needed;
-        let invented = stored == Verdict::Down
-            && !ours
-            && observed.votes(at, monitor, Age::Within(0)).len() < fewest_votes(at, monitor).1;
+        let (quorum, name) = (ctx.topology.monitors[monitor].quorum, ctx.topology.monitors[monitor].name());
+        let lag = MAX_LAG_MS + MAX_TRANSACTIONS * ctx.topology.max_transaction_ms;
+        let timers = &mut self.timers[monitor];
+        let is_current = |region: &usize| observations.is_vote_current(ctx, monitor, *region);
+        let votes = || observations.current_down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(-STALENESS_MARGIN_MS));
+        let missed_quorum =
+            verdict != Verdict::Down && votes().iter().filter(|region| is_current(region)).count() >= quorum;
+        let is_false_outage = verdict == Verdict::Down
+            && !control_plane_down
+            && observations.down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(0)).len() < min_voters_and_quorum(ctx, monitor).1;
 
-        lasts(&mut since.missed, missed, at.now, lag)
+        poll_timer(&mut timers.missed_quorum, missed_quorum, ctx.now, lag)
             .map(|()| {
-                let rows = at.control.db.region_states.range((monitor, 0)..(monitor + 1, 0));
+                let rows = ctx.control.db.region_states.range((monitor, 0)..(monitor + 1, 0));
                 let rows: Vec<_> = rows.collect();
-                format!("{name} is {stored} though {needed} regions say that it is down: {rows:?}")
+                format!("{name} is {verdict} though {quorum} regions say that it is down: {rows:?}")
             })
             .or_else(|| {
-                lasts(&mut since.invented, invented, at.now, lag)
-                    .map(|()| format!("{name} stays down without the {needed} votes it needs"))
+                poll_timer(&mut timers.false_outage, is_false_outage, ctx.now, lag)
+                    .map(|()| format!("{name} stays down without the {quorum} votes it needs"))
             })
     }
 
     /// Returns a violation if the target really fails in a quorum of regions and is still not down
     /// after the detection deadline.
-    fn overlooked(
+    fn check_against_truth(
         &mut self,
-        at: &At<'_>,
-        course: &Course,
+        ctx: &CheckContext<'_>,
+        timeliness: &TimelinessChecker,
         monitor: MonitorIndex,
-        stored: Verdict,
+        verdict: Verdict,
     ) -> Option<String> {
-        let watched = &at.cast.monitors[monitor];
-        let surely = at.truth.hitting_at(monitor, at.now).filter(|extent| {
-            extent.failure == Failure::Down && extent.share >= 1.0 && extent.kind != FaultKind::Flap
+        let config = &ctx.topology.monitors[monitor];
+        let hard_faults = ctx.truth.active_monitor_faults(monitor, ctx.now).filter(|effect| {
+            effect.failure == FailureLevel::Down && effect.failure_rate >= 1.0 && effect.kind != FaultKind::Flap
         });
-        let surely: Vec<_> = surely.collect();
+        let hard_faults: Vec<_> = hard_faults.collect();
 
         // Ignore distrusted agents, which temporarily have no vote.
-        let votes = |region: &usize| {
-            let seat = at.control.db.current.get(&(monitor, *region));
-            seat.is_some_and(|seat| at.control.db.distrusted.get(&seat.agent).is_none())
+        let can_vote = |region: &usize| {
+            let assignment = ctx.control.db.assignments.get(&(monitor, *region));
+            assignment.is_some_and(|row| ctx.control.db.distrusted.get(&row.agent).is_none())
         };
-        let hit =
-            |region: &&usize| votes(region) && surely.iter().any(|it| it.regions.contains(region));
-        let count = watched.seats.iter().filter(hit).count();
+        let is_affected =
+            |region: &&usize| can_vote(region) && hard_faults.iter().any(|fault| fault.regions.contains(region));
+        let count = config.regions.iter().filter(is_affected).count();
 
-        let known_to_be = surely.iter().any(|extent| course.is_ambiguous(at, extent, monitor));
-        let wrong = count >= watched.needed && stored != Verdict::Down && !known_to_be;
-        let since = &mut self.since[monitor].failing;
-        let began = since.unwrap_or(at.now);
-        let wrong = wrong && !course.is_ours(began, at.now);
-        lasts(since, wrong, at.now, slowest(watched)).map(|()| {
-            format!("{} hurts in {count} regions since {began} ms and is {stored}", watched.name())
+        let is_ambiguous = hard_faults.iter().any(|effect| timeliness.is_ambiguous(ctx, effect, monitor));
+        let is_undetected = count >= config.quorum && verdict != Verdict::Down && !is_ambiguous;
+        let since = &mut self.timers[monitor].undetected_outage;
+        let started_at = since.unwrap_or(ctx.now);
+        let is_undetected = is_undetected && !timeliness.overlaps_infrastructure_fault(started_at, ctx.now);
+        poll_timer(since, is_undetected, ctx.now, slow_detection_limit(config)).map(|()| {
+            format!("{} hurts in {count} regions since {started_at} ms and is {verdict}", config.name())
         })
     }
 }
 
 /// Tracks in `since` how long `condition` has been true. Returns `Some` only in the second in which
 /// that duration reaches `timeout_ms`.
-pub(super) fn lasts(since: &mut Option<i64>, wrong: bool, now: i64, patience: i64) -> Option<()> {
-    if !wrong {
+pub(super) fn poll_timer(since: &mut Option<i64>, condition: bool, now: i64, timeout_ms: i64) -> Option<()> {
+    if !condition {
         *since = None;
         return None;
     }
-    let first = *since.get_or_insert(now);
-    (patience..patience + 1_000).contains(&(now - first)).then_some(())
+    let started_at = *since.get_or_insert(now);
+    (timeout_ms..timeout_ms + 1_000).contains(&(now - started_at)).then_some(())
 }

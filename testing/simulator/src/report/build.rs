@@ -1,39 +1,39 @@
 //! Builds the report for a finished simulation.
 
 use super::{
-    ChangeLine, EventLine, GroupLine, IncidentLine, PageLine, Report, SuppressedLine, TruthLine,
-    VerdictLine, VoteLine, detection, expected,
+    ChangeRecord, EventRecord, GroupRecord, IncidentRecord, NotificationRecord, Report, SuppressionRecord, FaultRecord,
+    VerdictRecord, TrustRecord, detection, expected,
 };
 use crate::control::EPOCH_MS;
 use crate::control::database::{IncidentId, IncidentRow, Subject};
-use crate::control::note::Note;
+use crate::control::note::ControlEvent;
 use crate::world::World;
-use crate::world::cast::Cast;
+use crate::world::cast::Topology;
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 
 /// Builds a report from the simulation's event log.
-pub fn of(world: &World) -> Report {
-    let incidents = incidents(world);
+pub fn build_report(world: &World) -> Report {
+    let incidents = incident_records(world);
     let mut report = Report {
         scenario: world.scenario.name.clone(),
-        seed: world.cast.seed,
+        seed: world.topology.seed,
         duration_ms: world.scenario.duration,
         ok: true,
-        truth: truth(world),
-        changes: changes(world),
-        verdicts: verdicts(world),
+        faults: fault_records(world),
+        changes: change_records(world),
+        verdicts: verdict_records(world),
         incidents,
-        groups: groups(world),
-        pages: pages(world),
-        suppressed: suppressed(world),
-        detections: detection::of(world),
+        groups: group_records(world),
+        pages: notification_records(world),
+        suppressed: suppression_records(world),
+        detections: detection::measure_all(world),
         counts: world.counts,
-        confirmations_asked: count(world, |note| matches!(note, Note::ConfirmationAsked { .. })),
-        confirmations_skipped: kept(world),
-        votes_lost: votes(world),
-        judged: world.reference.judged,
+        confirmations_requested: count_events(world, |event| matches!(event, ControlEvent::ConfirmationRequested { .. })),
+        confirmations_skipped: count_skipped_confirmations(world),
+        trust_changes: trust_records(world),
+        coverage: world.reference.coverage,
         violations: world.reference.violations.clone(),
         expectations: Vec::new(),
     };
@@ -41,42 +41,42 @@ pub fn of(world: &World) -> Report {
     if let Some(expect) = &world.scenario.expect {
         report.expectations = expected::compare(expect, &report);
     }
-    report.ok = report.violations.is_empty() && report.expectations.iter().all(|it| it.met);
+    report.ok = report.violations.is_empty() && report.expectations.iter().all(|expectation| expectation.met);
     report
 }
 
-fn count(world: &World, such: impl Fn(&Note) -> bool) -> u64 {
-    world.lines.iter().filter(|line| such(&line.note)).count() as u64
+fn count_events(world: &World, predicate: impl Fn(&ControlEvent) -> bool) -> u64 {
+    world.event_log.iter().filter(|entry| predicate(&entry.event)).count() as u64
 }
 
-fn kept(world: &World) -> BTreeMap<&'static str, u64> {
-    let mut kept = BTreeMap::new();
-    for line in &world.lines {
-        if let Note::ConfirmationSkipped { why, .. } = &line.note {
-            *kept.entry(why.as_str()).or_default() += 1;
+fn count_skipped_confirmations(world: &World) -> BTreeMap<&'static str, u64> {
+    let mut counts = BTreeMap::new();
+    for entry in &world.event_log {
+        if let ControlEvent::ConfirmationSkipped { reason, .. } = &entry.event {
+            *counts.entry(reason.as_str()).or_default() += 1;
         }
     }
-    kept
+    counts
 }
 
-fn votes(world: &World) -> Vec<VoteLine> {
-    let lines = world.lines.iter().filter_map(|line| {
-        let (agent, lost) = match &line.note {
-            Note::VoteLost(agent) => (*agent, true),
-            Note::VoteRegained(agent) => (*agent, false),
+fn trust_records(world: &World) -> Vec<TrustRecord> {
+    let records = world.event_log.iter().filter_map(|entry| {
+        let (agent, distrusted) = match &entry.event {
+            ControlEvent::AgentDistrusted(agent) => (*agent, true),
+            ControlEvent::AgentTrusted(agent) => (*agent, false),
             _ => return None,
         };
-        Some(VoteLine { at_ms: line.at, agent: world.cast.agents[agent].name.clone(), lost })
+        Some(TrustRecord { at_ms: entry.at, agent: world.topology.agents[agent].name.clone(), distrusted })
     });
-    lines.collect()
+    records.collect()
 }
 
 /// Returns a subject's display name.
-pub(crate) fn subject_name(cast: &Cast, (kind, index): Subject) -> String {
+pub(crate) fn subject_name(topology: &Topology, (kind, index): Subject) -> String {
     match kind {
-        SubjectKind::Monitor => cast.monitors[index].name().to_owned(),
-        SubjectKind::Agent => cast.agents[index].name.clone(),
-        SubjectKind::Region => cast.regions[index].name.clone(),
+        SubjectKind::Monitor => topology.monitors[index].name().to_owned(),
+        SubjectKind::Agent => topology.agents[index].name.clone(),
+        SubjectKind::Region => topology.regions[index].name.clone(),
         SubjectKind::Database
         | SubjectKind::Channel
         | SubjectKind::Secret
@@ -85,38 +85,38 @@ pub(crate) fn subject_name(cast: &Cast, (kind, index): Subject) -> String {
     }
 }
 
-fn truth(world: &World) -> Vec<TruthLine> {
-    let cast = &world.cast;
-    let lines = world.truth.extents.iter().map(|extent| TruthLine {
-        fault: extent.fault,
-        kind: extent.kind.as_str(),
-        from_ms: extent.from,
-        until_ms: extent.until,
-        failure: (!extent.monitors.is_empty()).then(|| extent.failure.as_str()),
-        monitors: extent.monitors.iter().map(|it| cast.monitors[*it].name().to_owned()).collect(),
-        regions: extent.regions.iter().map(|it| cast.regions[*it].name.clone()).collect(),
-        agents: extent.agents.iter().map(|it| cast.agents[*it].name.clone()).collect(),
+fn fault_records(world: &World) -> Vec<FaultRecord> {
+    let topology = &world.topology;
+    let records = world.truth.effects.iter().map(|effect| FaultRecord {
+        fault: effect.fault_index,
+        kind: effect.kind.as_str(),
+        from_ms: effect.from,
+        until_ms: effect.until,
+        failure: (!effect.monitors.is_empty()).then(|| effect.failure.as_str()),
+        monitors: effect.monitors.iter().map(|index| topology.monitors[*index].name().to_owned()).collect(),
+        regions: effect.regions.iter().map(|index| topology.regions[*index].name.clone()).collect(),
+        agents: effect.agents.iter().map(|index| topology.agents[*index].name.clone()).collect(),
     });
-    lines.collect()
+    records.collect()
 }
 
-fn changes(world: &World) -> Vec<ChangeLine> {
-    let lines = world.lines.iter().filter_map(|line| match &line.note {
-        Note::Changed { monitor, how } => Some(ChangeLine {
-            at_ms: line.at,
-            monitor: world.cast.monitors[*monitor].name().to_owned(),
-            what: how.as_str(),
+fn change_records(world: &World) -> Vec<ChangeRecord> {
+    let records = world.event_log.iter().filter_map(|entry| match &entry.event {
+        ControlEvent::MonitorChanged { monitor, action } => Some(ChangeRecord {
+            at_ms: entry.at,
+            monitor: world.topology.monitors[*monitor].name().to_owned(),
+            action: action.as_str(),
         }),
         _ => None,
     });
-    lines.collect()
+    records.collect()
 }
 
-fn verdicts(world: &World) -> Vec<VerdictLine> {
-    let lines = world.lines.iter().filter_map(|line| match &line.note {
-        Note::Verdict { monitor, from, to, scope, since, evaluation } => Some(VerdictLine {
-            at_ms: line.at,
-            monitor: world.cast.monitors[*monitor].name().to_owned(),
+fn verdict_records(world: &World) -> Vec<VerdictRecord> {
+    let records = world.event_log.iter().filter_map(|entry| match &entry.event {
+        ControlEvent::VerdictChanged { monitor, from, to, scope, since, evaluation } => Some(VerdictRecord {
+            at_ms: entry.at,
+            monitor: world.topology.monitors[*monitor].name().to_owned(),
             from: from.to_string(),
             to: to.to_string(),
             scope: scope.map(|scope| scope.to_string()),
@@ -125,21 +125,21 @@ fn verdicts(world: &World) -> Vec<VerdictLine> {
         }),
         _ => None,
     });
-    lines.collect()
+    records.collect()
 }
 
-fn incidents(world: &World) -> Vec<IncidentLine> {
-    let mut found: BTreeMap<IncidentId, IncidentLine> = BTreeMap::new();
-    for line in &world.lines {
-        let Note::Incident { id, subject, kind, row, reasons } = &line.note else { continue };
+fn incident_records(world: &World) -> Vec<IncidentRecord> {
+    let mut records: BTreeMap<IncidentId, IncidentRecord> = BTreeMap::new();
+    for entry in &world.event_log {
+        let ControlEvent::IncidentChanged { id, subject, kind, row, reasons } = &entry.event else { continue };
         let incident =
-            found.entry(*id).or_insert_with(|| opened(world, *id, *subject, row, line.at));
-        fill(incident, row);
+            records.entry(*id).or_insert_with(|| new_incident_record(world, *id, *subject, row, entry.at));
+        update_incident_record(incident, row);
         if *kind == EventKind::Resolved {
-            incident.resolved_ms = Some(line.at);
+            incident.resolved_ms = Some(entry.at);
         }
-        incident.events.push(EventLine {
-            at_ms: line.at,
+        incident.events.push(EventRecord {
+            at_ms: entry.at,
             kind: kind.to_string(),
             verdict: row.verdict.to_string(),
             scope: row.scope.to_string(),
@@ -148,25 +148,25 @@ fn incidents(world: &World) -> Vec<IncidentLine> {
         });
     }
 
-    for (id, incident) in &mut found {
+    for (id, incident) in &mut records {
         let row = world.control.db.incidents.get(id);
         incident.paged = row.is_some_and(|row| row.paged);
         incident.group = row.and_then(|row| row.group);
     }
-    found.into_values().collect()
+    records.into_values().collect()
 }
 
-fn opened(
+fn new_incident_record(
     world: &World,
     id: IncidentId,
     subject: Subject,
     row: &IncidentRow,
     at: i64,
-) -> IncidentLine {
-    IncidentLine {
+) -> IncidentRecord {
+    IncidentRecord {
         id,
         subject_kind: subject.0.to_string(),
-        subject: subject_name(&world.cast, subject),
+        subject: subject_name(&world.topology, subject),
         opened_ms: at,
         resolved_ms: None,
         started_ms: row.started_at.as_millis() - EPOCH_MS,
@@ -182,80 +182,80 @@ fn opened(
     }
 }
 
-fn fill(incident: &mut IncidentLine, row: &IncidentRow) {
+fn update_incident_record(incident: &mut IncidentRecord, row: &IncidentRow) {
     incident.verdict = row.verdict.to_string();
     incident.scope = row.scope.to_string();
-    incident.widest_scope = row.widest_down.map(|scope| scope.to_string());
+    incident.widest_scope = row.max_outage_scope.map(|scope| scope.to_string());
     incident.severity = row.severity.to_string();
     incident.cause.clone_from(&row.cause);
-    let states = row.regions.iter().map(|it| (it.region.clone(), it.state.to_string()));
+    let states = row.regions.iter().map(|view| (view.region.clone(), view.state.to_string()));
     incident.regions = states.collect();
 }
 
-fn groups(world: &World) -> Vec<GroupLine> {
-    let mut found: BTreeMap<u64, GroupLine> = BTreeMap::new();
-    for line in &world.lines {
-        match &line.note {
-            Note::GroupFormed { id, cause, quiet, .. } => {
-                let formed = GroupLine {
+fn group_records(world: &World) -> Vec<GroupRecord> {
+    let mut records: BTreeMap<u64, GroupRecord> = BTreeMap::new();
+    for entry in &world.event_log {
+        match &entry.event {
+            ControlEvent::GroupFormed { id, cause, is_low_priority, .. } => {
+                let record = GroupRecord {
                     id: *id,
                     cause_kind: cause.kind.to_string(),
                     cause: cause.value.clone(),
-                    quiet: *quiet,
-                    opened_ms: line.at,
+                    is_low_priority: *is_low_priority,
+                    opened_ms: entry.at,
                     resolved_ms: None,
                     members: Vec::new(),
                 };
-                found.insert(*id, formed);
+                records.insert(*id, record);
             }
-            Note::GroupJoined { group, incident, .. } => {
-                if let Some(group) = found.get_mut(group) {
+            ControlEvent::GroupJoined { group, incident, .. } => {
+                if let Some(group) = records.get_mut(group) {
                     group.members.push(*incident);
                 }
             }
-            Note::GroupClosed(id) => {
-                if let Some(group) = found.get_mut(id) {
-                    group.resolved_ms = Some(line.at);
+            ControlEvent::GroupClosed(id) => {
+                if let Some(group) = records.get_mut(id) {
+                    group.resolved_ms = Some(entry.at);
                 }
             }
             _ => {}
         }
     }
-    found.into_values().collect()
+    records.into_values().collect()
 }
 
-fn pages(world: &World) -> Vec<PageLine> {
+fn notification_records(world: &World) -> Vec<NotificationRecord> {
     let name = |id: &IncidentId| {
         let row = world.control.db.incidents.get(id)?;
-        Some(subject_name(&world.cast, row.subject))
+        Some(subject_name(&world.topology, row.subject))
     };
-    let lines = world.lines.iter().filter_map(|line| match &line.note {
-        Note::Notified(sent) => Some(PageLine {
-            at_ms: line.at,
+    let records = world.event_log.iter().filter_map(|entry| match &entry.event {
+        ControlEvent::Notified(sent) => Some(NotificationRecord {
+            at_ms: entry.at,
             kind: sent.kind.to_string(),
             incident: sent.incident,
             group: sent.group,
             subjects: sent.members.iter().filter_map(name).collect(),
-            channels: sent.channels.iter().map(|it| world.cast.channels[*it].clone()).collect(),
+            channels: sent.channels.iter().map(|index| world.topology.channels[*index].clone()).collect(),
             summary: sent.summary.clone(),
-            group_wait_ms: sent.waited,
+            group_wait_ms: sent.group_wait_ms,
             opening_included: sent.opening_included,
-            quiet: sent.quiet,
+            is_low_priority: sent.is_low_priority,
         }),
         _ => None,
     });
-    lines.collect()
+    records.collect()
 }
 
-fn suppressed(world: &World) -> Vec<SuppressedLine> {
-    let lines = world.lines.iter().filter_map(|line| match &line.note {
-        Note::Suppressed { incident, kind, reason } => Some(SuppressedLine {
-            at_ms: line.at,
+fn suppression_records(world: &World) -> Vec<SuppressionRecord> {
+    let records = world.event_log.iter().filter_map(|entry| match &entry.event {
+        ControlEvent::Suppressed { incident, kind, reason } => Some(SuppressionRecord {
+            at_ms: entry.at,
             incident: *incident,
             kind: kind.to_string(),
             reason: reason.clone(),
         }),
         _ => None,
     });
-    lines.collect()
+    records.collect()
 }

@@ -1,51 +1,51 @@
 //! Compares a scenario's expectations with the results of the run.
 
 use super::{Expectation, Report};
-use crate::scenario::{Expect, ms};
+use crate::scenario::{Expectations, to_millis};
 
 /// Checks each expectation that the scenario specifies.
-pub(super) fn compare(expect: &Expect, report: &Report) -> Vec<Expectation> {
-    let notified = |kind: &str| report.pages.iter().filter(|page| page.kind == kind).count();
-    let about = |kind: &str| report.incidents.iter().filter(|it| it.subject_kind == kind).count();
-    let counted = |what: &str| match what {
-        "monitor_incidents" => about("monitor"),
-        "agent_incidents" => about("agent"),
-        "region_incidents" => about("region"),
-        "groups" => report.groups.iter().filter(|group| !group.quiet).count(),
-        kind => notified(kind),
+pub(super) fn compare(expect: &Expectations, report: &Report) -> Vec<Expectation> {
+    let count_notifications = |kind: &str| report.pages.iter().filter(|page| page.kind == kind).count();
+    let count_incidents = |kind: &str| report.incidents.iter().filter(|incident| incident.subject_kind == kind).count();
+    let actual_count = |name: &str| match name {
+        "monitor_incidents" => count_incidents("monitor"),
+        "agent_incidents" => count_incidents("agent"),
+        "region_incidents" => count_incidents("region"),
+        "groups" => report.groups.iter().filter(|group| !group.is_low_priority).count(),
+        kind => count_notifications(kind),
     };
 
-    let mut found: Vec<Expectation> = expect
+    let mut results: Vec<Expectation> = expect
         .bounds()
         .into_iter()
-        .filter_map(|(what, bound)| {
-            let (bound, count) = (bound?, counted(what));
+        .filter_map(|(name, bound)| {
+            let (bound, count) = (bound?, actual_count(name));
             Some(Expectation {
-                what: what.to_owned(),
-                wanted: bound.to_string(),
-                found: count.to_string(),
+                name: name.to_owned(),
+                expected: bound.to_string(),
+                actual: count.to_string(),
                 met: bound.allows(count),
             })
         })
         .collect();
     if let Some(within) = expect.detected_within {
-        found.push(detected(ms(within), report));
+        results.push(check_detection_time(to_millis(within), report));
     }
-    found
+    results
 }
 
 /// Checks the `detected_within` expectation. It fails if no fault reaches a quorum, because the run
 /// then proves nothing.
-fn detected(within: i64, report: &Report) -> Expectation {
-    let reaching = report.detections.iter().filter(|it| it.reach_quorum > 0);
-    let missed: usize = reaching.clone().map(|it| it.reach_quorum - it.detected).sum();
-    let latest = reaching.filter_map(|it| it.verdict_delay_ms).map(|[_, _, most]| most).max();
-    let met = missed == 0 && latest.is_some_and(|latest| latest <= within);
-    let latest = latest.map_or("nothing".to_owned(), |latest| format!("{latest} ms at the latest"));
+fn check_detection_time(limit_ms: i64, report: &Report) -> Expectation {
+    let detectable = report.detections.iter().filter(|fault| fault.detectable > 0);
+    let missed: usize = detectable.clone().map(|fault| fault.detectable - fault.detected).sum();
+    let max_delay = detectable.filter_map(|fault| fault.verdict_delay_ms).map(|[_, _, max]| max).max();
+    let met = missed == 0 && max_delay.is_some_and(|delay| delay <= limit_ms);
+    let max_delay = max_delay.map_or("nothing".to_owned(), |max_delay| format!("{max_delay} ms at the latest"));
     Expectation {
-        what: "detected_within".to_owned(),
-        wanted: format!("{within} ms"),
-        found: if missed == 0 { latest } else { format!("{latest}, {missed} never") },
+        name: "detected_within".to_owned(),
+        expected: format!("{limit_ms} ms"),
+        actual: if missed == 0 { max_delay } else { format!("{max_delay}, {missed} never") },
         met,
     }
 }

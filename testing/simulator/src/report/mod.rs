@@ -6,14 +6,14 @@ mod detection;
 mod expected;
 mod table;
 
-use crate::reference::Judged;
-use crate::world::Counts;
+use crate::reference::CheckCoverage;
+use crate::world::RunStats;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
-pub use build::of;
+pub use build::build_report;
 pub(crate) use build::subject_name;
-pub use table::table;
+pub use table::render_table;
 
 /// The results of one simulation run.
 #[derive(Debug, Clone, Serialize)]
@@ -23,31 +23,34 @@ pub struct Report {
     pub duration_ms: i64,
     /// Whether all invariants held and all expectations were met.
     pub ok: bool,
-    pub truth: Vec<TruthLine>,
-    pub changes: Vec<ChangeLine>,
-    pub verdicts: Vec<VerdictLine>,
-    pub incidents: Vec<IncidentLine>,
-    pub groups: Vec<GroupLine>,
-    pub pages: Vec<PageLine>,
+    #[serde(rename = "truth")]
+pub faults: Vec<FaultRecord>,
+    pub changes: Vec<ChangeRecord>,
+    pub verdicts: Vec<VerdictRecord>,
+    pub incidents: Vec<IncidentRecord>,
+    pub groups: Vec<GroupRecord>,
+    pub pages: Vec<NotificationRecord>,
     #[serde(rename = "held")]
-    pub suppressed: Vec<SuppressedLine>,
+    pub suppressed: Vec<SuppressionRecord>,
     pub detections: Vec<Detection>,
-    pub counts: Counts,
+    pub counts: RunStats,
     /// Number of confirmation rounds that were requested.
     #[serde(rename = "bursts_asked")]
-    pub confirmations_asked: u64,
+    pub confirmations_requested: u64,
     /// Number of confirmation rounds that were skipped, by reason.
     #[serde(rename = "bursts_kept")]
     pub confirmations_skipped: BTreeMap<&'static str, u64>,
-    pub votes_lost: Vec<VoteLine>,
-    pub judged: Judged,
+    #[serde(rename = "votes_lost")]
+pub trust_changes: Vec<TrustRecord>,
+    #[serde(rename = "judged")]
+pub coverage: CheckCoverage,
     pub violations: Vec<String>,
     pub expectations: Vec<Expectation>,
 }
 
 /// An injected fault and what it actually affected.
 #[derive(Debug, Clone, Serialize)]
-pub struct TruthLine {
+pub struct FaultRecord {
     /// Zero-based index of the fault in the scenario.
     pub fault: usize,
     pub kind: String,
@@ -65,16 +68,17 @@ pub struct TruthLine {
 
 /// A user's change to a monitor.
 #[derive(Debug, Clone, Serialize)]
-pub struct ChangeLine {
+pub struct ChangeRecord {
     pub at_ms: i64,
     pub monitor: String,
     /// One of `edited`, `paused`, `resumed` or `deleted`.
-    pub what: &'static str,
+    #[serde(rename = "what")]
+pub action: &'static str,
 }
 
 /// A change in a monitor's verdict.
 #[derive(Debug, Clone, Serialize)]
-pub struct VerdictLine {
+pub struct VerdictRecord {
     pub at_ms: i64,
     pub monitor: String,
     pub from: String,
@@ -88,7 +92,7 @@ pub struct VerdictLine {
 
 /// An incident and its timeline.
 #[derive(Debug, Clone, Serialize)]
-pub struct IncidentLine {
+pub struct IncidentRecord {
     pub id: u64,
     /// One of `monitor`, `agent` or `region`.
     pub subject_kind: String,
@@ -106,14 +110,14 @@ pub struct IncidentLine {
     pub cause: Option<String>,
     pub group: Option<u64>,
     pub paged: bool,
-    pub events: Vec<EventLine>,
+    pub events: Vec<EventRecord>,
     /// Each region's state at the incident's last update, keyed by region name.
     pub regions: BTreeMap<String, String>,
 }
 
 /// An entry in an incident's timeline.
 #[derive(Debug, Clone, Serialize)]
-pub struct EventLine {
+pub struct EventRecord {
     pub at_ms: i64,
     pub kind: String,
     pub verdict: String,
@@ -124,13 +128,14 @@ pub struct EventLine {
 
 /// A group of incidents with a common cause.
 #[derive(Debug, Clone, Serialize)]
-pub struct GroupLine {
+pub struct GroupRecord {
     pub id: u64,
     /// One of `parent`, `certificate`, `host`, `address`, `network` or `region`.
     pub cause_kind: String,
     pub cause: String,
     /// Whether the group is only sent to routes that explicitly match below-quorum incidents.
-    pub quiet: bool,
+    #[serde(rename = "quiet")]
+pub is_low_priority: bool,
     pub opened_ms: i64,
     pub resolved_ms: Option<i64>,
     pub members: Vec<u64>,
@@ -138,7 +143,7 @@ pub struct GroupLine {
 
 /// A notification that was sent.
 #[derive(Debug, Clone, Serialize)]
-pub struct PageLine {
+pub struct NotificationRecord {
     pub at_ms: i64,
     /// One of `opened`, `widened` or `resolved`.
     pub kind: String,
@@ -153,12 +158,13 @@ pub struct PageLine {
     pub opening_included: bool,
     /// Whether the incident is below quorum or about HyperVerge itself. Only routes that explicitly
     /// match such incidents are notified.
-    pub quiet: bool,
+    #[serde(rename = "quiet")]
+pub is_low_priority: bool,
 }
 
 /// A notification that was suppressed.
 #[derive(Debug, Clone, Serialize)]
-pub struct SuppressedLine {
+pub struct SuppressionRecord {
     pub at_ms: i64,
     pub incident: u64,
     pub kind: String,
@@ -167,10 +173,11 @@ pub struct SuppressedLine {
 
 /// Records that an agent lost or regained trust.
 #[derive(Debug, Clone, Serialize)]
-pub struct VoteLine {
+pub struct TrustRecord {
     pub at_ms: i64,
     pub agent: String,
-    pub lost: bool,
+    #[serde(rename = "lost")]
+pub distrusted: bool,
 }
 
 /// Detection statistics for one fault.
@@ -184,7 +191,8 @@ pub struct Detection {
     pub from_ms: i64,
     pub until_ms: i64,
     /// Number of monitors that fail in a quorum of regions.
-    pub reach_quorum: usize,
+    #[serde(rename = "reach_quorum")]
+pub detectable: usize,
     /// Number of detectable failures that were actually detected.
     pub detected: usize,
     pub missed: Vec<String>,
@@ -200,8 +208,11 @@ pub struct Detection {
 /// The result of checking one of the scenario's expectations.
 #[derive(Debug, Clone, Serialize)]
 pub struct Expectation {
-    pub what: String,
-    pub wanted: String,
-    pub found: String,
+    #[serde(rename = "what")]
+pub name: String,
+    #[serde(rename = "wanted")]
+pub expected: String,
+    #[serde(rename = "found")]
+pub actual: String,
     pub met: bool,
 }

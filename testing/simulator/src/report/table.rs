@@ -4,19 +4,19 @@ use super::Report;
 use std::fmt::Write;
 
 /// Renders the report as plain text.
-pub fn table(report: &Report) -> String {
+pub fn render_table(report: &Report) -> String {
     let mut text = String::new();
-    write(&mut text, report).unwrap_or_default();
+    write_report(&mut text, report).unwrap_or_default();
     text
 }
 
-fn write(text: &mut String, report: &Report) -> std::fmt::Result {
+fn write_report(text: &mut String, report: &Report) -> std::fmt::Result {
     let Report { scenario, seed, duration_ms, .. } = report;
-    writeln!(text, "{scenario}, seed {seed}, {}\n", time(*duration_ms))?;
-    let mut lines = lines(report);
+    writeln!(text, "{scenario}, seed {seed}, {}\n", format_time(*duration_ms))?;
+    let mut lines = timeline(report);
     lines.sort_by_key(|(at, _, _)| *at);
-    for (at, what, line) in lines {
-        writeln!(text, "{:>11}  {what:<10} {line}", time(at))?;
+    for (at, label, line) in lines {
+        writeln!(text, "{:>11}  {label:<10} {line}", format_time(at))?;
     }
 
     if !report.detections.is_empty() {
@@ -25,21 +25,21 @@ fn write(text: &mut String, report: &Report) -> std::fmt::Result {
             "\nfault          from        detected   verdict after (least/median/most)     alert after + group wait alerts"
         )?;
     }
-    for it in &report.detections {
-        let delays = it.verdict_delay_ms.map_or("-".to_owned(), |[least, middle, most]| {
-            format!("{} / {} / {}", span(least), span(middle), span(most))
+    for detection in &report.detections {
+        let delays = detection.verdict_delay_ms.map_or("-".to_owned(), |[min, median, max]| {
+            format!("{} / {} / {}", format_duration(min), format_duration(median), format_duration(max))
         });
-        let page = it
+        let alert_delay = detection
             .page_delay_ms
-            .zip(it.group_wait_ms)
-            .map_or("-".to_owned(), |(page, wait)| format!("{} + {}", span(page), span(wait)));
-        let known = format!("{}/{}", it.detected, it.reach_quorum);
+            .zip(detection.group_wait_ms)
+            .map_or("-".to_owned(), |(delay, wait)| format!("{} + {}", format_duration(delay), format_duration(wait)));
+        let detected = format!("{}/{}", detection.detected, detection.detectable);
         writeln!(
             text,
-            "{:<14} {:<11} {known:<10} {delays:<37} {page:<24} {}",
-            it.kind,
-            time(it.from_ms),
-            it.pages
+            "{:<14} {:<11} {detected:<10} {delays:<37} {alert_delay:<24} {}",
+            detection.kind,
+            format_time(detection.from_ms),
+            detection.pages
         )?;
     }
 
@@ -55,9 +55,9 @@ fn write(text: &mut String, report: &Report) -> std::fmt::Result {
         counts.events
     )?;
 
-    for it in &report.expectations {
-        let met = if it.met { "as expected" } else { "NOT AS EXPECTED" };
-        writeln!(text, "{met}: {} {} (wanted {})", it.what, it.found, it.wanted)?;
+    for expectation in &report.expectations {
+        let status = if expectation.met { "as expected" } else { "NOT AS EXPECTED" };
+        writeln!(text, "{status}: {} {} (wanted {})", expectation.name, expectation.actual, expectation.expected)?;
     }
     for violation in &report.violations {
         writeln!(text, "BROKEN: {violation}")?;
@@ -65,51 +65,51 @@ fn write(text: &mut String, report: &Report) -> std::fmt::Result {
     Ok(())
 }
 
-fn lines(report: &Report) -> Vec<(i64, &'static str, String)> {
+fn timeline(report: &Report) -> Vec<(i64, &'static str, String)> {
     let mut lines = Vec::new();
-    for it in &report.truth {
-        let whom = [&it.monitors, &it.regions, &it.agents].map(|names| short(names)).join(" ");
-        lines.push((it.from_ms, "fault", format!("{} {whom}", it.kind)));
-        lines.push((it.until_ms, "fault", format!("{} over", it.kind)));
+    for fault in &report.faults {
+        let affected = [&fault.monitors, &fault.regions, &fault.agents].map(|names| format_names(names)).join(" ");
+        lines.push((fault.from_ms, "fault", format!("{} {affected}", fault.kind)));
+        lines.push((fault.until_ms, "fault", format!("{} over", fault.kind)));
     }
-    for it in &report.changes {
-        lines.push((it.at_ms, "change", format!("{} {}", it.monitor, it.what)));
+    for change in &report.changes {
+        lines.push((change.at_ms, "change", format!("{} {}", change.monitor, change.action)));
     }
-    for it in &report.verdicts {
-        let scope = it.scope.as_ref().map(|scope| format!(" ({scope})")).unwrap_or_default();
-        let line = format!("{}: {} to {}{scope}; {}", it.monitor, it.from, it.to, it.vote);
-        lines.push((it.at_ms, "verdict", line));
+    for verdict in &report.verdicts {
+        let scope = verdict.scope.as_ref().map(|scope| format!(" ({scope})")).unwrap_or_default();
+        let line = format!("{}: {} to {}{scope}; {}", verdict.monitor, verdict.from, verdict.to, verdict.vote);
+        lines.push((verdict.at_ms, "verdict", line));
     }
 
-    for it in &report.incidents {
-        for event in &it.events {
-            let line = format!("#{} {}: {}", it.id, event.kind, event.summary);
+    for incident in &report.incidents {
+        for event in &incident.events {
+            let line = format!("#{} {}: {}", incident.id, event.kind, event.summary);
             lines.push((event.at_ms, "incident", line));
         }
     }
-    for it in &report.pages {
-        let group = it.group.map(|group| format!(" group {group}")).unwrap_or_default();
+    for alert in &report.pages {
+        let group = alert.group.map(|group| format!(" group {group}")).unwrap_or_default();
         let line = format!(
             "#{}{group} {} to {}: {}",
-            it.incident,
-            it.kind,
-            it.channels.join(", "),
-            it.summary
+            alert.incident,
+            alert.kind,
+            alert.channels.join(", "),
+            alert.summary
         );
-        lines.push((it.at_ms, "ALERT", line));
+        lines.push((alert.at_ms, "ALERT", line));
     }
-    for it in &report.suppressed {
+    for suppression in &report.suppressed {
         lines.push((
-            it.at_ms,
+            suppression.at_ms,
             "suppressed",
-            format!("#{} {}: {}", it.incident, it.kind, it.reason),
+            format!("#{} {}: {}", suppression.incident, suppression.kind, suppression.reason),
         ));
     }
     lines
 }
 
 /// Joins `names` with commas, abbreviating long lists.
-fn short(names: &[String]) -> String {
+fn format_names(names: &[String]) -> String {
     match names {
         [] => String::new(),
         [.., _] if names.len() > 4 => {
@@ -120,12 +120,12 @@ fn short(names: &[String]) -> String {
 }
 
 /// Formats a time as `1:02:03.456`.
-fn time(ms: i64) -> String {
+fn format_time(ms: i64) -> String {
     let seconds = ms / 1_000;
     let (hours, minutes) = (seconds / 3_600, seconds / 60 % 60);
     format!("{hours}:{minutes:02}:{:02}.{:03}", seconds % 60, ms % 1_000)
 }
 
-fn span(ms: i64) -> String {
+fn format_duration(ms: i64) -> String {
     format!("{}.{:03} s", ms / 1_000, ms % 1_000)
 }

@@ -9,113 +9,113 @@
 //!
 //! A probe counts as connected until it has been silent for three minutes
 //! (`App/FeatureSet/Workers/Jobs/Probe/UpdateConnectionStatus.ts`). A check is attempted three
-//! times, one second apart (`PROBE_MONITOR_RETRY_LIMIT`), which [`crate::world::Retries`]
+//! times, one second apart (`PROBE_MONITOR_RETRY_LIMIT`), which [`crate::world::RetryPolicy`]
 //! simulates.
 
-use super::{failed, page};
+use super::{counts_as_failure, immediate_alert};
 use crate::control::note::StoredResult;
-use crate::rule::{Fleet, Rule, RulePage};
+use crate::rule::{Fleet, Rule, RuleAlert};
 use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_control_core::notification::NoticeKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long a probe counts as connected after its last message, in milliseconds.
-const CONNECTED_MS: i64 = 180_000;
+const CONNECTION_TIMEOUT_MS: i64 = 180_000;
 
 /// OneUptime's probe agreement rule.
 #[derive(Debug)]
-pub struct Agreement {
+pub struct ProbeAgreement {
     name: &'static str,
     /// Whether the monitor's quorum is sufficient. If `false`, all connected probes must agree.
-    majority: bool,
-    newest: BTreeMap<(MonitorIndex, RegionIndex), bool>,
-    heard_at: BTreeMap<AgentIndex, i64>,
-    down: BTreeSet<MonitorIndex>,
+    use_quorum: bool,
+    last_check_failed: BTreeMap<(MonitorIndex, RegionIndex), bool>,
+    last_seen_at: BTreeMap<AgentIndex, i64>,
+    down_monitors: BTreeSet<MonitorIndex>,
 }
 
-impl Agreement {
+impl ProbeAgreement {
     /// Creates the default rule, in which all connected probes must agree.
-    pub fn of_all() -> Self {
+    pub fn unanimous() -> Self {
         Self::new("OneUptime, default", false)
     }
 
     /// Creates a rule in which more than half of the probes must agree.
-    pub fn of_majority() -> Self {
+    pub fn majority() -> Self {
         Self::new("OneUptime, majority", true)
     }
 
-    fn new(name: &'static str, majority: bool) -> Self {
+    fn new(name: &'static str, use_quorum: bool) -> Self {
         Self {
             name,
-            majority,
-            newest: BTreeMap::new(),
-            heard_at: BTreeMap::new(),
-            down: BTreeSet::new(),
+            use_quorum,
+            last_check_failed: BTreeMap::new(),
+            last_seen_at: BTreeMap::new(),
+            down_monitors: BTreeSet::new(),
         }
     }
 
     fn is_connected(&self, fleet: &Fleet<'_>, region: RegionIndex, now: i64) -> bool {
-        let heard = |agent: AgentIndex| self.heard_at.get(&agent).copied();
-        fleet.cast.agents_of(region).filter_map(heard).any(|at| now - at < CONNECTED_MS)
+        let last_seen = |agent: AgentIndex| self.last_seen_at.get(&agent).copied();
+        fleet.topology.agents_in(region).filter_map(last_seen).any(|at| now - at < CONNECTION_TIMEOUT_MS)
     }
 
     /// Returns whether the probes consider the monitor down, or `None` if they don't agree.
-    fn agreed(
+    fn consensus(
         &self,
-        seen: &StoredResult,
-        fails: bool,
+        result: &StoredResult,
+        is_failure: bool,
         fleet: &Fleet<'_>,
         now: i64,
     ) -> Option<bool> {
-        let watched = &fleet.cast.monitors[seen.monitor];
-        let connected: Vec<RegionIndex> = watched
-            .seats
+        let config = &fleet.topology.monitors[result.monitor];
+        let connected: Vec<RegionIndex> = config
+            .regions
             .iter()
             .copied()
             .filter(|region| self.is_connected(fleet, *region, now))
             .collect();
         if connected.is_empty() {
-            return Some(fails);
+            return Some(is_failure);
         }
 
-        let required = if self.majority { watched.needed } else { connected.len() };
-        let says = |what: bool| {
-            let said = |region: &&RegionIndex| self.newest.get(&(seen.monitor, **region));
-            connected.iter().filter(|region| said(region) == Some(&what)).count()
+        let required = if self.use_quorum { config.quorum } else { connected.len() };
+        let count_votes = |is_down: bool| {
+            let vote = |region: &&RegionIndex| self.last_check_failed.get(&(result.monitor, **region));
+            connected.iter().filter(|region| vote(region) == Some(&is_down)).count()
         };
-        let (down, up) = (says(true), says(false));
+        let (down, up) = (count_votes(true), count_votes(false));
         let threshold = required.min(connected.len());
         (down.max(up) >= threshold && down != up).then_some(down > up)
     }
 }
 
-impl Rule for Agreement {
+impl Rule for ProbeAgreement {
     fn name(&self) -> &str {
         self.name
     }
 
     fn observe(
         &mut self,
-        seen: &StoredResult,
+        result: &StoredResult,
         fleet: &Fleet<'_>,
         now: i64,
-        pages: &mut Vec<RulePage>,
+        alerts: &mut Vec<RuleAlert>,
     ) {
-        let Some(fails) = failed(seen, now) else { return };
-        self.newest.insert((seen.monitor, seen.region), fails);
-        match self.agreed(seen, fails, fleet, now) {
-            Some(true) if self.down.insert(seen.monitor) => {
-                pages.push(page(NoticeKind::Opened, seen.monitor));
+        let Some(is_failure) = counts_as_failure(result, now) else { return };
+        self.last_check_failed.insert((result.monitor, result.region), is_failure);
+        match self.consensus(result, is_failure, fleet, now) {
+            Some(true) if self.down_monitors.insert(result.monitor) => {
+                alerts.push(immediate_alert(NoticeKind::Opened, result.monitor));
             }
-            Some(false) if self.down.remove(&seen.monitor) => {
-                pages.push(page(NoticeKind::Resolved, seen.monitor));
+            Some(false) if self.down_monitors.remove(&result.monitor) => {
+                alerts.push(immediate_alert(NoticeKind::Resolved, result.monitor));
             }
             _ => {}
         }
     }
 
-    fn tick(&mut self, fleet: &Fleet<'_>, now: i64, _: &mut Vec<RulePage>) {
+    fn tick(&mut self, fleet: &Fleet<'_>, now: i64, _: &mut Vec<RuleAlert>) {
         let connected = (0..fleet.connected.len()).filter(|agent| fleet.connected[*agent]);
-        self.heard_at.extend(connected.map(|agent| (agent, now)));
+        self.last_seen_at.extend(connected.map(|agent| (agent, now)));
     }
 }

@@ -19,7 +19,7 @@ pub(super) type Labels = (MonitorIndex, AgentIndex);
 
 /// An Alertmanager aggregation group.
 #[derive(Debug, Default)]
-pub(super) struct Group {
+pub(super) struct AlertGroup {
     /// The firing alerts and the times at which they fired.
     firing: BTreeMap<Labels, i64>,
     notified: BTreeMap<Labels, i64>,
@@ -30,12 +30,12 @@ pub(super) struct Group {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Flush {
     /// Alerts that have not been sent before, and the times at which they fired.
-    pub(super) new: Vec<(Labels, i64)>,
+    pub(super) new_alerts: Vec<(Labels, i64)>,
     /// Whether all alerts in the group have resolved.
     pub(super) resolved: bool,
 }
 
-impl Group {
+impl AlertGroup {
     /// Replaces the firing alerts and their start times, and flushes the group if it is due.
     pub(super) fn update(&mut self, firing: BTreeMap<Labels, i64>, now: i64) -> Option<Flush> {
         self.firing = firing;
@@ -45,7 +45,7 @@ impl Group {
 
         self.next_flush.filter(|at| *at <= now)?;
         self.next_flush = Some(now + GROUP_INTERVAL_MS);
-        let new: Vec<(Labels, i64)> = self
+        let new_alerts: Vec<(Labels, i64)> = self
             .firing
             .iter()
             .filter(|(labels, since)| self.notified.get(labels) != Some(since))
@@ -57,6 +57,6 @@ impl Group {
         if self.firing.is_empty() {
             self.next_flush = None;
         }
-        (resolved || !new.is_empty()).then_some(Flush { new, resolved })
+        (resolved || !new_alerts.is_empty()).then_some(Flush { new_alerts, resolved })
     }
 }

@@ -8,19 +8,19 @@
 //! In Gatus (`alerting/alert/alert.go` and `watchdog/alerting.go` at 08c4635), `failure-threshold`
 //! is 3 and `success-threshold` is 2.
 
-use super::{CheckReport, page};
+use super::{ResultFilter, immediate_alert};
 use crate::control::note::StoredResult;
-use crate::rule::{Fleet, Rule, RulePage};
+use crate::rule::{Fleet, Rule, RuleAlert};
 use crate::world::cast::MonitorIndex;
 use hyperverge_control_core::notification::NoticeKind;
 use std::collections::BTreeMap;
 
 /// Alerts after a number of consecutive failures in one region.
 #[derive(Debug)]
-pub struct InARow {
+pub struct ConsecutiveFailures {
     name: &'static str,
-    failures: u32,
-    successes: u32,
+    failure_threshold: u32,
+    success_threshold: u32,
     streaks: BTreeMap<MonitorIndex, Streak>,
 }
 
@@ -28,10 +28,10 @@ pub struct InARow {
 struct Streak {
     failures: u32,
     successes: u32,
-    down: bool,
+    is_down: bool,
 }
 
-impl InARow {
+impl ConsecutiveFailures {
     /// Creates the rule with Uptime Kuma's default thresholds.
     pub fn uptime_kuma() -> Self {
         Self::new("Uptime Kuma", 1, 1)
@@ -42,39 +42,39 @@ impl InARow {
         Self::new("Gatus", 3, 2)
     }
 
-    fn new(name: &'static str, failures: u32, successes: u32) -> Self {
-        Self { name, failures, successes, streaks: BTreeMap::new() }
+    fn new(name: &'static str, failure_threshold: u32, success_threshold: u32) -> Self {
+        Self { name, failure_threshold, success_threshold, streaks: BTreeMap::new() }
     }
 }
 
-impl Rule for InARow {
+impl Rule for ConsecutiveFailures {
     fn name(&self) -> &str {
         self.name
     }
 
     fn observe(
         &mut self,
-        seen: &StoredResult,
+        result: &StoredResult,
         fleet: &Fleet<'_>,
         now: i64,
-        pages: &mut Vec<RulePage>,
+        alerts: &mut Vec<RuleAlert>,
     ) {
-        let Some(fails) = CheckReport::OnePlace.failed(seen, fleet, now) else { return };
-        let streak = self.streaks.entry(seen.monitor).or_default();
-        if fails {
+        let Some(is_failure) = ResultFilter::FirstRegion.is_failure(result, fleet, now) else { return };
+        let streak = self.streaks.entry(result.monitor).or_default();
+        if is_failure {
             (streak.failures, streak.successes) = (streak.failures + 1, 0);
         } else {
             (streak.failures, streak.successes) = (0, streak.successes + 1);
         }
 
-        if !streak.down && streak.failures >= self.failures {
-            streak.down = true;
-            pages.push(page(NoticeKind::Opened, seen.monitor));
-        } else if streak.down && streak.successes >= self.successes {
-            streak.down = false;
-            pages.push(page(NoticeKind::Resolved, seen.monitor));
+        if !streak.is_down && streak.failures >= self.failure_threshold {
+            streak.is_down = true;
+            alerts.push(immediate_alert(NoticeKind::Opened, result.monitor));
+        } else if streak.is_down && streak.successes >= self.success_threshold {
+            streak.is_down = false;
+            alerts.push(immediate_alert(NoticeKind::Resolved, result.monitor));
         }
     }
 
-    fn tick(&mut self, _: &Fleet<'_>, _: i64, _: &mut Vec<RulePage>) {}
+    fn tick(&mut self, _: &Fleet<'_>, _: i64, _: &mut Vec<RuleAlert>) {}
 }

@@ -18,44 +18,44 @@ mod in_a_row;
 mod prometheus;
 mod reporting;
 
-pub use agreement::Agreement;
-pub use half::Half;
-pub use in_a_row::InARow;
+pub use agreement::ProbeAgreement;
+pub use half::HalfOfRegions;
+pub use in_a_row::ConsecutiveFailures;
 pub use prometheus::Prometheus;
-pub use reporting::Reporting;
+pub use reporting::ReportingMajority;
 
 use crate::control::note::StoredResult;
-use crate::rule::{Fleet, RulePage};
+use crate::rule::{Fleet, RuleAlert};
 use crate::world::cast::MonitorIndex;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_protocol::outcome::Outcome;
 
 /// Maximum age of a result, in milliseconds, for systems that don't buffer results.
-pub const OLDEST_MS: i64 = 30_000;
+pub const MAX_RESULT_AGE_MS: i64 = 30_000;
 
 /// Selects the results that a rule uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CheckReport {
+pub enum ResultFilter {
     /// Only results from the monitor's first region.
-    OnePlace,
-    Everywhere,
+    FirstRegion,
+    AllRegions,
 }
 
-impl CheckReport {
+impl ResultFilter {
     /// Returns whether the check failed, or `None` if the rule ignores the result.
-    pub fn failed(self, seen: &StoredResult, fleet: &Fleet<'_>, now: i64) -> Option<bool> {
-        let first = || fleet.cast.monitors[seen.monitor].seats.first() == Some(&seen.region);
-        if self == Self::Everywhere || first() { failed(seen, now) } else { None }
+    pub fn is_failure(self, result: &StoredResult, fleet: &Fleet<'_>, now: i64) -> Option<bool> {
+        let is_first_region = || fleet.topology.monitors[result.monitor].regions.first() == Some(&result.region);
+        if self == Self::AllRegions || is_first_region() { counts_as_failure(result, now) } else { None }
     }
 }
 
 /// Returns whether the other systems would count the check as failed, or `None` if they would never
 /// see the result.
-fn failed(seen: &StoredResult, now: i64) -> Option<bool> {
-    if now - seen.ended_at > OLDEST_MS {
+fn counts_as_failure(result: &StoredResult, now: i64) -> Option<bool> {
+    if now - result.ended_at > MAX_RESULT_AGE_MS {
         return None;
     }
-    match seen.outcome {
+    match result.outcome {
         Outcome::Ok | Outcome::Degraded => Some(false),
         Outcome::Fail | Outcome::Unsupported => Some(true),
         Outcome::Policy => None,
@@ -63,8 +63,8 @@ fn failed(seen: &StoredResult, now: i64) -> Option<bool> {
 }
 
 /// Creates an alert for one monitor, with no group wait.
-fn page(kind: NoticeKind, monitor: MonitorIndex) -> RulePage {
-    RulePage { kind, monitors: vec![monitor], waited: 0 }
+fn immediate_alert(kind: NoticeKind, monitor: MonitorIndex) -> RuleAlert {
+    RuleAlert { kind, monitors: vec![monitor], group_wait_ms: 0 }
 }
 
 #[cfg(test)]

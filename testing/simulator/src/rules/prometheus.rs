@@ -6,15 +6,15 @@
 //! Prometheus (the built-in default is one minute). A series disappears after five minutes without
 //! a sample.
 
-use super::alertmanager::{Group, Labels};
-use super::failed;
+use super::alertmanager::{AlertGroup, Labels};
+use super::counts_as_failure;
 use crate::control::note::StoredResult;
-use crate::rule::{Fleet, Rule, RulePage};
+use crate::rule::{Fleet, Rule, RuleAlert};
 use hyperverge_control_core::notification::NoticeKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-const FOR_MS: i64 = 60_000;
-const EVALUATION_MS: i64 = 15_000;
+const PENDING_PERIOD_MS: i64 = 60_000;
+const EVALUATION_INTERVAL_MS: i64 = 15_000;
 const LOOKBACK_MS: i64 = 300_000;
 
 /// Alerts when a probe has been failing for one minute.
@@ -27,24 +27,24 @@ pub struct Prometheus {
     /// When each alert started firing.
     firing: BTreeMap<Labels, i64>,
     evaluated_at: i64,
-    group: Group,
+    group: AlertGroup,
 }
 
 impl Prometheus {
     fn evaluate(&mut self, now: i64) {
         self.evaluated_at = now;
-        let holds: BTreeSet<Labels> = self
+        let active: BTreeSet<Labels> = self
             .samples
             .iter()
-            .filter(|(_, (at, fails))| *fails && now - at < LOOKBACK_MS)
+            .filter(|(_, (at, is_failure))| *is_failure && now - at < LOOKBACK_MS)
             .map(|(labels, _)| *labels)
             .collect();
 
-        self.pending.retain(|labels, _| holds.contains(labels));
-        self.firing.retain(|labels, _| holds.contains(labels));
-        for labels in holds {
+        self.pending.retain(|labels, _| active.contains(labels));
+        self.firing.retain(|labels, _| active.contains(labels));
+        for labels in active {
             let since = *self.pending.entry(labels).or_insert(now);
-            if now - since >= FOR_MS {
+            if now - since >= PENDING_PERIOD_MS {
                 self.firing.entry(labels).or_insert(now);
             }
         }
@@ -56,29 +56,29 @@ impl Rule for Prometheus {
         "Prometheus and Alertmanager"
     }
 
-    fn observe(&mut self, seen: &StoredResult, _: &Fleet<'_>, now: i64, _: &mut Vec<RulePage>) {
-        let Some(fails) = failed(seen, now) else { return };
-        self.samples.insert((seen.monitor, seen.agent), (now, fails));
+    fn observe(&mut self, result: &StoredResult, _: &Fleet<'_>, now: i64, _: &mut Vec<RuleAlert>) {
+        let Some(is_failure) = counts_as_failure(result, now) else { return };
+        self.samples.insert((result.monitor, result.agent), (now, is_failure));
     }
 
-    fn tick(&mut self, _: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>) {
-        if now - self.evaluated_at >= EVALUATION_MS {
+    fn tick(&mut self, _: &Fleet<'_>, now: i64, alerts: &mut Vec<RuleAlert>) {
+        if now - self.evaluated_at >= EVALUATION_INTERVAL_MS {
             self.evaluate(now);
         }
 
         let Some(flush) = self.group.update(self.firing.clone(), now) else { return };
         if flush.resolved {
-            pages.push(RulePage { kind: NoticeKind::Resolved, monitors: Vec::new(), waited: 0 });
+            alerts.push(RuleAlert { kind: NoticeKind::Resolved, monitors: Vec::new(), group_wait_ms: 0 });
         }
 
         // The failure was detected when the first alert fired, so the time since then counts as
         // group wait.
-        let Some(first) = flush.new.iter().map(|(_, since)| *since).min() else { return };
-        let monitors: BTreeSet<_> = flush.new.iter().map(|((monitor, _), _)| *monitor).collect();
-        pages.push(RulePage {
+        let Some(first_fired_at) = flush.new_alerts.iter().map(|(_, since)| *since).min() else { return };
+        let monitors: BTreeSet<_> = flush.new_alerts.iter().map(|((monitor, _), _)| *monitor).collect();
+        alerts.push(RuleAlert {
             kind: NoticeKind::Opened,
             monitors: monitors.into_iter().collect(),
-            waited: now - first,
+            group_wait_ms: now - first_fired_at,
         });
     }
 }

@@ -12,106 +12,106 @@
 //! The length of the window is undocumented, so this model uses five minutes or three intervals,
 //! whichever is longer. Results count as soon as they arrive.
 
-use super::{failed, page};
+use super::{counts_as_failure, immediate_alert};
 use crate::control::note::StoredResult;
-use crate::rule::{Fleet, Rule, RulePage};
-use crate::world::cast::{Cast, MonitorIndex, RegionIndex};
+use crate::rule::{Fleet, Rule, RuleAlert};
+use crate::world::cast::{Topology, MonitorIndex, RegionIndex};
 use hyperverge_control_core::notification::NoticeKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-const CONFIRMATIONS: u32 = 2;
+const REQUIRED_CONFIRMATIONS: u32 = 2;
 const WINDOW_MS: i64 = 300_000;
 
 /// Alerts when a majority of the reporting regions fail.
 #[derive(Debug, Default)]
-pub struct Reporting {
-    regions: BTreeMap<(MonitorIndex, RegionIndex), Region>,
+pub struct ReportingMajority {
+    regions: BTreeMap<(MonitorIndex, RegionIndex), RegionState>,
     /// The regions that contributed to each monitor's open incident.
-    open: BTreeMap<MonitorIndex, BTreeSet<RegionIndex>>,
+    open_incidents: BTreeMap<MonitorIndex, BTreeSet<RegionIndex>>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-struct Region {
-    at: i64,
+struct RegionState {
+    last_check_at: i64,
     failures: u32,
     successes: u32,
     /// Whether the region is confirmed down or up, or `None` if neither is confirmed yet.
-    down: Option<bool>,
+    is_down: Option<bool>,
 }
 
-impl Region {
-    fn count(&mut self, fails: bool, at: i64) {
-        self.at = at;
-        let run = if fails { &mut self.failures } else { &mut self.successes };
-        *run += 1;
-        if *run >= CONFIRMATIONS {
-            self.down = Some(fails);
+impl RegionState {
+    fn record(&mut self, is_failure: bool, at: i64) {
+        self.last_check_at = at;
+        let streak = if is_failure { &mut self.failures } else { &mut self.successes };
+        *streak += 1;
+        if *streak >= REQUIRED_CONFIRMATIONS {
+            self.is_down = Some(is_failure);
         }
-        *(if fails { &mut self.successes } else { &mut self.failures }) = 0;
+        *(if is_failure { &mut self.successes } else { &mut self.failures }) = 0;
     }
 }
 
-impl Reporting {
-    fn decide(&mut self, cast: &Cast, monitor: MonitorIndex, now: i64, pages: &mut Vec<RulePage>) {
-        let window = WINDOW_MS.max(3 * cast.monitors[monitor].interval);
-        let reports: Vec<(RegionIndex, Region)> = self
+impl ReportingMajority {
+    fn evaluate(&mut self, topology: &Topology, monitor: MonitorIndex, now: i64, alerts: &mut Vec<RuleAlert>) {
+        let window = WINDOW_MS.max(3 * topology.monitors[monitor].interval);
+        let reports: Vec<(RegionIndex, RegionState)> = self
             .regions
             .range((monitor, 0)..=(monitor, usize::MAX))
-            .filter(|(_, region)| now - region.at <= window)
+            .filter(|(_, region)| now - region.last_check_at <= window)
             .map(|((_, index), region)| (*index, *region))
             .collect();
         let quorum = (reports.len() / 2 + 1).min(reports.len()).max(1);
-        let trailing = |(_, region): &&(RegionIndex, Region)| region.failures >= CONFIRMATIONS;
+        let is_failing = |(_, region): &&(RegionIndex, RegionState)| region.failures >= REQUIRED_CONFIRMATIONS;
         let failing: BTreeSet<RegionIndex> =
-            reports.iter().filter(trailing).map(|(index, _)| *index).collect();
+            reports.iter().filter(is_failing).map(|(index, _)| *index).collect();
 
-        let Some(counted) = self.open.get_mut(&monitor) else {
+        let Some(incident_regions) = self.open_incidents.get_mut(&monitor) else {
             if failing.len() >= quorum {
-                self.open.insert(monitor, failing);
-                pages.push(page(NoticeKind::Opened, monitor));
+                self.open_incidents.insert(monitor, failing);
+                alerts.push(immediate_alert(NoticeKind::Opened, monitor));
             }
             return;
         };
         if failing.len() >= quorum {
-            counted.extend(failing);
+            incident_regions.extend(failing);
         }
 
-        let down = reports.iter().filter(|(_, region)| region.down == Some(true)).count();
-        let is_up = |region: &Region| region.down == Some(false);
-        let mut of_outage = reports.iter().filter(|(index, _)| counted.contains(index)).peekable();
-        let over = match of_outage.peek() {
-            Some(_) => of_outage.any(|(_, region)| is_up(region)),
+        let down_count = reports.iter().filter(|(_, region)| region.is_down == Some(true)).count();
+        let is_up = |region: &RegionState| region.is_down == Some(false);
+        let mut outage_reports = reports.iter().filter(|(index, _)| incident_regions.contains(index)).peekable();
+        let has_recovered = match outage_reports.peek() {
+            Some(_) => outage_reports.any(|(_, region)| is_up(region)),
             None => !reports.is_empty() && reports.iter().all(|(_, region)| is_up(region)),
         };
-        if down < quorum && over {
-            self.open.remove(&monitor);
-            pages.push(page(NoticeKind::Resolved, monitor));
+        if down_count < quorum && has_recovered {
+            self.open_incidents.remove(&monitor);
+            alerts.push(immediate_alert(NoticeKind::Resolved, monitor));
         }
     }
 }
 
-impl Rule for Reporting {
+impl Rule for ReportingMajority {
     fn name(&self) -> &'static str {
         "uptimepage"
     }
 
     fn observe(
         &mut self,
-        seen: &StoredResult,
+        result: &StoredResult,
         fleet: &Fleet<'_>,
         now: i64,
-        pages: &mut Vec<RulePage>,
+        alerts: &mut Vec<RuleAlert>,
     ) {
-        let Some(fails) = failed(seen, now) else { return };
-        let region = self.regions.entry((seen.monitor, seen.region)).or_default();
-        region.count(fails, seen.started_at);
-        self.decide(fleet.cast, seen.monitor, now, pages);
+        let Some(is_failure) = counts_as_failure(result, now) else { return };
+        let region = self.regions.entry((result.monitor, result.region)).or_default();
+        region.record(is_failure, result.started_at);
+        self.evaluate(fleet.topology, result.monitor, now, alerts);
     }
 
     /// Re-evaluates all monitors, because a region that stops reporting can change the threshold.
-    fn tick(&mut self, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>) {
-        for monitor in 0..fleet.cast.monitors.len() {
-            self.decide(fleet.cast, monitor, now, pages);
+    fn tick(&mut self, fleet: &Fleet<'_>, now: i64, alerts: &mut Vec<RuleAlert>) {
+        for monitor in 0..fleet.topology.monitors.len() {
+            self.evaluate(fleet.topology, monitor, now, alerts);
         }
     }
 }

@@ -1,10 +1,10 @@
 //! Monitor edits, pauses and deletions that take place during a scenario.
 
-use super::problems::Problems;
-use super::read::within;
-use super::{Monitor, Scenario, ms};
-use crate::limits::{DURATION_MS, FAULTS, MONITORS};
-use crate::world::truth::is_name_of;
+use super::problems::ValidationErrors;
+use super::read::with_path_prefix;
+use super::{Monitor, Scenario, to_millis};
+use crate::limits::{MAX_DURATION_MS, MAX_FAULTS, MAX_MONITORS};
+use crate::world::truth::matches_pattern;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::problem::FieldProblem;
@@ -13,7 +13,7 @@ use serde_json::{Map, Value};
 
 /// Monitor fields that a scenario can change. The others determine the target's behaviour, which is
 /// fixed at the start.
-const CHANGEABLE: [&str; 8] =
+const MUTABLE_FIELDS: [&str; 8] =
     ["depends_on", "enabled", "interval", "labels", "notify", "policy", "regions", "runbook"];
 
 /// A `[[changes]]` entry in a scenario file.
@@ -41,7 +41,7 @@ pub struct Change {
     /// The new specification, or `None` to delete the monitor.
     pub spec: Option<MonitorSpec>,
     /// Zero-based index of the change's entry in the file.
-    pub entry: usize,
+    pub entry_index: usize,
 }
 
 /// Expands `entries` into changes to individual monitors, in chronological order.
@@ -49,94 +49,94 @@ pub(super) fn resolve(
     entries: &[ChangeEntry],
     monitors: &[Monitor],
 ) -> Result<Vec<Change>, Vec<FieldProblem>> {
-    let mut problems = Problems::default();
-    let few = entries.len() <= FAULTS;
-    problems.unless(few, "changes", format!("must be at most {FAULTS}"));
+    let mut errors = ValidationErrors::default();
+    let within_limit = entries.len() <= MAX_FAULTS;
+    errors.ensure(within_limit, "changes", format!("must be at most {MAX_FAULTS}"));
 
-    let mut present: Vec<Option<MonitorSpec>> =
+    let mut specs: Vec<Option<MonitorSpec>> =
         monitors.iter().map(|monitor| Some(monitor.spec.clone())).collect();
-    let mut in_order: Vec<(usize, &ChangeEntry)> =
-        entries.iter().enumerate().take(FAULTS).collect();
-    in_order.sort_by_key(|(_, entry)| entry.at);
+    let mut sorted: Vec<(usize, &ChangeEntry)> =
+        entries.iter().enumerate().take(MAX_FAULTS).collect();
+    sorted.sort_by_key(|(_, entry)| entry.at);
 
     let mut changes = Vec::new();
-    for (index, entry) in in_order {
-        let place = format!("changes[{index}]");
-        if !is_well_formed(entry, &place, &mut problems) {
+    for (index, entry) in sorted {
+        let path = format!("changes[{index}]");
+        if !is_well_formed(entry, &path, &mut errors) {
             continue;
         }
 
-        let before = changes.len();
-        for (monitor, known) in present.iter_mut().enumerate() {
-            let named = |spec: &&mut MonitorSpec| {
-                entry.monitors.iter().any(|pattern| is_name_of(pattern, &spec.name))
+        let previous_len = changes.len();
+        for (monitor, current) in specs.iter_mut().enumerate() {
+            let is_selected = |spec: &&mut MonitorSpec| {
+                entry.monitors.iter().any(|pattern| matches_pattern(pattern, &spec.name))
             };
-            let Some(spec) = known.as_mut().filter(named) else { continue };
+            let Some(spec) = current.as_mut().filter(is_selected) else { continue };
             let next = match entry.delete {
                 true => None,
-                false => match edited(spec, &entry.set) {
+                false => match apply_overrides(spec, &entry.set) {
                     Ok(next) if next == *spec => continue,
                     Ok(next) => Some(next),
-                    Err(found) => {
-                        let set = format!("{place}.set");
-                        found.into_iter().for_each(|it| problems.add(within(&set, it)));
+                    Err(spec_errors) => {
+                        let set_path = format!("{path}.set");
+                        spec_errors.into_iter().for_each(|error| errors.add(with_path_prefix(&set_path, error)));
                         break;
                     }
                 },
             };
-            if changes.len() == MONITORS {
-                let rule = format!("must change at most {MONITORS} monitors in all");
-                problems.add(FieldProblem::new("changes", rule));
-                return Err(problems.into_list());
+            if changes.len() == MAX_MONITORS {
+                let rule = format!("must change at most {MAX_MONITORS} monitors in all");
+                errors.add(FieldProblem::new("changes", rule));
+                return Err(errors.into_vec());
             }
-            changes.push(Change { at: ms(entry.at), monitor, spec: next.clone(), entry: index });
-            *known = next;
+            changes.push(Change { at: to_millis(entry.at), monitor, spec: next.clone(), entry_index: index });
+            *current = next;
         }
 
         let rule = "change nothing: the monitors do not exist then, or already have these values";
-        problems.unless(changes.len() > before, format!("{place}.monitors"), rule);
-        check_parents(&present, &place, &mut problems);
+        errors.ensure(changes.len() > previous_len, format!("{path}.monitors"), rule);
+        check_parents(&specs, &path, &mut errors);
     }
 
-    let problems = problems.into_list();
-    if problems.is_empty() { Ok(changes) } else { Err(problems) }
+    let errors = errors.into_vec();
+    if errors.is_empty() { Ok(changes) } else { Err(errors) }
 }
 
-fn is_well_formed(entry: &ChangeEntry, place: &str, problems: &mut Problems) -> bool {
-    let before = problems.len();
-    let one = entry.delete == entry.set.is_empty();
-    problems.unless(one, place, "must have either `set` or `delete = true`");
-    let soon = ms(entry.at) <= DURATION_MS;
-    problems.unless(soon, format!("{place}.at"), "must be at most 7d");
-    for field in entry.set.keys().filter(|field| !CHANGEABLE.contains(&field.as_str())) {
-        let rule = format!("cannot change in a scenario; these can: {}", CHANGEABLE.join(", "));
-        problems.add(FieldProblem::new(format!("{place}.set.{field}"), rule));
+fn is_well_formed(entry: &ChangeEntry, path: &str, errors: &mut ValidationErrors) -> bool {
+    let previous_len = errors.len();
+    let has_one_action = entry.delete == entry.set.is_empty();
+    errors.ensure(has_one_action, path, "must have either `set` or `delete = true`");
+    let in_range = to_millis(entry.at) <= MAX_DURATION_MS;
+    errors.ensure(in_range, format!("{path}.at"), "must be at most 7d");
+    for field in entry.set.keys().filter(|field| !MUTABLE_FIELDS.contains(&field.as_str())) {
+        let rule = format!("cannot change in a scenario; these can: {}", MUTABLE_FIELDS.join(", "));
+        errors.add(FieldProblem::new(format!("{path}.set.{field}"), rule));
     }
-    problems.len() == before
+    errors.len() == previous_len
 }
 
 /// Rejects changes that delete a monitor that another monitor depends on, as the API does.
-fn check_parents(present: &[Option<MonitorSpec>], place: &str, problems: &mut Problems) {
-    let there = || present.iter().flatten();
-    for child in there() {
-        let lost = |parent: &&String| !there().any(|spec| spec.name == **parent);
-        for parent in child.depends_on.iter().filter(lost) {
+fn check_parents(specs: &[Option<MonitorSpec>], path: &str, errors: &mut ValidationErrors) {
+    let remaining = || specs.iter().flatten();
+    for child in remaining() {
+        let is_missing = |parent: &&String| !remaining().any(|spec| spec.name == **parent);
+        for parent in child.depends_on.iter().filter(is_missing) {
             let rule = format!("leave `{}` without `{parent}`, on which it depends", child.name);
-            problems.add(FieldProblem::new(format!("{place}.monitors"), rule));
+            errors.add(FieldProblem::new(format!("{path}.monitors"), rule));
         }
     }
 }
 
-fn edited(spec: &MonitorSpec, set: &Map<String, Value>) -> Result<MonitorSpec, Vec<FieldProblem>> {
+fn apply_overrides(spec: &MonitorSpec, overrides: &Map<String, Value>) -> Result<MonitorSpec, Vec<FieldProblem>> {
     let value = serde_json::to_value(spec).ok();
     let Some(Value::Object(mut fields)) = value else { return Ok(spec.clone()) };
-    fields.extend(set.iter().map(|(name, value)| (name.clone(), value.clone())));
+    fields.extend(overrides.iter().map(|(name, value)| (name.clone(), value.clone())));
     MonitorSpec::from_json(Value::from(fields).to_string().as_bytes())
 }
 
 impl Scenario {
     /// Returns the scenario with all changes applied. Deleted monitors are represented as paused.
-    pub(super) fn changed(&self) -> Self {
+    pub(super) fn with_changes_applied(&self) -> Self {
         let mut changed = self.clone();
         for change in &self.changes {
             let spec = &mut changed.monitors[change.monitor].spec;

@@ -1,10 +1,10 @@
 //! Validates that a scenario can run: referenced names must exist and numbers must be in range.
 //! Valid settings that have no effect are handled in `unused_settings.rs`.
 
-use super::problems::Problems;
-use super::{Bound, Scenario, faults, ms};
-use crate::limits::{AGENTS, CHANNELS, DURATION_MS, FAULTS, REGIONS, REPLICAS};
-use crate::world::cast::suppression;
+use super::problems::ValidationErrors;
+use super::{ExpectedCount, Scenario, faults, to_millis};
+use crate::limits::{MAX_AGENTS_PER_REGION, MAX_CHANNELS, MAX_DURATION_MS, MAX_FAULTS, MAX_REGIONS, MAX_REPLICAS};
+use crate::world::cast::build_suppression;
 use hyperverge_control_core::ids::SuppressionId;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_core::time::Timestamp;
@@ -17,151 +17,151 @@ const SLUG_RULE: &str = "must be a slug: a-z, 0-9 and -, at most 63";
 
 /// Returns all validation errors in `scenario`.
 pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
-    let mut problems = Problems::default();
-    check_whole(scenario, &mut problems);
-    check_control(scenario, &mut problems);
-    check_regions(scenario, &mut problems);
-    check_monitors(scenario, &mut problems);
-    check_changes(scenario, &mut problems);
-    check_routes(scenario, &mut problems);
-    check_suppressions(scenario, &mut problems);
-    check_expect(scenario, &mut problems);
-    faults::check(scenario, &mut problems);
-    problems.into_list()
+    let mut errors = ValidationErrors::default();
+    check_top_level(scenario, &mut errors);
+    check_control(scenario, &mut errors);
+    check_regions(scenario, &mut errors);
+    check_monitors(scenario, &mut errors);
+    check_changes(scenario, &mut errors);
+    check_routes(scenario, &mut errors);
+    check_suppressions(scenario, &mut errors);
+    check_expect(scenario, &mut errors);
+    faults::check(scenario, &mut errors);
+    errors.into_vec()
 }
 
-fn check_whole(scenario: &Scenario, problems: &mut Problems) {
-    let within = (1_000..=DURATION_MS).contains(&scenario.duration);
-    problems.unless(within, "duration", "must be from 1s to 7d");
-    problems.unless(scenario.settle <= DURATION_MS, "settle", "must be at most 7d");
-    problems.unless(!scenario.regions.is_empty(), "regions", "must name at least one");
-    problems.unless(
-        scenario.regions.len() <= REGIONS,
+fn check_top_level(scenario: &Scenario, errors: &mut ValidationErrors) {
+    let valid_duration = (1_000..=MAX_DURATION_MS).contains(&scenario.duration);
+    errors.ensure(valid_duration, "duration", "must be from 1s to 7d");
+    errors.ensure(scenario.settle_ms <= MAX_DURATION_MS, "settle", "must be at most 7d");
+    errors.ensure(!scenario.regions.is_empty(), "regions", "must name at least one");
+    errors.ensure(
+        scenario.regions.len() <= MAX_REGIONS,
         "regions",
-        format!("must be at most {REGIONS}"),
+        format!("must be at most {MAX_REGIONS}"),
     );
-    problems.unless(!scenario.monitors.is_empty(), "monitors", "must hold at least one");
-    problems.unless(scenario.faults.len() <= FAULTS, "faults", format!("must be at most {FAULTS}"));
+    errors.ensure(!scenario.monitors.is_empty(), "monitors", "must hold at least one");
+    errors.ensure(scenario.faults.len() <= MAX_FAULTS, "faults", format!("must be at most {MAX_FAULTS}"));
 
-    let channels = (1..=CHANNELS).contains(&scenario.channels.len());
-    problems.unless(channels, "channels", format!("must be from 1 to {CHANNELS}"));
+    let valid_channel_count = (1..=MAX_CHANNELS).contains(&scenario.channels.len());
+    errors.ensure(valid_channel_count, "channels", format!("must be from 1 to {MAX_CHANNELS}"));
     for (index, name) in scenario.channels.iter().enumerate() {
-        let place = format!("channels[{index}]");
-        problems.unless(is_slug(name), &place, SLUG_RULE);
-        problems.unless(!scenario.channels[..index].contains(name), &place, "must be given once");
+        let path = format!("channels[{index}]");
+        errors.ensure(is_slug(name), &path, SLUG_RULE);
+        errors.ensure(!scenario.channels[..index].contains(name), &path, "must be given once");
     }
 }
 
-fn check_control(scenario: &Scenario, problems: &mut Problems) {
-    let replicas = (1..=REPLICAS).contains(&scenario.control.replicas);
-    problems.unless(replicas, "control.replicas", format!("must be from 1 to {REPLICAS}"));
-    let transaction = (1..=10_000).contains(&ms(scenario.control.transaction));
-    problems.unless(transaction, "control.transaction", "must be from 1ms to 10s");
-    let wait = ms(scenario.control.group_wait) <= 3_600_000;
-    problems.unless(wait, "control.group_wait", "must be at most 1h");
+fn check_control(scenario: &Scenario, errors: &mut ValidationErrors) {
+    let valid_replicas = (1..=MAX_REPLICAS).contains(&scenario.control.replicas);
+    errors.ensure(valid_replicas, "control.replicas", format!("must be from 1 to {MAX_REPLICAS}"));
+    let valid_transaction = (1..=10_000).contains(&to_millis(scenario.control.max_transaction_time));
+    errors.ensure(valid_transaction, "control.transaction", "must be from 1ms to 10s");
+    let valid_wait = to_millis(scenario.control.group_wait) <= 3_600_000;
+    errors.ensure(valid_wait, "control.group_wait", "must be at most 1h");
 }
 
-fn check_regions(scenario: &Scenario, problems: &mut Problems) {
+fn check_regions(scenario: &Scenario, errors: &mut ValidationErrors) {
     let mut seen = BTreeSet::new();
     for (index, region) in scenario.regions.iter().enumerate() {
-        let place = format!("regions[{index}]");
-        problems.unless(is_slug(&region.name), format!("{place}.name"), SLUG_RULE);
-        problems.unless(seen.insert(&region.name), format!("{place}.name"), "must be given once");
-        let agents = (1..=AGENTS).contains(&region.agents);
-        problems.unless(agents, format!("{place}.agents"), format!("must be from 1 to {AGENTS}"));
-        let loss = (0.0..1.0).contains(&region.loss);
-        problems.unless(loss, format!("{place}.loss"), "must be from 0 to below 1");
-        problems.unless(
-            ms(region.delay) <= 10_000,
-            format!("{place}.delay"),
+        let path = format!("regions[{index}]");
+        errors.ensure(is_slug(&region.name), format!("{path}.name"), SLUG_RULE);
+        errors.ensure(seen.insert(&region.name), format!("{path}.name"), "must be given once");
+        let valid_agent_count = (1..=MAX_AGENTS_PER_REGION).contains(&region.agents);
+        errors.ensure(valid_agent_count, format!("{path}.agents"), format!("must be from 1 to {MAX_AGENTS_PER_REGION}"));
+        let valid_loss = (0.0..1.0).contains(&region.loss);
+        errors.ensure(valid_loss, format!("{path}.loss"), "must be from 0 to below 1");
+        errors.ensure(
+            to_millis(region.delay) <= 10_000,
+            format!("{path}.delay"),
             "must be at most 10s",
         );
     }
 }
 
-fn check_monitors(scenario: &Scenario, problems: &mut Problems) {
+fn check_monitors(scenario: &Scenario, errors: &mut ValidationErrors) {
     let mut seen = BTreeSet::new();
-    let names = Names::of(scenario);
+    let names = KnownNames::new(scenario);
     for monitor in &scenario.monitors {
-        let place = monitor.place();
+        let path = monitor.field_path();
         let rule = format!("must be given once; `{}` is there already", monitor.name());
-        problems.unless(seen.insert(monitor.name()), format!("{place}.name"), rule);
-        names.check(&monitor.spec, &place, problems);
+        errors.ensure(seen.insert(monitor.name()), format!("{path}.name"), rule);
+        names.check(&monitor.spec, &path, errors);
     }
 }
 
-fn check_changes(scenario: &Scenario, problems: &mut Problems) {
-    let names = Names::of(scenario);
+fn check_changes(scenario: &Scenario, errors: &mut ValidationErrors) {
+    let names = KnownNames::new(scenario);
     for change in &scenario.changes {
-        let place = format!("changes[{}]", change.entry);
-        let soon = change.at < scenario.duration;
-        problems.unless(soon, format!("{place}.at"), "must be before the run ends");
+        let path = format!("changes[{}]", change.entry_index);
+        let in_range = change.at < scenario.duration;
+        errors.ensure(in_range, format!("{path}.at"), "must be before the run ends");
         if let Some(spec) = &change.spec {
-            names.check(spec, &format!("{place}.set"), problems);
+            names.check(spec, &format!("{path}.set"), errors);
         }
     }
 }
 
 /// The names that a monitor can refer to.
-struct Names<'a> {
+struct KnownNames<'a> {
     regions: BTreeSet<&'a str>,
     monitors: BTreeSet<&'a str>,
     channels: BTreeSet<&'a str>,
 }
 
-impl<'a> Names<'a> {
-    fn of(scenario: &'a Scenario) -> Self {
+impl<'a> KnownNames<'a> {
+    fn new(scenario: &'a Scenario) -> Self {
         Self {
-            regions: scenario.regions.iter().map(|it| it.name.as_str()).collect(),
-            monitors: scenario.monitors.iter().map(|it| it.name()).collect(),
+            regions: scenario.regions.iter().map(|region| region.name.as_str()).collect(),
+            monitors: scenario.monitors.iter().map(|monitor| monitor.name()).collect(),
             channels: scenario.channels.iter().map(String::as_str).collect(),
         }
     }
 
-    fn check(&self, spec: &MonitorSpec, place: &str, problems: &mut Problems) {
+    fn check(&self, spec: &MonitorSpec, path: &str, errors: &mut ValidationErrors) {
         let regions = spec.regions.iter().filter(|name| *name != "*");
-        problems.unless_known(regions, &self.regions, &format!("{place}.regions"));
-        problems.unless_known(spec.notify.iter(), &self.channels, &format!("{place}.notify"));
+        errors.ensure_known(regions, &self.regions, &format!("{path}.regions"));
+        errors.ensure_known(spec.notify.iter(), &self.channels, &format!("{path}.notify"));
         let parents = spec.depends_on.iter();
-        problems.unless_known(parents, &self.monitors, &format!("{place}.depends_on"));
+        errors.ensure_known(parents, &self.monitors, &format!("{path}.depends_on"));
 
-        let seats = if spec.runs_in_all_regions() { self.regions.len() } else { spec.regions.len() };
-        let fits = match spec.policy.quorum {
-            Quorum::Count(count) => count as usize <= seats,
+        let region_count = if spec.runs_in_all_regions() { self.regions.len() } else { spec.regions.len() };
+        let valid_quorum = match spec.policy.quorum {
+            Quorum::Count(count) => count as usize <= region_count,
             _ => true,
         };
-        let rule = format!("must count at most the regions there are ({seats})");
-        problems.unless(fits, format!("{place}.policy.quorum"), rule);
+        let rule = format!("must count at most the regions there are ({region_count})");
+        errors.ensure(valid_quorum, format!("{path}.policy.quorum"), rule);
     }
 }
 
 /// Validates each route and checks that its channels exist.
-fn check_routes(scenario: &Scenario, problems: &mut Problems) {
+fn check_routes(scenario: &Scenario, errors: &mut ValidationErrors) {
     let channels: BTreeSet<&str> = scenario.channels.iter().map(String::as_str).collect();
     for (index, route) in scenario.routes.iter().enumerate() {
-        let place = format!("routes[{index}]");
-        for own in route.validate() {
-            problems.add(FieldProblem::new(format!("{place}.{}", own.field), own.rule));
+        let path = format!("routes[{index}]");
+        for problem in route.validate() {
+            errors.add(FieldProblem::new(format!("{path}.{}", problem.field), problem.rule));
         }
-        let mut before = scenario.routes[..index].iter();
-        let once = !before.any(|other| other.name == route.name);
-        problems.unless(once, format!("{place}.name"), "must be given once");
-        problems.unless_known(route.channels.iter(), &channels, &format!("{place}.channels"));
+        let mut earlier = scenario.routes[..index].iter();
+        let is_unique = !earlier.any(|other| other.name == route.name);
+        errors.ensure(is_unique, format!("{path}.name"), "must be given once");
+        errors.ensure_known(route.channels.iter(), &channels, &format!("{path}.channels"));
     }
 }
 
 /// Validates silences and maintenance windows as the API does, and checks that their monitors
 /// exist.
-fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
-    let monitors: BTreeSet<&str> = scenario.monitors.iter().map(|it| it.name()).collect();
-    for (place, entry) in scenario.suppressions() {
-        let long = [("at", entry.at), ("for", entry.lasts)];
+fn check_suppressions(scenario: &Scenario, errors: &mut ValidationErrors) {
+    let monitors: BTreeSet<&str> = scenario.monitors.iter().map(|monitor| monitor.name()).collect();
+    for (path, entry) in scenario.suppressions() {
+        let spans = [("at", entry.at), ("for", entry.duration)];
         let mut in_range = true;
-        for (key, span) in long {
-            in_range &= ms(span) <= DURATION_MS;
-            problems.unless(
-                ms(span) <= DURATION_MS,
-                format!("{place}.{key}"),
+        for (key, span) in spans {
+            in_range &= to_millis(span) <= MAX_DURATION_MS;
+            errors.ensure(
+                to_millis(span) <= MAX_DURATION_MS,
+                format!("{path}.{key}"),
                 "must be at most 7d",
             );
         }
@@ -171,25 +171,25 @@ fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
 
         // Validate both kinds as maintenance windows, because scenarios use the `name` field for
         // both.
-        for own in suppression(SuppressionKind::Maintenance, entry, SuppressionId::nil())
+        for problem in build_suppression(SuppressionKind::Maintenance, entry, SuppressionId::nil())
             .validate(Timestamp::UNIX_EPOCH)
         {
-            let (field, rule) = match own.field.as_str() {
+            let (field, rule) = match problem.field.as_str() {
                 "ends_at" => ("for", "must be above 0".to_owned()),
-                field => (field, own.rule),
+                field => (field, problem.rule),
             };
-            problems.add(FieldProblem::new(format!("{place}.{field}"), rule));
+            errors.add(FieldProblem::new(format!("{path}.{field}"), rule));
         }
-        let named = entry.matchers.monitors.iter().filter(|name| *name != "*");
-        problems.unless_known(named, &monitors, &format!("{place}.matchers.monitors"));
+        let monitor_names = entry.matchers.monitors.iter().filter(|name| *name != "*");
+        errors.ensure_known(monitor_names, &monitors, &format!("{path}.matchers.monitors"));
     }
 }
 
-fn check_expect(scenario: &Scenario, problems: &mut Problems) {
+fn check_expect(scenario: &Scenario, errors: &mut ValidationErrors) {
     let bounds = scenario.expect.iter().flat_map(|expect| expect.bounds());
-    for (what, bound) in bounds {
-        let possible = !matches!(bound, Some(Bound::Between(least, most)) if least > most);
+    for (name, bound) in bounds {
+        let is_ordered = !matches!(bound, Some(ExpectedCount::Between(min, max)) if min > max);
         let rule = "must be [least, most], the least first";
-        problems.unless(possible, format!("expect.{what}"), rule);
+        errors.ensure(is_ordered, format!("expect.{name}"), rule);
     }
 }

@@ -6,31 +6,31 @@ use serde::{Deserialize, Serialize};
 /// The expected counts for a run. Omitted fields are not checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct Expect {
+pub struct Expectations {
     /// Expected number of opening notifications.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub opened: Option<Bound>,
+    pub opened: Option<ExpectedCount>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub widened: Option<Bound>,
+    pub widened: Option<ExpectedCount>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub resolved: Option<Bound>,
+    pub resolved: Option<ExpectedCount>,
     /// Expected number of monitor incidents, including those below quorum.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub monitor_incidents: Option<Bound>,
+    pub monitor_incidents: Option<ExpectedCount>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub agent_incidents: Option<Bound>,
+    pub agent_incidents: Option<ExpectedCount>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub region_incidents: Option<Bound>,
+    pub region_incidents: Option<ExpectedCount>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub groups: Option<Bound>,
+    pub groups: Option<ExpectedCount>,
     /// Maximum time to detect each fault that reaches a quorum, excluding the group wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub detected_within: Option<Span>,
 }
 
-impl Expect {
+impl Expectations {
     /// Returns each expected count with its field name.
-    pub(crate) fn bounds(&self) -> [(&'static str, Option<Bound>); 7] {
+    pub(crate) fn bounds(&self) -> [(&'static str, Option<ExpectedCount>); 7] {
         [
             ("opened", self.opened),
             ("widened", self.widened),
@@ -46,26 +46,26 @@ impl Expect {
 /// An exact count, such as `1`, or an inclusive range, such as `[1, 3]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, expecting = "must be a number, or [least, most]")]
-pub enum Bound {
+pub enum ExpectedCount {
     Exactly(usize),
     Between(usize, usize),
 }
 
-impl Bound {
+impl ExpectedCount {
     /// Returns `true` if `count` meets the expectation.
     pub fn allows(self, count: usize) -> bool {
         match self {
-            Self::Exactly(wanted) => count == wanted,
-            Self::Between(least, most) => (least..=most).contains(&count),
+            Self::Exactly(expected) => count == expected,
+            Self::Between(min, max) => (min..=max).contains(&count),
         }
     }
 }
 
-impl std::fmt::Display for Bound {
+impl std::fmt::Display for ExpectedCount {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Exactly(wanted) => write!(f, "{wanted}"),
-            Self::Between(least, most) => write!(f, "{least} to {most}"),
+            Self::Exactly(expected) => write!(f, "{expected}"),
+            Self::Between(min, max) => write!(f, "{min} to {max}"),
         }
     }
 }

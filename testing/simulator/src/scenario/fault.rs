@@ -1,6 +1,6 @@
 //! Fault definitions, which specify the kind, targets and timing of each injected fault.
 
-use super::ms;
+use super::to_millis;
 use hyperverge_protocol::duration::Span;
 use serde::{Deserialize, Serialize};
 
@@ -15,13 +15,16 @@ pub enum FaultKind {
     /// The target resets the connection during the response.
     Reset,
     /// The target returns HTTP 500.
-    Status,
+    #[serde(rename = "status")]
+ServerError,
     /// Every response is delayed by `latency`.
     Slow,
     /// The target's certificate has expired. Only affects monitors that use TLS.
-    Certificate,
+    #[serde(rename = "certificate")]
+ExpiredCertificate,
     /// The target's DNS name no longer exists.
-    Name,
+    #[serde(rename = "name")]
+NxDomain,
     /// The target alternates between refusing connections for `down` and being healthy for `up`.
     Flap,
     /// The agents' DNS resolvers return SERVFAIL for every name.
@@ -54,7 +57,7 @@ pub enum FaultKind {
 
 /// The part of the system that a fault affects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Side {
+pub enum Component {
     Target,
     Agent,
     Link,
@@ -63,28 +66,28 @@ pub enum Side {
 
 impl FaultKind {
     /// Returns the part of the system that this fault affects.
-    pub fn side(self) -> Side {
+    pub fn component(self) -> Component {
         match self {
-            Self::Refuse | Self::Hang | Self::Reset | Self::Status | Self::Slow => Side::Target,
-            Self::Certificate | Self::Name | Self::Flap => Side::Target,
-            Self::AgentDns | Self::AgentResolver | Self::AgentEgress => Side::Agent,
-            Self::AgentCrash | Self::AgentSuspend | Self::AgentClock => Side::Agent,
-            Self::Partition | Self::LinkDelay | Self::LinkLoss => Side::Link,
+            Self::Refuse | Self::Hang | Self::Reset | Self::ServerError | Self::Slow => Component::Target,
+            Self::ExpiredCertificate | Self::NxDomain | Self::Flap => Component::Target,
+            Self::AgentDns | Self::AgentResolver | Self::AgentEgress => Component::Agent,
+            Self::AgentCrash | Self::AgentSuspend | Self::AgentClock => Component::Agent,
+            Self::Partition | Self::LinkDelay | Self::LinkLoss => Component::Link,
             Self::ControlCrash | Self::ControlPause | Self::Database | Self::ControlClock => {
-                Side::Control
+                Component::Control
             }
         }
     }
 
     /// Returns `true` if the fault is a single event with no duration.
-    pub fn is_moment(self) -> bool {
+    pub fn is_instantaneous(self) -> bool {
         matches!(self, Self::AgentClock | Self::ControlClock)
     }
 
     /// Returns the name used in scenario files.
     pub fn as_str(self) -> String {
         match serde_json::to_value(self) {
-            Ok(serde_json::Value::String(word)) => word,
+            Ok(serde_json::Value::String(name)) => name,
             _ => String::new(),
         }
     }
@@ -98,7 +101,7 @@ pub struct Fault {
     /// Start time of the fault, relative to the start of the run.
     pub at: Span,
     #[serde(rename = "for", default, skip_serializing_if = "Option::is_none")]
-    pub lasts: Option<Span>,
+    pub duration: Option<Span>,
     /// Names of the affected monitors. A trailing `*` matches any suffix.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub monitors: Vec<String>,
@@ -119,8 +122,9 @@ pub struct Fault {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub agents: Vec<String>,
     /// Fraction of requests affected. Must be greater than 0 and at most 1.
-    #[serde(default = "whole", skip_serializing_if = "is_whole")]
-    pub share: f64,
+    #[serde(default = "default_failure_rate", skip_serializing_if = "is_default_failure_rate")]
+    #[serde(rename = "share")]
+pub failure_rate: f64,
     /// Extra response time, for `slow` faults.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency: Option<Span>,
@@ -138,7 +142,8 @@ pub struct Fault {
     pub loss: Option<f64>,
     /// The offset for clock faults, such as `30s` or `-30s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub by: Option<String>,
+    #[serde(rename = "by")]
+pub clock_offset: Option<String>,
     /// One-based number of the affected replica, or `None` for all replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replica: Option<u32>,
@@ -153,55 +158,55 @@ impl Fault {
         Self {
             kind,
             at,
-            lasts: None,
+            duration: None,
             monitors: Vec::new(),
             hosts: Vec::new(),
             networks: Vec::new(),
             regions: Vec::new(),
             providers: Vec::new(),
             agents: Vec::new(),
-            share: whole(),
+            failure_rate: default_failure_rate(),
             latency: None,
             down: None,
             up: None,
             delay: None,
             loss: None,
-            by: None,
+            clock_offset: None,
             replica: None,
             reboot: false,
         }
     }
 
     /// Returns the start time in milliseconds.
-    pub fn from(&self) -> i64 {
-        ms(self.at)
+    pub fn start_ms(&self) -> i64 {
+        to_millis(self.at)
     }
 
     /// Returns the end time in milliseconds.
-    pub fn until(&self) -> i64 {
-        self.from().saturating_add(self.lasts.map_or(0, ms))
+    pub fn end_ms(&self) -> i64 {
+        self.start_ms().saturating_add(self.duration.map_or(0, to_millis))
     }
 
     /// Returns `true` if the fault is active `at` milliseconds into the run.
-    pub fn is_on(&self, at: i64) -> bool {
-        (self.from()..self.until()).contains(&at)
+    pub fn is_active(&self, at: i64) -> bool {
+        (self.start_ms()..self.end_ms()).contains(&at)
     }
 
     /// Returns the signed offset of a clock fault, in milliseconds.
-    pub fn step(&self) -> Option<i64> {
-        let text = self.by.as_deref()?;
+    pub fn clock_step_ms(&self) -> Option<i64> {
+        let text = self.clock_offset.as_deref()?;
         match text.strip_prefix('-') {
-            Some(back) => back.parse::<Span>().ok().map(|span| -ms(span)),
-            None => text.parse::<Span>().ok().map(ms),
+            Some(magnitude) => magnitude.parse::<Span>().ok().map(|span| -to_millis(span)),
+            None => text.parse::<Span>().ok().map(to_millis),
         }
     }
 }
 
-fn whole() -> f64 {
+fn default_failure_rate() -> f64 {
     1.0
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands over a reference")]
-fn is_whole(share: &f64) -> bool {
-    *share >= 1.0
+fn is_default_failure_rate(rate: &f64) -> bool {
+    *rate >= 1.0
 }

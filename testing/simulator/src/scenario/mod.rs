@@ -28,20 +28,20 @@ use serde_json::{Map, Value};
 use std::net::IpAddr;
 
 pub use changes::{Change, ChangeEntry};
-pub use expect::{Bound, Expect};
-pub use fault::{Fault, FaultKind, Side};
-pub use read::{Unreadable, read, read_written};
+pub use expect::{ExpectedCount, Expectations};
+pub use fault::{Fault, FaultKind, Component};
+pub use read::{ScenarioError, read, read_strict};
 
 /// The contents of a scenario file, before validation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct File {
+pub struct ScenarioFile {
     /// Display name of the scenario. Defaults to the file name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    #[serde(default = "one")]
+    #[serde(default = "default_seed")]
     pub seed: u64,
     /// Length of the run. By default, the run ends `settle` after the last fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -55,10 +55,10 @@ pub struct File {
     /// Monitors in the format of `POST /monitors`, plus a few simulator-specific keys.
     pub monitors: Vec<Map<String, Value>>,
     /// Channels that monitors and routes can refer to. The first is the organisation's default.
-    #[serde(default = "channels")]
+    #[serde(default = "default_channels")]
     pub channels: Vec<String>,
     #[serde(default)]
-    pub control: Control,
+    pub control: ControlConfig,
     /// Routes in the format of `POST /routes`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub routes: Vec<Route>,
@@ -72,7 +72,7 @@ pub struct File {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<ChangeEntry>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub expect: Option<Expect>,
+    pub expect: Option<Expectations>,
 }
 
 /// A silence or a maintenance window.
@@ -80,12 +80,12 @@ pub struct File {
 #[serde(deny_unknown_fields)]
 pub struct SuppressionEntry {
     /// The reason for the suppression.
-    #[serde(default = "unnamed")]
+    #[serde(default = "default_name")]
     pub name: String,
     pub matchers: Matchers,
     pub at: Span,
     #[serde(rename = "for")]
-    pub lasts: Span,
+    pub duration: Span,
 }
 
 /// A region, given as a name or as a table of settings.
@@ -102,13 +102,13 @@ pub enum RegionEntry {
 pub struct Region {
     pub name: String,
     /// Number of agents. Agents are named after their region, for example `eu-west-1`.
-    #[serde(default = "one_agent")]
+    #[serde(default = "default_agent_count")]
     pub agents: u32,
     /// The region's network provider, which faults can use to select regions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub provider: Option<String>,
     /// One-way latency between the region's agents and the control plane.
-    #[serde(default = "delay")]
+    #[serde(default = "default_delay")]
     pub delay: Span,
     /// Packet loss rate between the agents and the control plane, in the range `0.0..1.0`.
     #[serde(default)]
@@ -118,18 +118,19 @@ pub struct Region {
 /// Settings for the simulated control plane.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct Control {
+pub struct ControlConfig {
     /// Number of replicas sharing the database, from 1 to 5.
     pub replicas: u32,
     /// How long an opening notification waits for related incidents.
     pub group_wait: Span,
     /// Maximum duration of a transaction. Each takes a random time between 1 ms and this value.
-    pub transaction: Span,
+    #[serde(rename = "transaction")]
+pub max_transaction_time: Span,
 }
 
-impl Default for Control {
+impl Default for ControlConfig {
     fn default() -> Self {
-        Self { replicas: 1, group_wait: Span::from_secs(5), transaction: Span::from_millis(10) }
+        Self { replicas: 1, group_wait: Span::from_secs(5), max_transaction_time: Span::from_millis(10) }
     }
 }
 
@@ -144,7 +145,7 @@ pub struct Monitor {
     /// Identifies the target's TLS certificate, which several monitors can share.
     pub certificate: String,
     /// Zero-based index of the monitor's entry in the file.
-    pub entry: usize,
+    pub entry_index: usize,
 }
 
 impl Monitor {
@@ -154,17 +155,17 @@ impl Monitor {
     }
 
     /// Returns the path of the monitor's entry, for use in error messages.
-    fn place(&self) -> String {
-        format!("monitors[{}]", self.entry)
+    fn field_path(&self) -> String {
+        format!("monitors[{}]", self.entry_index)
     }
 
     /// Returns `true` if checks perform a TLS handshake.
-    pub fn speaks_tls(&self) -> bool {
+    pub fn uses_tls(&self) -> bool {
         self.spec.kind == Kind::Tls || self.spec.target.starts_with("https://")
     }
 
     /// Returns `true` if the host is a DNS name rather than an IP address.
-    pub fn has_name(&self) -> bool {
+    pub fn needs_dns_lookup(&self) -> bool {
         self.host.parse::<IpAddr>().is_err()
     }
 }
@@ -178,70 +179,70 @@ pub struct Scenario {
     /// Length of the run, in milliseconds.
     pub duration: i64,
     /// Time allowed for the system to settle after the last fault, in milliseconds.
-    pub settle: i64,
+    pub settle_ms: i64,
     pub regions: Vec<Region>,
     pub monitors: Vec<Monitor>,
     pub channels: Vec<String>,
-    pub control: Control,
+    pub control: ControlConfig,
     pub routes: Vec<Route>,
     pub silences: Vec<SuppressionEntry>,
     pub maintenance_windows: Vec<SuppressionEntry>,
     pub faults: Vec<Fault>,
     /// Monitor changes in chronological order.
     pub changes: Vec<Change>,
-    pub expect: Option<Expect>,
+    pub expect: Option<Expectations>,
     /// The file that the scenario was parsed from.
-    pub file: File,
+    pub file: ScenarioFile,
 }
 
 impl Scenario {
     /// Serialises the scenario as TOML. Generated settings that have no effect are omitted, so that
     /// the output passes strict validation.
-    pub fn text(&self) -> String {
-        toml::to_string(&unused_settings::without(self)).unwrap_or_default()
+    pub fn to_toml(&self) -> String {
+        toml::to_string(&unused_settings::strip_unused(self)).unwrap_or_default()
     }
 
     /// Returns all silences and maintenance windows with their field paths.
     fn suppressions(&self) -> impl Iterator<Item = (String, &SuppressionEntry)> {
         let silences = self.silences.iter().enumerate();
         let windows = self.maintenance_windows.iter().enumerate();
-        let silences = silences.map(|(index, it)| (format!("silences[{index}]"), it));
-        silences.chain(windows.map(|(index, it)| (format!("maintenance_windows[{index}]"), it)))
+        let silences = silences.map(|(index, entry)| (format!("silences[{index}]"), entry));
+        silences.chain(windows.map(|(index, entry)| (format!("maintenance_windows[{index}]"), entry)))
     }
 
     /// Returns the time, in milliseconds, by which all faults have ended and all changes have been
     /// made.
-    pub fn rests_from(&self) -> i64 {
-        rests_from(&self.file)
+    pub fn last_disruption_at(&self) -> i64 {
+        last_disruption_at(&self.file)
     }
 }
 
-fn rests_from(file: &File) -> i64 {
-    let faults = file.faults.iter().map(Fault::until);
-    faults.chain(file.changes.iter().map(|change| ms(change.at))).max().unwrap_or(0)
+fn last_disruption_at(file: &ScenarioFile) -> i64 {
+    let faults = file.faults.iter().map(Fault::end_ms);
+    faults.chain(file.changes.iter().map(|change| to_millis(change.at))).max().unwrap_or(0)
 }
 
 /// Converts a span to whole milliseconds.
-pub fn ms(span: Span) -> i64 {
+pub fn to_millis(span: Span) -> i64 {
     i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
 }
 
-fn unnamed() -> String {
+fn default_name() -> String {
     "unnamed".to_owned()
 }
 
-fn one() -> u64 {
+fn default_seed() -> u64 {
     1
 }
 
-fn one_agent() -> u32 {
+fn default_agent_count() -> u32 {
     1
 }
 
-fn delay() -> Span {
+fn default_delay() -> Span {
     Span::from_millis(20)
 }
 
-fn channels() -> Vec<String> {
+fn default_channels() -> Vec<String> {
     vec!["default".to_owned()]
 }

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 /// A list of validation errors without duplicates.
 #[derive(Debug, Default)]
-pub(super) struct Problems(Vec<FieldProblem>);
+pub(super) struct ValidationErrors(Vec<FieldProblem>);
 
-impl Problems {
+impl ValidationErrors {
     /// Records that `field` violates `rule` if `condition` is false.
-    pub(super) fn unless(&mut self, holds: bool, field: impl AsRef<str>, rule: impl Into<String>) {
-        if !holds {
+    pub(super) fn ensure(&mut self, condition: bool, field: impl AsRef<str>, rule: impl Into<String>) {
+        if !condition {
             self.add(FieldProblem::new(field, rule));
         }
     }
@@ -24,15 +24,15 @@ impl Problems {
     }
 
     /// Records an error for each name that is not in `known`.
-    pub(super) fn unless_known<'a>(
+    pub(super) fn ensure_known<'a>(
         &mut self,
-        given: impl Iterator<Item = &'a String>,
+        names: impl Iterator<Item = &'a String>,
         known: &BTreeSet<&str>,
         field: &str,
     ) {
-        for name in given.filter(|name| !known.contains(name.as_str())) {
-            let rule = match nearest(name, known.iter().copied()) {
-                Some(word) => format!("names `{name}`, which is not there; did you mean `{word}`?"),
+        for name in names.filter(|name| !known.contains(name.as_str())) {
+            let rule = match closest_match(name, known.iter().copied()) {
+                Some(suggestion) => format!("names `{name}`, which is not there; did you mean `{suggestion}`?"),
                 None => format!("names `{name}`, which is not there"),
             };
             self.add(FieldProblem::new(field, rule));
@@ -45,16 +45,16 @@ impl Problems {
     }
 
     /// Returns the errors in the order in which they were added.
-    pub(super) fn into_list(self) -> Vec<FieldProblem> {
+    pub(super) fn into_vec(self) -> Vec<FieldProblem> {
         self.0
     }
 }
 
 /// Returns the known name that `name` is most likely a misspelling of.
-pub(super) fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+pub(super) fn closest_match<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     known
-        .map(|word| (strsim::damerau_levenshtein(word, name), word))
+        .map(|candidate| (strsim::damerau_levenshtein(candidate, name), candidate))
         .min()
-        .filter(|(distance, word)| *distance <= 1 + word.len() / 4)
-        .map(|(_, word)| word)
+        .filter(|(distance, candidate)| *distance <= 1 + candidate.len() / 4)
+        .map(|(_, candidate)| candidate)
 }

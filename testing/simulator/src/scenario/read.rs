@@ -1,10 +1,10 @@
 //! Parses and validates scenario files.
 
-use super::problems::nearest;
+use super::problems::closest_match;
 use super::{
-    File, Monitor, Region, RegionEntry, Scenario, changes, check, ms, rest, unused_settings,
+    ScenarioFile, Monitor, Region, RegionEntry, Scenario, changes, check, to_millis, rest, unused_settings,
 };
-use crate::limits::MONITORS;
+use crate::limits::MAX_MONITORS;
 use hyperverge_protocol::json;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::problem::FieldProblem;
@@ -12,51 +12,51 @@ use serde_json::{Map, Value};
 
 /// An error from parsing or validating a scenario.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Unreadable {
+pub enum ScenarioError {
     #[error("not valid TOML: {0}")]
     Syntax(String),
     #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))]
-    Problems(Vec<FieldProblem>),
+    Validation(Vec<FieldProblem>),
 }
 
 /// Monitor keys that only exist in the simulator.
-const WORLD_WORDS: [&str; 4] = ["address", "certificate", "copies", "hosts"];
+const SIMULATOR_KEYS: [&str; 4] = ["address", "certificate", "copies", "hosts"];
 
 /// Parses a handwritten scenario, also rejecting settings that have no effect.
-pub fn read_written(text: &str, name: &str) -> Result<Scenario, Unreadable> {
+pub fn read_strict(text: &str, name: &str) -> Result<Scenario, ScenarioError> {
     let scenario = read(text, name)?;
-    let problems = unused_settings::check(&scenario);
-    if problems.is_empty() { Ok(scenario) } else { Err(Unreadable::Problems(problems)) }
+    let errors = unused_settings::check(&scenario);
+    if errors.is_empty() { Ok(scenario) } else { Err(ScenarioError::Validation(errors)) }
 }
 
 /// Parses and validates a scenario, using `name` if the file doesn't specify one.
 ///
 /// Settings that have no effect are allowed, because generated scenarios may contain them.
-pub fn read(text: &str, name: &str) -> Result<Scenario, Unreadable> {
+pub fn read(text: &str, name: &str) -> Result<Scenario, ScenarioError> {
     let table: toml::Table =
-        text.parse().map_err(|error: toml::de::Error| Unreadable::Syntax(error.to_string()))?;
-    let json = serde_json::to_vec(&table).map_err(|error| Unreadable::Syntax(error.to_string()))?;
-    let file: File = json::read(&json).map_err(Unreadable::Problems)?;
+        text.parse().map_err(|error: toml::de::Error| ScenarioError::Syntax(error.to_string()))?;
+    let json = serde_json::to_vec(&table).map_err(|error| ScenarioError::Syntax(error.to_string()))?;
+    let file: ScenarioFile = json::read(&json).map_err(ScenarioError::Validation)?;
     resolve(file, name)
 }
 
 /// Expands the file's entries, applies defaults and validates the result.
-fn resolve(file: File, name: &str) -> Result<Scenario, Unreadable> {
-    let mut problems = Vec::new();
-    let regions = regions(&file.regions, &mut problems);
-    let monitors = monitors(&file.monitors, &mut problems);
-    if !problems.is_empty() {
-        return Err(Unreadable::Problems(problems));
+fn resolve(file: ScenarioFile, name: &str) -> Result<Scenario, ScenarioError> {
+    let mut errors = Vec::new();
+    let regions = parse_regions(&file.regions, &mut errors);
+    let monitors = parse_monitors(&file.monitors, &mut errors);
+    if !errors.is_empty() {
+        return Err(ScenarioError::Validation(errors));
     }
 
-    let changes = changes::resolve(&file.changes, &monitors).map_err(Unreadable::Problems)?;
+    let changes = changes::resolve(&file.changes, &monitors).map_err(ScenarioError::Validation)?;
     let mut scenario = Scenario {
         changes,
         name: file.name.clone().unwrap_or_else(|| name.to_owned()),
         description: file.description.clone().unwrap_or_default(),
         seed: file.seed,
         duration: 0,
-        settle: 0,
+        settle_ms: 0,
         regions,
         monitors,
         channels: file.channels.clone(),
@@ -69,17 +69,17 @@ fn resolve(file: File, name: &str) -> Result<Scenario, Unreadable> {
         file,
     };
 
-    scenario.settle = scenario.file.settle.map_or_else(|| rest::usual(&scenario), ms);
+    scenario.settle_ms = scenario.file.settle.map_or_else(|| rest::default_settle_ms(&scenario), to_millis);
     scenario.duration = match scenario.file.duration {
-        Some(duration) => ms(duration),
-        None => scenario.rests_from().saturating_add(scenario.settle),
+        Some(duration) => to_millis(duration),
+        None => scenario.last_disruption_at().saturating_add(scenario.settle_ms),
     };
 
-    let problems = check::check(&scenario);
-    if problems.is_empty() { Ok(scenario) } else { Err(Unreadable::Problems(problems)) }
+    let errors = check::check(&scenario);
+    if errors.is_empty() { Ok(scenario) } else { Err(ScenarioError::Validation(errors)) }
 }
 
-fn regions(entries: &[RegionEntry], problems: &mut Vec<FieldProblem>) -> Vec<Region> {
+fn parse_regions(entries: &[RegionEntry], errors: &mut Vec<FieldProblem>) -> Vec<Region> {
     let mut regions = Vec::new();
     for (index, entry) in entries.iter().enumerate() {
         let value = match entry {
@@ -90,34 +90,34 @@ fn regions(entries: &[RegionEntry], problems: &mut Vec<FieldProblem>) -> Vec<Reg
         };
         match json::read::<Region>(value.to_string().as_bytes()) {
             Ok(region) => regions.push(region),
-            Err(found) => {
-                let place = format!("regions[{index}]");
-                problems.extend(found.into_iter().map(|problem| within(&place, problem)));
+            Err(entry_errors) => {
+                let path = format!("regions[{index}]");
+                errors.extend(entry_errors.into_iter().map(|problem| with_path_prefix(&path, problem)));
             }
         }
     }
     regions
 }
 
-pub(super) fn within(place: &str, problem: FieldProblem) -> FieldProblem {
+pub(super) fn with_path_prefix(path: &str, problem: FieldProblem) -> FieldProblem {
     let field = match problem.field.as_str() {
-        "" => place.to_owned(),
-        field => format!("{place}.{field}"),
+        "" => path.to_owned(),
+        field => format!("{path}.{field}"),
     };
     FieldProblem { field, rule: problem.rule }
 }
 
-fn monitors(entries: &[Map<String, Value>], problems: &mut Vec<FieldProblem>) -> Vec<Monitor> {
+fn parse_monitors(entries: &[Map<String, Value>], errors: &mut Vec<FieldProblem>) -> Vec<Monitor> {
     let mut monitors = Vec::new();
     for (index, entry) in entries.iter().enumerate() {
-        let place = format!("monitors[{index}]");
-        match monitor(entry, index) {
-            Ok(found) => monitors.extend(found),
-            Err(found) => problems.extend(found.into_iter().map(|problem| within(&place, problem))),
+        let path = format!("monitors[{index}]");
+        match expand_monitor_entry(entry, index) {
+            Ok(expanded) => monitors.extend(expanded),
+            Err(entry_errors) => errors.extend(entry_errors.into_iter().map(|problem| with_path_prefix(&path, problem))),
         }
-        if monitors.len() > MONITORS {
-            let rule = format!("must be at most {MONITORS}, copies counted");
-            problems.push(FieldProblem::new("monitors", rule));
+        if monitors.len() > MAX_MONITORS {
+            let rule = format!("must be at most {MAX_MONITORS}, copies counted");
+            errors.push(FieldProblem::new("monitors", rule));
             break;
         }
     }
@@ -125,24 +125,24 @@ fn monitors(entries: &[Map<String, Value>], problems: &mut Vec<FieldProblem>) ->
 }
 
 /// Expands a `[[monitors]]` entry into one monitor per copy.
-fn monitor(entry: &Map<String, Value>, place: usize) -> Result<Vec<Monitor>, Vec<FieldProblem>> {
+fn expand_monitor_entry(entry: &Map<String, Value>, entry_index: usize) -> Result<Vec<Monitor>, Vec<FieldProblem>> {
     let mut entry = entry.clone();
-    let address = word(&mut entry, "address")?;
-    let certificate = word(&mut entry, "certificate")?;
-    let copies = number(&mut entry, "copies")?;
-    let hosts = number(&mut entry, "hosts")?.unwrap_or(1).max(1);
+    let address = take_string(&mut entry, "address")?;
+    let certificate = take_string(&mut entry, "certificate")?;
+    let copies = take_u64(&mut entry, "copies")?;
+    let hosts = take_u64(&mut entry, "hosts")?.unwrap_or(1).max(1);
 
-    if copies.is_some_and(|copies| copies == 0 || copies > MONITORS as u64) {
-        let rule = format!("must be from 1 to {MONITORS}");
+    if copies.is_some_and(|copies| copies == 0 || copies > MAX_MONITORS as u64) {
+        let rule = format!("must be from 1 to {MAX_MONITORS}");
         return Err(vec![FieldProblem::new("copies", rule)]);
     }
     let Some(copies) = copies else {
-        return one(entry, place, address, certificate).map(|one| vec![one]);
+        return parse_monitor(entry, entry_index, address, certificate).map(|parsed| vec![parsed]);
     };
 
     let name = entry.get("name").and_then(Value::as_str).unwrap_or_default().to_owned();
     let target = entry.get("target").and_then(Value::as_str).unwrap_or_default().to_owned();
-    let mut all = Vec::new();
+    let mut monitors = Vec::new();
     for copy in 1..=copies {
         let mut entry = entry.clone();
         entry.insert("name".into(), format!("{name}-{copy}").into());
@@ -150,46 +150,46 @@ fn monitor(entry: &Map<String, Value>, place: usize) -> Result<Vec<Monitor>, Vec
         let host = (copy - 1) % hosts + 1;
         entry.insert("target".into(), target.replace('#', &host.to_string()).into());
         let address = address.as_ref().map(|address| address.replace('#', &host.to_string()));
-        all.push(one(entry, place, address, certificate.clone())?);
+        monitors.push(parse_monitor(entry, entry_index, address, certificate.clone())?);
     }
-    Ok(all)
+    Ok(monitors)
 }
 
-fn one(
+fn parse_monitor(
     entry: Map<String, Value>,
-    place: usize,
+    entry_index: usize,
     address: Option<String>,
     certificate: Option<String>,
 ) -> Result<Monitor, Vec<FieldProblem>> {
     let json = Value::from(entry).to_string();
     let spec = MonitorSpec::from_json(json.as_bytes())
-        .map_err(|problems| problems.into_iter().map(with_world_words).collect::<Vec<_>>())?;
+        .map_err(|errors| errors.into_iter().map(suggest_simulator_key).collect::<Vec<_>>())?;
     let host = spec.connection_host();
-    let address = address.unwrap_or_else(|| address_of(&host));
+    let address = address.unwrap_or_else(|| default_address(&host));
     let certificate = certificate.unwrap_or_else(|| format!("of-{host}"));
-    Ok(Monitor { spec, host, address, certificate, entry: place })
+    Ok(Monitor { spec, host, address, certificate, entry_index })
 }
 
 /// Adds a suggestion if an unknown field looks like a misspelt simulator key.
-fn with_world_words(problem: FieldProblem) -> FieldProblem {
+fn suggest_simulator_key(problem: FieldProblem) -> FieldProblem {
     if problem.rule.starts_with("is not a known field; the known ones")
-        && let Some(word) = nearest(&problem.field, WORLD_WORDS.into_iter())
+        && let Some(key) = closest_match(&problem.field, SIMULATOR_KEYS.into_iter())
     {
-        let rule = format!("is not a known field; did you mean `{word}`?");
+        let rule = format!("is not a known field; did you mean `{key}`?");
         return FieldProblem { rule, ..problem };
     }
     problem
 }
 
-fn word(entry: &mut Map<String, Value>, name: &str) -> Result<Option<String>, Vec<FieldProblem>> {
+fn take_string(entry: &mut Map<String, Value>, name: &str) -> Result<Option<String>, Vec<FieldProblem>> {
     match entry.remove(name) {
         None => Ok(None),
-        Some(Value::String(word)) => Ok(Some(word)),
+        Some(Value::String(value)) => Ok(Some(value)),
         Some(_) => Err(vec![FieldProblem::new(name, "must be text in quotes")]),
     }
 }
 
-fn number(entry: &mut Map<String, Value>, name: &str) -> Result<Option<u64>, Vec<FieldProblem>> {
+fn take_u64(entry: &mut Map<String, Value>, name: &str) -> Result<Option<u64>, Vec<FieldProblem>> {
     match entry.remove(name) {
         None => Ok(None),
         Some(value) => match value.as_u64() {
@@ -201,7 +201,7 @@ fn number(entry: &mut Map<String, Value>, name: &str) -> Result<Option<u64>, Vec
 
 /// Derives a deterministic IP address from a host name. Hosts get distinct networks, as far as the
 /// address range allows.
-fn address_of(host: &str) -> String {
+fn default_address(host: &str) -> String {
     if host.parse::<std::net::IpAddr>().is_ok() {
         return host.to_owned();
     }

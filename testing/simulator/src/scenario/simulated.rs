@@ -4,7 +4,7 @@
 //! dictates. Request options and response assertions would be silently ignored, so they are
 //! rejected to avoid the impression that they were tested.
 
-use super::problems::Problems;
+use super::problems::ValidationErrors;
 use super::{Monitor, Scenario};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::problem::FieldProblem;
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 /// Monitor fields that the simulator supports, including their nested fields.
-const HONOURED: [&str; 15] = [
+const SUPPORTED_FIELDS: [&str; 15] = [
     "name",
     "kind",
     "target",
@@ -31,52 +31,52 @@ const HONOURED: [&str; 15] = [
     "enabled",
 ];
 /// Monitor keys that only exist in the simulator.
-const WORLD: [&str; 4] = ["address", "certificate", "copies", "hosts"];
+const SIMULATOR_KEYS: [&str; 4] = ["address", "certificate", "copies", "hosts"];
 /// The HTTP status returned by a healthy simulated target.
-const WELL: u16 = 200;
+const HEALTHY_STATUS: u16 = 200;
 
 /// Reports every monitor setting that the simulator would ignore.
-pub(super) fn check(scenario: &Scenario, problems: &mut Problems) {
-    let defaults = defaults();
+pub(super) fn check(scenario: &Scenario, errors: &mut ValidationErrors) {
+    let defaults = default_spec();
     for (index, entry) in scenario.file.monitors.iter().enumerate() {
-        let place = format!("monitors[{index}]");
-        passed_over(entry, &defaults, "", &mut |path, rule| {
-            problems.add(FieldProblem::new(format!("{place}.{path}"), rule));
+        let prefix = format!("monitors[{index}]");
+        find_ignored_fields(entry, &defaults, "", &mut |path, rule| {
+            errors.add(FieldProblem::new(format!("{prefix}.{path}"), rule));
         });
-        check_copies(entry, &place, problems);
+        check_copies(entry, &prefix, errors);
     }
 
     let mut hosts = BTreeMap::new();
     for monitor in &scenario.monitors {
-        check_monitor(scenario, monitor, problems);
+        check_monitor(scenario, monitor, errors);
         let (address, entry) =
-            hosts.entry(monitor.host.as_str()).or_insert((&monitor.address, monitor.entry));
+            hosts.entry(monitor.host.as_str()).or_insert((&monitor.address, monitor.entry_index));
         let rule = format!(
             "must be what monitors[{entry}] says: `{}` resolves to {address} there",
             monitor.host
         );
-        let same = **address == monitor.address;
-        problems.unless(same, format!("{}.address", monitor.place()), rule);
+        let is_consistent = **address == monitor.address;
+        errors.ensure(is_consistent, format!("{}.address", monitor.field_path()), rule);
     }
 }
 
 /// Returns a monitor specification with all optional fields at their defaults.
-fn defaults() -> Value {
+fn default_spec() -> Value {
     let spec = MonitorSpec::from_json(br#"{ "name": "a", "target": "http://a.example" }"#);
     spec.ok().and_then(|spec| serde_json::to_value(spec).ok()).unwrap_or_default()
 }
 
-fn passed_over(
-    written: &Map<String, Value>,
+fn find_ignored_fields(
+    fields: &Map<String, Value>,
     defaults: &Value,
-    within: &str,
-    say: &mut impl FnMut(&str, String),
+    prefix: &str,
+    report: &mut impl FnMut(&str, String),
 ) {
-    for (key, value) in written {
-        let path = if within.is_empty() { key.clone() } else { format!("{within}.{key}") };
-        let world = within.is_empty() && WORLD.contains(&key.as_str());
-        let usual = defaults.get(key);
-        let nothing = match value {
+    for (key, value) in fields {
+        let path = if prefix.is_empty() { key.clone() } else { format!("{prefix}.{key}") };
+        let is_simulator_key = prefix.is_empty() && SIMULATOR_KEYS.contains(&key.as_str());
+        let default_value = defaults.get(key);
+        let is_empty = match value {
             Value::Array(list) => list.is_empty(),
             value => value.is_null(),
         };
@@ -84,20 +84,20 @@ fn passed_over(
         match value {
             _ if path == "enabled" => {
                 if *value != Value::Bool(true) {
-                    say(&path, "must be true; a change can pause it".to_owned());
+                    report(&path, "must be true; a change can pause it".to_owned());
                 }
             }
-            _ if world || nothing || HONOURED.contains(&path.as_str()) => {}
-            _ if usual == Some(value) => {}
-            Value::Object(below) => {
-                passed_over(below, usual.unwrap_or(&Value::Null), &path, say);
+            _ if is_simulator_key || is_empty || SUPPORTED_FIELDS.contains(&path.as_str()) => {}
+            _ if default_value == Some(value) => {}
+            Value::Object(nested) => {
+                find_ignored_fields(nested, default_value.unwrap_or(&Value::Null), &path, report);
             }
-            _ => say(&path, rule(&path)),
+            _ => report(&path, unsupported_field_message(&path)),
         }
     }
 }
 
-fn rule(path: &str) -> String {
+fn unsupported_field_message(path: &str) -> String {
     match path {
         "network.addresses" => {
             "is not for a simulated target; `address` says what its host resolves to".to_owned()
@@ -107,44 +107,44 @@ fn rule(path: &str) -> String {
 }
 
 /// Checks that `copies`, `hosts` and the `#` placeholder are used consistently.
-fn check_copies(entry: &Map<String, Value>, place: &str, problems: &mut Problems) {
+fn check_copies(entry: &Map<String, Value>, path: &str, errors: &mut ValidationErrors) {
     let number = |key: &str| entry.get(key).and_then(Value::as_u64);
-    let marked =
+    let has_placeholder =
         |key: &str| entry.get(key).and_then(Value::as_str).is_some_and(|text| text.contains('#'));
-    let field = |key: &str| format!("{place}.{key}");
+    let field = |key: &str| format!("{path}.{key}");
     let (copies, hosts) = (number("copies"), number("hosts"));
     match (copies, hosts) {
         (Some(copies), Some(hosts)) => {
-            let within = (1..=copies).contains(&hosts);
-            problems.unless(within, field("hosts"), "must be from 1 to `copies`");
+            let in_range = (1..=copies).contains(&hosts);
+            errors.ensure(in_range, field("hosts"), "must be from 1 to `copies`");
             let rule = "must have a `#`, which becomes the number of the host, for `hosts`";
-            problems.unless(marked("target"), field("target"), rule);
+            errors.ensure(has_placeholder("target"), field("target"), rule);
         }
-        (None, Some(_)) => problems.unless(false, field("hosts"), "must have `copies` beside it"),
+        (None, Some(_)) => errors.ensure(false, field("hosts"), "must have `copies` beside it"),
         (_, None) => {
             for key in ["target", "address"] {
                 let rule = "must have no `#` without `hosts`, of which it becomes the number";
-                problems.unless(!marked(key), field(key), rule);
+                errors.ensure(!has_placeholder(key), field(key), rule);
             }
         }
     }
 }
 
-fn check_monitor(scenario: &Scenario, monitor: &Monitor, problems: &mut Problems) {
-    let (spec, place) = (&monitor.spec, monitor.place());
-    let entry = &scenario.file.monitors[monitor.entry];
+fn check_monitor(scenario: &Scenario, monitor: &Monitor, errors: &mut ValidationErrors) {
+    let (spec, path) = (&monitor.spec, monitor.field_path());
+    let entry = &scenario.file.monitors[monitor.entry_index];
 
-    let well = spec.expect.status.iter().any(|range| range.contains(WELL));
+    let accepts_healthy_status = spec.expect.status.iter().any(|range| range.contains(HEALTHY_STATUS));
     let rule = "must take 200, which a simulated target answers when it is well";
-    problems.unless(well, format!("{place}.expect.status"), rule);
+    errors.ensure(accepts_healthy_status, format!("{path}.expect.status"), rule);
 
-    let address = monitor.address.parse::<IpAddr>().is_ok();
-    problems.unless(address, format!("{place}.address"), "must be an IP address");
-    let own = monitor.has_name() || monitor.address == monitor.host;
+    let valid_address = monitor.address.parse::<IpAddr>().is_ok();
+    errors.ensure(valid_address, format!("{path}.address"), "must be an IP address");
+    let address_matches_host = monitor.needs_dns_lookup() || monitor.address == monitor.host;
     let rule = "must be left out: the target names its address itself";
-    problems.unless(own, format!("{place}.address"), rule);
+    errors.ensure(address_matches_host, format!("{path}.address"), rule);
 
-    let shown = !entry.contains_key("certificate") || monitor.speaks_tls();
+    let valid_certificate = !entry.contains_key("certificate") || monitor.uses_tls();
     let rule = "is shown only where TLS is spoken: by an https:// target, or kind tls";
-    problems.unless(shown, format!("{place}.certificate"), rule);
+    errors.ensure(valid_certificate, format!("{path}.certificate"), rule);
 }

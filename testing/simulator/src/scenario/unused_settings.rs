@@ -4,10 +4,10 @@
 //! something was tested, so it is an error. Faults are resolved with the simulation's own code, so
 //! that validation and the run can't disagree.
 
-use super::problems::Problems;
-use super::{Fault, FaultKind, File, Monitor, Scenario, Side, ms, rest, rests_from, simulated};
-use crate::world::cast::{Cast, MonitorIndex};
-use crate::world::truth::{Extent, Truth, is_named};
+use super::problems::ValidationErrors;
+use super::{Fault, FaultKind, ScenarioFile, Monitor, Scenario, Component, to_millis, rest, last_disruption_at, simulated};
+use crate::world::cast::{Topology, MonitorIndex};
+use crate::world::truth::{FaultEffect, GroundTruth, selects_monitor};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::route::{IncidentAttributes, RouteMatcher};
 use hyperverge_control_core::severity::Severity;
@@ -17,186 +17,186 @@ use hyperverge_protocol::problem::FieldProblem;
 
 /// Returns an error for each setting in `scenario` that has no effect.
 pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
-    let mut problems = Problems::default();
-    check_settle(scenario, &mut problems);
-    simulated::check(scenario, &mut problems);
-    check_routes(scenario, &mut problems);
-    check_suppressions(scenario, &mut problems);
+    let mut errors = ValidationErrors::default();
+    check_settle(scenario, &mut errors);
+    simulated::check(scenario, &mut errors);
+    check_routes(scenario, &mut errors);
+    check_suppressions(scenario, &mut errors);
 
-    let cast = Cast::of(scenario, scenario.seed);
-    let world = (&cast, &Truth::of(scenario, &cast));
+    let topology = Topology::new(scenario, scenario.seed);
+    let world = (&topology, &GroundTruth::new(scenario, &topology));
     for (index, fault) in scenario.faults.iter().enumerate() {
-        let place = format!("faults[{index}]");
-        let taken = fault.replica.is_none() || fault.kind.takes("replica");
+        let path = format!("faults[{index}]");
+        let replica_allowed = fault.replica.is_none() || fault.kind.supports_key("replica");
         let rule = format!("is not for `{}`", fault.kind.as_str());
-        problems.unless(taken, format!("{place}.replica"), rule);
-        if fault.kind.side() == Side::Target {
-            check_target(world, index, fault, &place, &mut problems);
-        } else if !reaches_somebody(world, index, fault) {
+        errors.ensure(replica_allowed, format!("{path}.replica"), rule);
+        if fault.kind.component() == Component::Target {
+            check_target_fault(world, index, fault, &path, &mut errors);
+        } else if !has_effect(world, index, fault) {
             let rule = "hits no check: no monitor that these agents watch has a name to look up";
-            problems.unless(false, format!("{place}.kind"), rule);
+            errors.ensure(false, format!("{path}.kind"), rule);
         }
     }
-    problems.into_list()
+    errors.into_vec()
 }
 
 /// Returns the scenario's file without ineffective faults and unused `replica` keys. The length of
 /// the run is unchanged.
-pub(super) fn without(scenario: &Scenario) -> File {
-    let cast = Cast::of(scenario, scenario.seed);
-    let world = (&cast, &Truth::of(scenario, &cast));
+pub(super) fn strip_unused(scenario: &Scenario) -> ScenarioFile {
+    let topology = Topology::new(scenario, scenario.seed);
+    let world = (&topology, &GroundTruth::new(scenario, &topology));
     let mut file = scenario.file.clone();
 
-    let reach = (0..).zip(&scenario.faults).map(|(at, fault)| reaches_somebody(world, at, fault));
-    let mut reach: Vec<bool> = reach.collect();
-    reach.reverse();
-    file.faults.retain(|_| reach.pop().unwrap_or(true));
+    let keep = (0..).zip(&scenario.faults).map(|(index, fault)| has_effect(world, index, fault));
+    let mut keep: Vec<bool> = keep.collect();
+    keep.reverse();
+    file.faults.retain(|_| keep.pop().unwrap_or(true));
     for fault in &mut file.faults {
-        if !fault.kind.takes("replica") {
+        if !fault.kind.supports_key("replica") {
             fault.replica = None;
         }
     }
 
-    let end = rests_from(&file);
-    if file.duration.is_none() && end < scenario.rests_from() {
+    let end = last_disruption_at(&file);
+    if file.duration.is_none() && end < scenario.last_disruption_at() {
         // The last fault now ends earlier, so extend the settle time to keep the run's length.
-        file.settle = Some(span(scenario.settle + scenario.rests_from() - end));
+        file.settle = Some(span_from_millis(scenario.settle_ms + scenario.last_disruption_at() - end));
     }
     file
 }
 
-fn span(ms: i64) -> Span {
+fn span_from_millis(ms: i64) -> Span {
     Span::from_millis(ms.unsigned_abs())
 }
 
-type Resolved<'a> = (&'a Cast, &'a Truth);
+type ResolvedScenario<'a> = (&'a Topology, &'a GroundTruth);
 
 /// Returns the resolved effects of the fault at `index`.
-fn extents_of<'a>((_, truth): Resolved<'a>, index: usize) -> impl Iterator<Item = &'a Extent> {
-    truth.extents.iter().filter(move |extent| extent.fault == index)
+fn fault_effects<'a>((_, truth): ResolvedScenario<'a>, index: usize) -> impl Iterator<Item = &'a FaultEffect> {
+    truth.effects.iter().filter(move |effect| effect.fault_index == index)
 }
 
 /// Returns `true` if removing the fault at `index` would change the run.
-fn reaches_somebody(world: Resolved<'_>, index: usize, fault: &Fault) -> bool {
+fn has_effect(world: ResolvedScenario<'_>, index: usize, fault: &Fault) -> bool {
     match fault.kind {
-        kind if kind.side() == Side::Target => extents_of(world, index)
-            .any(|extent| extent.monitors.iter().any(|it| is_watched(world.0, extent, *it))),
-        FaultKind::AgentDns | FaultKind::AgentResolver => extents_of(world, index).any(|extent| {
-            let regions = crate::world::truth::regions_of(world.0, &extent.agents);
-            let named = world.0.monitors.iter().filter(|it| it.monitor.has_name());
-            named.flat_map(|it| &it.seats).any(|region| regions.contains(region))
+        kind if kind.component() == Component::Target => fault_effects(world, index)
+            .any(|effect| effect.monitors.iter().any(|monitor| runs_in_affected_region(world.0, effect, *monitor))),
+        FaultKind::AgentDns | FaultKind::AgentResolver => fault_effects(world, index).any(|effect| {
+            let regions = crate::world::truth::agent_regions(world.0, &effect.agents);
+            let using_dns = world.0.monitors.iter().filter(|config| config.monitor.needs_dns_lookup());
+            using_dns.flat_map(|config| &config.regions).any(|region| regions.contains(region))
         }),
         _ => true,
     }
 }
 
 /// Returns `true` if the monitor is checked from a region that the fault affects.
-fn is_watched(cast: &Cast, extent: &Extent, monitor: MonitorIndex) -> bool {
-    cast.monitors[monitor].seats.iter().any(|region| extent.regions.contains(region))
+fn runs_in_affected_region(topology: &Topology, effect: &FaultEffect, monitor: MonitorIndex) -> bool {
+    topology.monitors[monitor].regions.iter().any(|region| effect.regions.contains(region))
 }
 
-fn check_target(
-    world: Resolved<'_>,
+fn check_target_fault(
+    world: ResolvedScenario<'_>,
     index: usize,
     fault: &Fault,
-    place: &str,
-    problems: &mut Problems,
+    path: &str,
+    errors: &mut ValidationErrors,
 ) {
-    let (cast, _) = world;
+    let (topology, _) = world;
     let kind = fault.kind.as_str();
-    let field = |key: &str| format!("{place}.{key}");
+    let field = |key: &str| format!("{path}.{key}");
 
-    let begins = |pattern: &str| cast.monitors.iter().any(|it| it.name().starts_with(pattern));
+    let matches_any = |pattern: &str| topology.monitors.iter().any(|monitor| monitor.name().starts_with(pattern));
     for pattern in fault.monitors.iter().filter_map(|name| name.strip_suffix('*')) {
         let rule = format!("names `{pattern}*`, which matches no monitor");
-        problems.unless(begins(pattern), field("monitors"), rule);
+        errors.ensure(matches_any(pattern), field("monitors"), rule);
     }
     for network in &fault.networks {
-        let mut addresses = cast.monitors.iter().map(|it| &it.monitor.address);
+        let mut addresses = topology.monitors.iter().map(|config| &config.monitor.address);
         let rule = format!("names `{network}`, which matches no address");
-        let any = addresses.any(|address| address.starts_with(network.as_str()));
-        problems.unless(any, field("networks"), rule);
+        let has_match = addresses.any(|address| address.starts_with(network.as_str()));
+        errors.ensure(has_match, field("networks"), rule);
     }
 
-    let named: Vec<MonitorIndex> =
-        (0..cast.monitors.len()).filter(|it| is_named(fault, &cast.monitors[*it])).collect();
-    let extents: Vec<&Extent> = extents_of(world, index).collect();
-    let is_failing = |monitor: &MonitorIndex| extents.iter().any(|it| it.breaks(*monitor));
-    let whole = |monitor: &MonitorIndex| {
-        fault.monitors.iter().any(|name| *name == *cast.monitors[*monitor].name())
+    let selected: Vec<MonitorIndex> =
+        (0..topology.monitors.len()).filter(|monitor| selects_monitor(fault, &topology.monitors[*monitor])).collect();
+    let effects: Vec<&FaultEffect> = fault_effects(world, index).collect();
+    let is_failing = |monitor: &MonitorIndex| effects.iter().any(|effect| effect.affects(*monitor));
+    let is_listed_by_name = |monitor: &MonitorIndex| {
+        fault.monitors.iter().any(|name| *name == *topology.monitors[*monitor].name())
     };
-    for monitor in named.iter().filter(|it| whole(it) && !is_failing(it)) {
-        let watched = &cast.monitors[*monitor].monitor;
+    for monitor in selected.iter().filter(|monitor| is_listed_by_name(monitor) && !is_failing(monitor)) {
+        let config = &topology.monitors[*monitor].monitor;
         let rule = format!(
             "names `{}`, which `{kind}` does not affect: {}",
-            watched.name(),
-            why_not(fault, watched)
+            config.name(),
+            no_effect_reason(fault, config)
         );
-        problems.unless(false, field("monitors"), rule);
+        errors.ensure(false, field("monitors"), rule);
     }
-    if let (Some(first), false) = (named.first(), named.iter().any(&is_failing)) {
-        let why = why_not(fault, &cast.monitors[*first].monitor);
-        let rule = format!("affects none of the monitors it names: {why}");
-        problems.unless(named.iter().any(&whole), field("kind"), rule);
+    if let (Some(first), false) = (selected.first(), selected.iter().any(&is_failing)) {
+        let reason = no_effect_reason(fault, &topology.monitors[*first].monitor);
+        let rule = format!("affects none of the monitors it names: {reason}");
+        errors.ensure(selected.iter().any(&is_listed_by_name), field("kind"), rule);
         return;
     }
 
-    let failing: Vec<MonitorIndex> = named.into_iter().filter(is_failing).collect();
-    check_where(cast, fault, &extents, &failing, place, problems);
+    let failing: Vec<MonitorIndex> = selected.into_iter().filter(is_failing).collect();
+    check_fault_regions(topology, fault, &effects, &failing, path, errors);
 }
 
 /// Checks that the fault's regions overlap with the regions of the monitors that it affects.
-fn check_where(
-    cast: &Cast,
+fn check_fault_regions(
+    topology: &Topology,
     fault: &Fault,
-    extents: &[&Extent],
+    effects: &[&FaultEffect],
     failing: &[MonitorIndex],
-    place: &str,
-    problems: &mut Problems,
+    path: &str,
+    errors: &mut ValidationErrors,
 ) {
-    let watched_from = |region: &String| {
-        let mut seats = failing.iter().flat_map(|monitor| &cast.monitors[*monitor].seats);
-        seats.any(|seat| cast.regions[*seat].name == *region)
+    let checks_any_monitor = |region: &String| {
+        let mut regions = failing.iter().flat_map(|monitor| &topology.monitors[*monitor].regions);
+        regions.any(|index| topology.regions[*index].name == *region)
     };
     for region in &fault.regions {
         let rule = format!("names `{region}`, which checks none of the fault's monitors");
-        problems.unless(watched_from(region), format!("{place}.regions"), rule);
+        errors.ensure(checks_any_monitor(region), format!("{path}.regions"), rule);
     }
 
-    let whole = failing
+    let listed_by_name = failing
         .iter()
-        .filter(|it| fault.monitors.iter().any(|name| *name == *cast.monitors[**it].name()));
-    for monitor in whole {
-        let seen = extents.iter().any(|extent| is_watched(cast, extent, *monitor));
-        let name = cast.monitors[*monitor].name();
+        .filter(|monitor| fault.monitors.iter().any(|name| *name == *topology.monitors[**monitor].name()));
+    for monitor in listed_by_name {
+        let is_observed = effects.iter().any(|effect| runs_in_affected_region(topology, effect, *monitor));
+        let name = topology.monitors[*monitor].name();
         let rule = format!("names `{name}`, which no region of this fault checks");
-        problems.unless(seen, format!("{place}.monitors"), rule);
+        errors.ensure(is_observed, format!("{path}.monitors"), rule);
     }
 
-    let anybody = failing.iter().any(|it| extents.iter().any(|at| is_watched(cast, at, *it)));
-    problems.unless(
-        anybody || failing.is_empty() || fault.providers.is_empty(),
-        format!("{place}.providers"),
+    let any_observed = failing.iter().any(|monitor| effects.iter().any(|effect| runs_in_affected_region(topology, effect, *monitor)));
+    errors.ensure(
+        any_observed || failing.is_empty() || fault.providers.is_empty(),
+        format!("{path}.providers"),
         "name regions that check none of the fault's monitors",
     );
 }
 
 /// Explains why a fault has no effect on a monitor that it selects.
-fn why_not(fault: &Fault, monitor: &Monitor) -> String {
+fn no_effect_reason(fault: &Fault, monitor: &Monitor) -> String {
     let name = monitor.name();
     match fault.kind {
-        FaultKind::Certificate => format!("no TLS is spoken to `{name}`"),
-        FaultKind::Name => format!("the target of `{name}` is an address"),
+        FaultKind::ExpiredCertificate => format!("no TLS is spoken to `{name}`"),
+        FaultKind::NxDomain => format!("the target of `{name}` is an address"),
         FaultKind::Slow => format!(
             "`latency` crosses neither the timeout of `{name}` nor its `expect.latency` or `warn.latency`"
         ),
-        FaultKind::Status => format!("`{name}` is not of kind http, or takes a 500"),
+        FaultKind::ServerError => format!("`{name}` is not of kind http, or takes a 500"),
         _ => format!("`{name}` is of kind icmp"),
     }
 }
 
 /// Describes an outage of `monitor`, for testing whether routes and suppressions match it.
-fn facts(monitor: &Monitor) -> IncidentAttributes {
+fn outage_facts(monitor: &Monitor) -> IncidentAttributes {
     IncidentAttributes {
         subject: SubjectKind::Monitor,
         name: monitor.name().to_owned(),
@@ -207,46 +207,46 @@ fn facts(monitor: &Monitor) -> IncidentAttributes {
     }
 }
 
-fn check_routes(scenario: &Scenario, problems: &mut Problems) {
+fn check_routes(scenario: &Scenario, errors: &mut ValidationErrors) {
     for (index, route) in scenario.routes.iter().enumerate() {
-        let place = format!("routes[{index}].match");
-        let wanted = &route.matcher;
-        if wanted.labels.is_empty() {
+        let path = format!("routes[{index}].match");
+        let matcher = &route.matcher;
+        if matcher.labels.is_empty() {
             continue;
         }
-        let monitors = wanted.subject.is_empty() || wanted.subject.contains(&SubjectKind::Monitor);
+        let applies_to_monitors = matcher.subject.is_empty() || matcher.subject.contains(&SubjectKind::Monitor);
         let rule = "must name `monitor` beside `labels`: agents and regions have none";
-        problems.unless(monitors, format!("{place}.subject"), rule);
+        errors.ensure(applies_to_monitors, format!("{path}.subject"), rule);
 
-        let labelled = RouteMatcher { labels: wanted.labels.clone(), ..RouteMatcher::default() };
-        let takes = |it: &Monitor| labelled.mismatches(&facts(it)).is_empty();
+        let label_matcher = RouteMatcher { labels: matcher.labels.clone(), ..RouteMatcher::default() };
+        let is_match = |monitor: &Monitor| label_matcher.mismatches(&outage_facts(monitor)).is_empty();
         let rule = "must be labels of a monitor: none has all of them";
-        problems.unless(scenario.monitors.iter().any(takes), format!("{place}.labels"), rule);
+        errors.ensure(scenario.monitors.iter().any(is_match), format!("{path}.labels"), rule);
     }
 }
 
-fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
-    for (place, entry) in scenario.suppressions() {
-        let begins = ms(entry.at) < scenario.duration;
-        problems.unless(begins, format!("{place}.at"), "must be before the run ends");
-        let takes = |it: &Monitor| entry.matchers.matches_incident(&facts(it));
+fn check_suppressions(scenario: &Scenario, errors: &mut ValidationErrors) {
+    for (path, entry) in scenario.suppressions() {
+        let starts_in_time = to_millis(entry.at) < scenario.duration;
+        errors.ensure(starts_in_time, format!("{path}.at"), "must be before the run ends");
+        let is_match = |monitor: &Monitor| entry.matchers.matches_incident(&outage_facts(monitor));
         let rule = "must take a monitor: none matches all that they say";
-        problems.unless(scenario.monitors.iter().any(takes), format!("{place}.matchers"), rule);
+        errors.ensure(scenario.monitors.iter().any(is_match), format!("{path}.matchers"), rule);
     }
 }
 
 /// Checks that `settle` fits within the run and is long enough for the monitors' policies.
-fn check_settle(scenario: &Scenario, problems: &mut Problems) {
-    let rests = scenario.duration - scenario.rests_from();
+fn check_settle(scenario: &Scenario, errors: &mut ValidationErrors) {
+    let remaining_ms = scenario.duration - scenario.last_disruption_at();
     if let Some(settle) = scenario.file.settle {
         let rule = format!(
             "must be at most what `duration` leaves after the last fault or change ({})",
-            span(rests.max(0))
+            span_from_millis(remaining_ms.max(0))
         );
-        problems.unless(scenario.settle <= rests, "settle", rule);
+        errors.ensure(scenario.settle_ms <= remaining_ms, "settle", rule);
 
-        let least = rest::least(scenario);
-        let rule = format!("must be at least {}: {}", span(least.time), least.why);
-        problems.unless(ms(settle) >= least.time, "settle", rule);
+        let minimum = rest::min_settle_time(scenario);
+        let rule = format!("must be at least {}: {}", span_from_millis(minimum.duration_ms), minimum.reason);
+        errors.ensure(to_millis(settle) >= minimum.duration_ms, "settle", rule);
     }
 }

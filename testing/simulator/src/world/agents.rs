@@ -1,38 +1,38 @@
 //! Delivers events to agents and performs the actions that they request.
 
-use super::link::{Links, Way};
+use super::link::{Links, Direction};
 use super::{Connection, Event, World};
-use crate::agent::{Action, Down, Up};
-use crate::reference::At;
+use crate::agent::{Action, DownlinkMessage, UplinkMessage};
+use crate::reference::CheckContext;
 use crate::world::cast::AgentIndex;
 use hyperverge_protocol::backoff::Backoff;
 use std::time::Duration;
 
 /// The reconnection backoff used by production agents.
-const BACKOFF: Backoff =
+const RECONNECT_BACKOFF: Backoff =
     Backoff { first: Duration::from_millis(200), cap: Duration::from_secs(15) };
 /// Handshake timeout, in milliseconds.
 const CONNECT_TIMEOUT_MS: i64 = 5_000;
 
 impl World {
-    pub(super) fn agent_event(&mut self, event: Event) {
+    pub(super) fn handle_agent_event(&mut self, event: Event) {
         let (agent, epoch) = match &event {
             Event::Wake { agent, epoch }
-            | Event::Answered { agent, epoch, .. }
+            | Event::CheckCompleted { agent, epoch, .. }
             | Event::Connect { agent, epoch }
             | Event::Connected { agent, epoch, .. } => (*agent, Some(*epoch)),
-            Event::Down { connection, .. } => match self.connection(*connection) {
+            Event::MessageToAgent { connection, .. } => match self.connection(*connection) {
                 Some(connection) => (connection.agent, None),
                 None => return,
             },
             _ => return,
         };
 
-        let at = &self.agents[agent];
-        if epoch.is_some_and(|epoch| epoch != at.epoch) || at.process.is_none() {
+        let state = &self.agents[agent];
+        if epoch.is_some_and(|epoch| epoch != state.epoch) || state.process.is_none() {
             return;
         }
-        if let Some(until) = at.asleep_until.filter(|until| self.now < *until) {
+        if let Some(until) = state.asleep_until.filter(|until| self.now < *until) {
             if let (Event::Wake { .. }, Some(process)) = (&event, &mut self.agents[agent].process) {
                 process.wake_at = Some(until);
             }
@@ -42,14 +42,14 @@ impl World {
 
         match event {
             Event::Wake { .. } => self.wake(agent),
-            Event::Answered { ticket, check, answer, .. } => {
-                let done =
-                    self.agents[agent].answered(&self.cast, ticket, &check, &answer, self.now);
-                self.moved(agent, done);
+            Event::CheckCompleted { ticket, check, response, .. } => {
+                let output =
+                    self.agents[agent].handle_check_result(&self.topology, ticket, &check, &response, self.now);
+                self.apply_agent_output(agent, output);
             }
             Event::Connect { .. } => self.connect(agent),
-            Event::Connected { connection, .. } => self.connected(agent, connection),
-            Event::Down { connection, message } => self.received(agent, connection, &message),
+            Event::Connected { connection, .. } => self.on_connected(agent, connection),
+            Event::MessageToAgent { connection, message } => self.deliver_to_agent(agent, connection, &message),
             _ => {}
         }
     }
@@ -60,26 +60,26 @@ impl World {
             return;
         };
         process.wake_at = None;
-        let done = self.agents[agent].wake(&self.cast, self.now);
-        self.moved(agent, done);
+        let output = self.agents[agent].wake(&self.topology, self.now);
+        self.apply_agent_output(agent, output);
     }
 
-    fn received(&mut self, agent: AgentIndex, connection: u64, message: &Down) {
+    fn deliver_to_agent(&mut self, agent: AgentIndex, connection: u64, message: &DownlinkMessage) {
         let current = self.agents[agent].process.as_ref().and_then(|process| process.connection);
         if current == Some(connection) {
-            let done = self.agents[agent].received(&self.cast, message, self.now);
-            self.moved(agent, done);
+            let output = self.agents[agent].handle_message(&self.topology, message, self.now);
+            self.apply_agent_output(agent, output);
         }
     }
 
-    fn connected(&mut self, agent: AgentIndex, connection: u64) {
-        let done = self.agents[agent].connected(&self.cast, connection, self.now);
-        self.moved(agent, done);
+    fn on_connected(&mut self, agent: AgentIndex, connection: u64) {
+        let output = self.agents[agent].handle_connected(&self.topology, connection, self.now);
+        self.apply_agent_output(agent, output);
     }
 
     /// Performs an agent's actions and schedules its next wake-up.
-    fn moved(&mut self, agent: AgentIndex, (actions, wake): (Vec<Action>, Option<i64>)) {
-        self.act(agent, actions);
+    fn apply_agent_output(&mut self, agent: AgentIndex, (actions, wake): (Vec<Action>, Option<i64>)) {
+        self.perform_actions(agent, actions);
         let epoch = self.agents[agent].epoch;
         let Some(process) = self.agents[agent].process.as_mut() else { return };
         let Some(wake) = wake else { return };
@@ -89,60 +89,60 @@ impl World {
         }
     }
 
-    pub(super) fn act(&mut self, agent: AgentIndex, actions: Vec<Action>) {
+    pub(super) fn perform_actions(&mut self, agent: AgentIndex, actions: Vec<Action>) {
         for action in actions {
             match action {
-                Action::Send(message) => self.send_up(agent, message),
-                Action::Probe { ticket, due } => {
-                    let answer = self.answer(due.monitor, agent);
-                    self.counts.confirmation_checks += u64::from(due.burst.is_some());
+                Action::Send(message) => self.send_to_control_plane(agent, message),
+                Action::Probe { ticket, check } => {
+                    let response = self.run_check(check.monitor, agent);
+                    self.counts.confirmation_checks += u64::from(check.confirmation.is_some());
                     let epoch = self.agents[agent].epoch;
-                    let at = self.now + answer.took.max(1);
+                    let completes_at = self.now + response.duration_ms.max(1);
                     self.queue
-                        .push(at, Event::Answered { agent, epoch, ticket, check: due, answer });
+                        .push(completes_at, Event::CheckCompleted { agent, epoch, ticket, check, response });
                 }
-                Action::Connect { after } => self.connect_after(agent, after),
+                Action::Connect { delay_ms } => self.connect_after(agent, delay_ms),
                 Action::Close => self.connected[agent] = false,
                 Action::Acknowledged { lane, batch } => {
-                    let at = At {
-                        cast: &self.cast,
+                    let ctx = CheckContext {
+                        topology: &self.topology,
                         truth: &self.truth,
                         control: &self.control,
                         now: self.now,
                     };
-                    self.reference.acknowledged(&at, agent, lane, &batch);
+                    self.reference.on_batch_acknowledged(&ctx, agent, lane, &batch);
                 }
             }
         }
     }
 
-    fn send_up(&mut self, agent: AgentIndex, message: Up) {
+    fn send_to_control_plane(&mut self, agent: AgentIndex, message: UplinkMessage) {
         let process = self.agents[agent].process.as_ref();
         let Some(connection) = process.and_then(|process| process.connection) else { return };
-        let at = self.links.arrival(&self.cast, &self.truth, agent, Way::Up, self.now);
-        if let Some(at) = at {
-            self.queue.push(at, Event::Up { connection, message });
+        let arrival = self.links.arrival_time(&self.topology, &self.truth, agent, Direction::ToControlPlane, self.now);
+        if let Some(arrival) = arrival {
+            self.queue.push(arrival, Event::MessageFromAgent { connection, message });
         }
     }
 
-    pub(super) fn send_down(&mut self, connection: u64, message: Down) {
-        let Some(to) = self.connection(connection) else { return };
-        let at = self.links.arrival(&self.cast, &self.truth, to.agent, Way::Down, self.now);
-        if let Some(at) = at {
-            self.queue.push(at, Event::Down { connection, message });
+    pub(super) fn send_to_agent(&mut self, connection: u64, message: DownlinkMessage) {
+        let Some(peer) = self.connection(connection) else { return };
+        let arrival = self.links.arrival_time(&self.topology, &self.truth, peer.agent, Direction::ToAgent, self.now);
+        if let Some(arrival) = arrival {
+            self.queue.push(arrival, Event::MessageToAgent { connection, message });
         }
     }
 
     /// Schedules a connection attempt after `delay_ms`, or after the next backoff delay if
     /// `delay_ms` is negative.
-    fn connect_after(&mut self, agent: AgentIndex, after: i64) {
+    fn connect_after(&mut self, agent: AgentIndex, delay_ms: i64) {
         let epoch = self.agents[agent].epoch;
         let Some(process) = self.agents[agent].process.as_mut() else { return };
-        let number = process.reconnects.next_attempt();
-        let wait = if after >= 0 {
-            after
+        let attempt = process.reconnects.next_attempt();
+        let wait = if delay_ms >= 0 {
+            delay_ms
         } else {
-            let wait = BACKOFF.delay(number, self.probes.generator());
+            let wait = RECONNECT_BACKOFF.delay(attempt, self.probe_rng.rng());
             i64::try_from(wait.as_millis()).unwrap_or(i64::MAX)
         };
         self.queue.push(self.now + wait.max(1), Event::Connect { agent, epoch });
@@ -151,25 +151,25 @@ impl World {
     fn connect(&mut self, agent: AgentIndex) {
         let epoch = self.agents[agent].epoch;
         self.counts.connects += 1;
-        let cut = Links::cut_until(&self.truth, agent, self.now).is_some();
-        let replica = if cut { None } else { self.control.pick(self.now) };
+        let is_partitioned = Links::partitioned_until(&self.truth, agent, self.now).is_some();
+        let replica = if is_partitioned { None } else { self.control.pick_replica(self.now) };
         let Some(replica) = replica else {
             self.connect_after(agent, -1);
             let Some(process) = self.agents[agent].process.as_mut() else { return };
             process.connection = None;
             // The agent only notices the failure when the handshake times out.
-            let late = self.now + CONNECT_TIMEOUT_MS;
-            self.queue.push(late, Event::Wake { agent, epoch });
+            let timeout_at = self.now + CONNECT_TIMEOUT_MS;
+            self.queue.push(timeout_at, Event::Wake { agent, epoch });
             return;
         };
 
         let connection = self.connections.len() as u64;
-        let taken = Connection { agent, replica, epoch: self.control.replicas[replica].epoch };
-        self.connections.push(taken);
+        let accepted = Connection { agent, replica, epoch: self.control.replicas[replica].epoch };
+        self.connections.push(accepted);
 
-        let up = self.links.arrival(&self.cast, &self.truth, agent, Way::Up, self.now);
-        let down = self.links.arrival(&self.cast, &self.truth, agent, Way::Down, self.now);
-        let trip = up.zip(down).map_or(CONNECT_TIMEOUT_MS, |(up, down)| up + down - 2 * self.now);
-        self.queue.push(self.now + trip, Event::Connected { agent, epoch, connection });
+        let up = self.links.arrival_time(&self.topology, &self.truth, agent, Direction::ToControlPlane, self.now);
+        let down = self.links.arrival_time(&self.topology, &self.truth, agent, Direction::ToAgent, self.now);
+        let round_trip = up.zip(down).map_or(CONNECT_TIMEOUT_MS, |(up, down)| up + down - 2 * self.now);
+        self.queue.push(self.now + round_trip, Event::Connected { agent, epoch, connection });
     }
 }

@@ -3,7 +3,7 @@
 
 use crate::control::EPOCH_MS;
 use crate::random::{Random, Stream};
-use crate::scenario::{Monitor, Scenario, SuppressionEntry, ms};
+use crate::scenario::{Monitor, Scenario, SuppressionEntry, to_millis};
 use hyperverge_control_core::assignment::voting_region_names;
 use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::ids::{MonitorId, RegionId, SuppressionId};
@@ -24,11 +24,11 @@ pub type AgentIndex = usize;
 
 /// The regions, agents, monitors and notification settings of a simulation.
 #[derive(Debug)]
-pub struct Cast {
+pub struct Topology {
     pub seed: u64,
-    pub regions: Vec<CastRegion>,
-    pub agents: Vec<CastAgent>,
-    pub monitors: Vec<CastMonitor>,
+    pub regions: Vec<RegionConfig>,
+    pub agents: Vec<AgentConfig>,
+    pub monitors: Vec<MonitorConfig>,
     pub monitor_by_id: BTreeMap<MonitorId, MonitorIndex>,
     pub region_by_id: BTreeMap<RegionId, RegionIndex>,
     pub channels: Vec<String>,
@@ -36,14 +36,14 @@ pub struct Cast {
     pub suppressions: Vec<Suppression>,
     pub replicas: usize,
     /// How long an opening notification waits for related incidents.
-    pub group_wait: i64,
+    pub group_wait_ms: i64,
     /// Maximum duration of a database transaction.
-    pub transaction: i64,
+    pub max_transaction_ms: i64,
 }
 
 /// A simulated region.
 #[derive(Debug)]
-pub struct CastRegion {
+pub struct RegionConfig {
     pub id: RegionId,
     pub name: String,
     pub provider: Option<String>,
@@ -54,14 +54,14 @@ pub struct CastRegion {
 
 /// The name and region of a simulated agent.
 #[derive(Debug)]
-pub struct CastAgent {
+pub struct AgentConfig {
     pub name: String,
     pub region: RegionIndex,
 }
 
 /// A monitor's current configuration and the values derived from it.
 #[derive(Debug)]
-pub struct CastMonitor {
+pub struct MonitorConfig {
     pub id: MonitorId,
     pub monitor: Monitor,
     /// A shared copy of `monitor.spec`.
@@ -72,18 +72,18 @@ pub struct CastMonitor {
     pub changed_at: Option<i64>,
     pub thresholds: Thresholds,
     /// The regions that check and vote on this monitor, sorted by name.
-    pub seats: Vec<RegionIndex>,
+    pub regions: Vec<RegionIndex>,
     /// Number of failing regions needed to mark the monitor as down.
-    pub needed: usize,
+    pub quorum: usize,
     /// Check interval, in milliseconds.
     pub interval: i64,
     /// Check timeout, in milliseconds.
     pub timeout: i64,
     /// Maximum response time of the healthy target, in milliseconds.
-    pub slowest_answer: i64,
+    pub max_response_ms: i64,
 }
 
-impl CastMonitor {
+impl MonitorConfig {
     /// Returns the network that contains the target's IP address.
     pub fn network(&self) -> Option<String> {
         network_prefix(&self.monitor.address)
@@ -95,36 +95,36 @@ impl CastMonitor {
     }
 }
 
-impl Cast {
+impl Topology {
     /// Builds the topology for `scenario`, generating IDs from `seed`.
-    pub fn of(scenario: &Scenario, seed: u64) -> Self {
+    pub fn new(scenario: &Scenario, seed: u64) -> Self {
         let mut random = Random::new(seed, Stream::World);
         let mut regions = Vec::new();
         let mut agents = Vec::new();
         for region in &scenario.regions {
             for number in 1..=region.agents {
                 let name = format!("{}-{number}", region.name);
-                agents.push(CastAgent { name, region: regions.len() });
+                agents.push(AgentConfig { name, region: regions.len() });
             }
-            regions.push(CastRegion {
-                id: random.id(),
+            regions.push(RegionConfig {
+                id: random.uuid(),
                 name: region.name.clone(),
                 provider: region.provider.clone(),
-                delay: ms(region.delay),
+                delay: to_millis(region.delay),
                 loss: region.loss,
             });
         }
 
-        let monitors: Vec<CastMonitor> =
-            scenario.monitors.iter().map(|it| cast(it, &regions, random.id())).collect();
-        let silences = scenario.silences.iter().map(|it| (SuppressionKind::Silence, it));
+        let monitors: Vec<MonitorConfig> =
+            scenario.monitors.iter().map(|monitor| build_monitor_config(monitor, &regions, random.uuid())).collect();
+        let silences = scenario.silences.iter().map(|entry| (SuppressionKind::Silence, entry));
         let windows =
-            scenario.maintenance_windows.iter().map(|it| (SuppressionKind::Maintenance, it));
+            scenario.maintenance_windows.iter().map(|entry| (SuppressionKind::Maintenance, entry));
 
         Self {
             seed,
-            monitor_by_id: (0..).zip(&monitors).map(|(index, it)| (it.id, index)).collect(),
-            region_by_id: (0..).zip(&regions).map(|(index, it)| (it.id, index)).collect(),
+            monitor_by_id: (0..).zip(&monitors).map(|(index, monitor)| (monitor.id, index)).collect(),
+            region_by_id: (0..).zip(&regions).map(|(index, region)| (region.id, index)).collect(),
             regions,
             agents,
             monitors,
@@ -132,48 +132,48 @@ impl Cast {
             routes: scenario.routes.clone(),
             suppressions: silences
                 .chain(windows)
-                .map(|(kind, it)| suppression(kind, it, random.id()))
+                .map(|(kind, entry)| build_suppression(kind, entry, random.uuid()))
                 .collect(),
             replicas: scenario.control.replicas as usize,
-            group_wait: ms(scenario.control.group_wait),
-            transaction: ms(scenario.control.transaction),
+            group_wait_ms: to_millis(scenario.control.group_wait),
+            max_transaction_ms: to_millis(scenario.control.max_transaction_time),
         }
     }
 
     /// Updates a monitor, or deletes it if `spec` is `None`. A deleted monitor is represented as
     /// paused.
-    pub fn change(&mut self, monitor: MonitorIndex, spec: Option<&MonitorSpec>, now: i64) {
+    pub fn update_monitor(&mut self, monitor: MonitorIndex, spec: Option<&MonitorSpec>, now: i64) {
         let (revision, changed_at) = (self.monitors[monitor].revision + 1, Some(now));
         self.monitors[monitor] =
-            CastMonitor { revision, changed_at, ..self.changed(monitor, spec) };
+            MonitorConfig { revision, changed_at, ..self.monitor_with_spec(monitor, spec) };
     }
 
     /// Returns a copy of the monitor with the given specification, or a paused copy if `spec` is
     /// `None`.
-    pub fn changed(&self, monitor: MonitorIndex, spec: Option<&MonitorSpec>) -> CastMonitor {
-        let before = &self.monitors[monitor];
-        let mut after = before.monitor.clone();
+    pub fn monitor_with_spec(&self, monitor: MonitorIndex, spec: Option<&MonitorSpec>) -> MonitorConfig {
+        let current = &self.monitors[monitor];
+        let mut updated = current.monitor.clone();
         match spec {
-            Some(spec) => after.spec.clone_from(spec),
-            None => after.spec.enabled = false,
+            Some(spec) => updated.spec.clone_from(spec),
+            None => updated.spec.enabled = false,
         }
-        cast(&after, &self.regions, before.id)
+        build_monitor_config(&updated, &self.regions, current.id)
     }
 
     /// Returns the agents in `region`.
-    pub fn agents_of(&self, region: RegionIndex) -> impl Iterator<Item = AgentIndex> + '_ {
+    pub fn agents_in(&self, region: RegionIndex) -> impl Iterator<Item = AgentIndex> + '_ {
         (0..self.agents.len()).filter(move |agent| self.agents[*agent].region == region)
     }
 }
 
 /// Converts a scenario entry to a `Suppression`.
-pub(crate) fn suppression(
+pub(crate) fn build_suppression(
     kind: SuppressionKind,
     entry: &SuppressionEntry,
     id: SuppressionId,
 ) -> Suppression {
-    let starts_at = EPOCH_MS + ms(entry.at);
-    let ends_at = starts_at + ms(entry.lasts);
+    let starts_at = EPOCH_MS + to_millis(entry.at);
+    let ends_at = starts_at + to_millis(entry.duration);
     let (text, matchers) = (entry.name.clone(), entry.matchers.clone());
     Suppression {
         id,
@@ -186,23 +186,23 @@ pub(crate) fn suppression(
     }
 }
 
-fn cast(monitor: &Monitor, regions: &[CastRegion], id: MonitorId) -> CastMonitor {
+fn build_monitor_config(monitor: &Monitor, regions: &[RegionConfig], id: MonitorId) -> MonitorConfig {
     let spec = &monitor.spec;
-    let named = spec.regions.iter().map(String::as_str);
-    let names = voting_region_names(named, regions.iter().map(|region| region.name.as_str()));
+    let requested = spec.regions.iter().map(String::as_str);
+    let names = voting_region_names(requested, regions.iter().map(|region| region.name.as_str()));
     let index = |name: &String| regions.iter().position(|region| region.name == *name);
-    let seats: Vec<RegionIndex> = names.iter().filter_map(index).collect();
-    let needed = spec.policy.quorum.votes(u32::try_from(seats.len()).unwrap_or(u32::MAX));
-    let timeout = ms(spec.timeout());
+    let region_indices: Vec<RegionIndex> = names.iter().filter_map(index).collect();
+    let quorum = spec.policy.quorum.votes(u32::try_from(region_indices.len()).unwrap_or(u32::MAX));
+    let timeout = to_millis(spec.timeout());
 
-    CastMonitor {
+    MonitorConfig {
         id,
         thresholds: Thresholds::from_spec(spec),
-        seats,
-        needed: needed as usize,
-        interval: ms(spec.interval),
+        regions: region_indices,
+        quorum: quorum as usize,
+        interval: to_millis(spec.interval),
         timeout,
-        slowest_answer: (timeout / 4).min(150),
+        max_response_ms: (timeout / 4).min(150),
         monitor: monitor.clone(),
         spec: Arc::new(spec.clone()),
         revision: 1,

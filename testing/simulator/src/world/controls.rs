@@ -1,15 +1,15 @@
 //! Delivers events to control plane replicas and runs their work.
 
 use super::{Event, World};
-use crate::agent::{Down, Up};
-use crate::control::ingest::Answer;
-use crate::control::note::Note;
+use crate::agent::{DownlinkMessage, UplinkMessage};
+use crate::control::ingest::BatchResponse;
+use crate::control::note::ControlEvent;
 use crate::control::{Session, Task, Work};
 use crate::world::cast::AgentIndex;
 use hyperverge_agent_core::Lane;
 use hyperverge_protocol::wire::{HeartbeatReply, LaneState, Welcome};
 
-const HEARTBEAT_MS: u32 = 10_000;
+const HEARTBEAT_INTERVAL_MS: u32 = 10_000;
 const BACKLOG_CREDIT: u32 = 4;
 
 impl World {
@@ -22,171 +22,171 @@ impl World {
         }
     }
 
-    pub(super) fn control_event(&mut self, event: Event) {
+    pub(super) fn handle_control_event(&mut self, event: Event) {
         let (replica, epoch) = match &event {
-            Event::Up { connection, .. } => match self.connection(*connection) {
+            Event::MessageFromAgent { connection, .. } => match self.connection(*connection) {
                 Some(connection) => (connection.replica, connection.epoch),
                 None => return,
             },
-            Event::Task { replica, epoch, .. } | Event::Again { replica, epoch, .. } => {
+            Event::Task { replica, epoch, .. } | Event::Retry { replica, epoch, .. } => {
                 (*replica, *epoch)
             }
             Event::Commit(pending) => (pending.replica, pending.epoch),
             _ => return,
         };
 
-        let at = &self.control.replicas[replica];
-        if !at.up || at.epoch != epoch {
-            if let Event::Up { connection, .. } = event
-                && at.up
+        let state = &self.control.replicas[replica];
+        if !state.is_up || state.epoch != epoch {
+            if let Event::MessageFromAgent { connection, .. } = event
+                && state.is_up
             {
                 // A restarted replica doesn't recognise the connection, so it closes it.
-                self.send_down(connection, Down::Closed);
+                self.send_to_agent(connection, DownlinkMessage::Closed);
             } else if let Event::Commit(pending) = event {
-                let notes = self.control.orphaned(*pending, self.now);
-                self.note(notes);
+                let events = self.control.finish_orphaned(*pending, self.now);
+                self.record_events(events);
             }
             return;
         }
-        if let Some(until) = at.paused_until.filter(|until| self.now < *until) {
+        if let Some(until) = state.paused_until.filter(|until| self.now < *until) {
             self.queue.push(until, event);
             return;
         }
 
         match event {
-            Event::Up { connection, message } => self.heard(replica, connection, message),
+            Event::MessageFromAgent { connection, message } => self.handle_agent_message(replica, connection, message),
             Event::Task { task, .. } => {
                 self.queue.push(self.now + task.period(), Event::Task { replica, epoch, task });
-                self.round(replica, task);
+                self.run_periodic_task(replica, task);
             }
-            Event::Again { work, attempt, .. } => self.begin_work(replica, work, attempt),
+            Event::Retry { work, attempt, .. } => self.start_work(replica, work, attempt),
             Event::Commit(pending) => {
                 self.counts.transactions += 1;
                 let outcome = self.control.commit(*pending, self.now);
-                if let Some((work, attempt, after)) = outcome.again {
+                if let Some((work, attempt, delay)) = outcome.retry {
                     // Waiting for a lease or for orders to be signed doesn't count as a conflict.
-                    let waits = matches!(work, Work::Lease(_) | Work::Sign);
-                    self.counts.conflicts += u64::from(!waits);
-                    let again = Event::Again { replica, epoch, work, attempt };
-                    self.queue.push(self.now + after, again);
+                    let is_waiting = matches!(work, Work::AcquireLease(_) | Work::SignOrders);
+                    self.counts.conflicts += u64::from(!is_waiting);
+                    let retry = Event::Retry { replica, epoch, work, attempt };
+                    self.queue.push(self.now + delay, retry);
                 }
 
-                for (_, connection, answer) in outcome.answers {
-                    let message = match answer {
-                        Answer::Acknowledged(acknowledged) => Down::Acknowledged(acknowledged),
-                        Answer::Refused(refusal) => Down::Refused(refusal),
+                for (_, connection, response) in outcome.responses {
+                    let message = match response {
+                        BatchResponse::Acknowledged(acknowledged) => DownlinkMessage::BatchAcknowledged(acknowledged),
+                        BatchResponse::Rejected(rejection) => DownlinkMessage::Rejected(rejection),
                     };
-                    self.send_down(connection, message);
+                    self.send_to_agent(connection, message);
                 }
 
-                if !outcome.unheard {
-                    self.follow(replica, &outcome.notes);
+                if !outcome.ack_lost {
+                    self.trigger_follow_up_work(replica, &outcome.events);
                 }
-                self.note(outcome.notes);
-                outcome.next.into_iter().for_each(|work| self.begin_work(replica, work, 1));
+                self.record_events(outcome.events);
+                outcome.next_work.into_iter().for_each(|work| self.start_work(replica, work, 1));
             }
             _ => {}
         }
     }
 
     /// Wakes the tasks that have new work as a result of `events`.
-    pub(super) fn follow(&mut self, replica: usize, notes: &[Note]) {
-        let intents = notes.iter().any(|note| matches!(note, Note::Intent { outcome: None, .. }));
-        if notes.iter().any(|it| matches!(it, Note::ConfirmationAsked { .. })) {
-            self.begin_work(replica, Work::Sign, 1);
+    pub(super) fn trigger_follow_up_work(&mut self, replica: usize, events: &[ControlEvent]) {
+        let has_new_intents = events.iter().any(|event| matches!(event, ControlEvent::IntentChanged { outcome: None, .. }));
+        if events.iter().any(|event| matches!(event, ControlEvent::ConfirmationRequested { .. })) {
+            self.start_work(replica, Work::SignOrders, 1);
         }
-        if notes.iter().any(|it| matches!(it, Note::OrdersSigned)) {
+        if events.iter().any(|event| matches!(event, ControlEvent::OrdersSigned)) {
             self.send_orders(replica);
         }
 
-        let agents = notes.iter().any(|it| matches!(it, Note::AgentLost(_) | Note::AgentFound(_)));
-        let sets = notes.iter().any(|it| matches!(it, Note::SetChanged(_)));
-        if agents {
-            self.hint(replica, Task::Planner);
+        let agents_changed = events.iter().any(|event| matches!(event, ControlEvent::AgentOffline(_) | ControlEvent::AgentOnline(_)));
+        let assignments_changed = events.iter().any(|event| matches!(event, ControlEvent::AssignmentsChanged(_)));
+        if agents_changed {
+            self.wake_task(replica, Task::Planner);
         }
-        if sets {
-            self.hint(replica, Task::Rounds);
+        if assignments_changed {
+            self.wake_task(replica, Task::SyncSessions);
         }
-        if intents {
-            self.hint(replica, Task::Correlator);
+        if has_new_intents {
+            self.wake_task(replica, Task::Correlator);
         }
     }
 
-    pub(super) fn hint(&mut self, replica: usize, task: Task) {
-        let works = self.control.round(replica, task, self.now);
-        works.into_iter().for_each(|work| self.begin_work(replica, work, 1));
-        if task == Task::Rounds {
-            self.send_sets(replica);
+    pub(super) fn wake_task(&mut self, replica: usize, task: Task) {
+        let work_items = self.control.start_task(replica, task, self.now);
+        work_items.into_iter().for_each(|work| self.start_work(replica, work, 1));
+        if task == Task::SyncSessions {
+            self.send_assignment_sets(replica);
             self.send_orders(replica);
         }
     }
 
     /// Sends any unsent confirmation orders to the replica's sessions.
     fn send_orders(&mut self, replica: usize) {
-        if self.control.is_reachable(self.now) {
-            let orders = self.control.new_orders(&self.cast, replica, self.now);
-            let send = |(connection, order)| self.send_down(connection, Down::Order(order));
+        if self.control.is_database_reachable(self.now) {
+            let orders = self.control.take_unsent_orders(&self.topology, replica, self.now);
+            let send = |(connection, order)| self.send_to_agent(connection, DownlinkMessage::ConfirmationRequest(order));
             orders.into_iter().for_each(send);
         }
     }
 
-    fn round(&mut self, replica: usize, task: Task) {
-        if task == Task::Rounds {
-            let silent: Vec<AgentIndex> = self.control.replicas[replica]
+    fn run_periodic_task(&mut self, replica: usize, task: Task) {
+        if task == Task::SyncSessions {
+            let idle_agents: Vec<AgentIndex> = self.control.replicas[replica]
                 .sessions
                 .iter()
-                .filter(|(_, session)| self.now - session.heard_at > super::link::IDLE_MS)
+                .filter(|(_, session)| self.now - session.last_seen_at > super::link::IDLE_TIMEOUT_MS)
                 .map(|(agent, _)| *agent)
                 .collect();
-            for agent in silent {
+            for agent in idle_agents {
                 self.control.replicas[replica].sessions.remove(&agent);
                 self.connected[agent] = self.has_session(agent);
             }
         }
-        self.hint(replica, task);
+        self.wake_task(replica, task);
     }
 
     fn has_session(&self, agent: AgentIndex) -> bool {
         self.control.replicas.iter().any(|replica| replica.sessions.contains_key(&agent))
     }
 
-    fn begin_work(&mut self, replica: usize, work: Work, attempt: u32) {
-        let pending = self.control.begin(&self.cast, replica, work, attempt, self.now);
-        self.queue.push(self.now + pending.takes, Event::Commit(Box::new(pending)));
+    fn start_work(&mut self, replica: usize, work: Work, attempt: u32) {
+        let pending = self.control.begin(&self.topology, replica, work, attempt, self.now);
+        self.queue.push(self.now + pending.duration_ms, Event::Commit(Box::new(pending)));
     }
 
     /// Handles a message that a replica received from an agent.
-    fn heard(&mut self, replica: usize, connection: u64, message: Up) {
-        let Some(from) = self.connection(connection) else { return };
-        let agent = from.agent;
-        if let Up::Hello { boot_ms, set_version } = message {
-            return self.welcome(replica, connection, agent, boot_ms, set_version);
+    fn handle_agent_message(&mut self, replica: usize, connection: u64, message: UplinkMessage) {
+        let Some(peer) = self.connection(connection) else { return };
+        let agent = peer.agent;
+        if let UplinkMessage::Hello { boot_ms, set_version } = message {
+            return self.accept_session(replica, connection, agent, boot_ms, set_version);
         }
 
         let session = self.control.replicas[replica].sessions.get_mut(&agent);
-        let Some(session) = session.filter(|it| it.connection == connection) else { return };
-        session.heard_at = self.now;
+        let Some(session) = session.filter(|session| session.connection == connection) else { return };
+        session.last_seen_at = self.now;
         match message {
-            Up::Hello { .. } => {}
-            Up::Heartbeat { boot_ms } => {
-                session.beat = true;
+            UplinkMessage::Hello { .. } => {}
+            UplinkMessage::Heartbeat { boot_ms } => {
+                session.has_pending_heartbeat = true;
                 let reply = HeartbeatReply {
                     boot_time_ms: boot_ms,
                     control_time_ms: self.control.clock(self.now),
                     backlog_credit: BACKLOG_CREDIT,
                 };
-                self.send_down(connection, Down::Reply(reply));
+                self.send_to_agent(connection, DownlinkMessage::HeartbeatReply(reply));
             }
-            Up::Batch(batch) => {
-                let waiting = Self::waiting(connection, agent, batch);
-                if let Some(work) = self.control.submit(replica, waiting) {
-                    self.begin_work(replica, work, 1);
+            UplinkMessage::Batch(batch) => {
+                let pending = Self::pending_batch(connection, agent, batch);
+                if let Some(work) = self.control.submit_batch(replica, pending) {
+                    self.start_work(replica, work, 1);
                 }
             }
         }
     }
 
-    fn welcome(
+    fn accept_session(
         &mut self,
         replica: usize,
         connection: u64,
@@ -194,8 +194,8 @@ impl World {
         boot_ms: i64,
         set_version: i64,
     ) {
-        if !self.control.is_reachable(self.now) {
-            return self.send_down(connection, Down::Closed);
+        if !self.control.is_database_reachable(self.now) {
+            return self.send_to_agent(connection, DownlinkMessage::Closed);
         }
 
         // An agent has at most one session, so close any older ones.
@@ -205,8 +205,8 @@ impl World {
         let session = Session {
             connection,
             set_version,
-            beat: true,
-            heard_at: self.now,
+            has_pending_heartbeat: true,
+            last_seen_at: self.now,
             ..Session::default()
         };
         self.control.replicas[replica].sessions.insert(agent, session);
@@ -221,27 +221,27 @@ impl World {
             control_time_ms: self.control.clock(self.now),
             boot_time_ms: boot_ms,
             lanes: lanes.into(),
-            region: self.cast.regions[self.cast.agents[agent].region].name.clone(),
-            heartbeat_interval_ms: HEARTBEAT_MS,
+            region: self.topology.regions[self.topology.agents[agent].region].name.clone(),
+            heartbeat_interval_ms: HEARTBEAT_INTERVAL_MS,
             ..Welcome::default()
         };
-        self.send_down(connection, Down::Welcome(welcome));
-        self.send_sets(replica);
+        self.send_to_agent(connection, DownlinkMessage::Welcome(welcome));
+        self.send_assignment_sets(replica);
     }
 
     /// Sends the latest assignment set to each of the replica's sessions that is out of date.
-    fn send_sets(&mut self, replica: usize) {
-        if !self.control.is_reachable(self.now) {
+    fn send_assignment_sets(&mut self, replica: usize) {
+        if !self.control.is_database_reachable(self.now) {
             return;
         }
-        let mut newer = Vec::new();
+        let mut updates = Vec::new();
         for (agent, session) in &mut self.control.replicas[replica].sessions {
-            let Some(set) = self.control.db.sets.get(agent) else { continue };
+            let Some(set) = self.control.db.assignment_sets.get(agent) else { continue };
             if set.version > session.set_version {
                 session.set_version = set.version;
-                newer.push((session.connection, set.clone()));
+                updates.push((session.connection, set.clone()));
             }
         }
-        newer.into_iter().for_each(|(connection, set)| self.send_down(connection, Down::Set(set)));
+        updates.into_iter().for_each(|(connection, set)| self.send_to_agent(connection, DownlinkMessage::AssignmentSet(set)));
     }
 }

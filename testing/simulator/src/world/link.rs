@@ -3,23 +3,23 @@
 //! Links behave like QUIC: messages within a connection are never lost or reordered, and packet
 //! loss only delays them. A partition that outlasts the idle timeout closes the connection.
 
-use super::cast::{AgentIndex, Cast};
-use super::truth::Truth;
+use super::cast::{AgentIndex, Topology};
+use super::truth::GroundTruth;
 use crate::random::{Random, Stream};
-use crate::scenario::{FaultKind, Scenario, ms};
+use crate::scenario::{FaultKind, Scenario, to_millis};
 
 /// The QUIC idle timeout of both endpoints, in milliseconds.
-pub const IDLE_MS: i64 = 45_000;
+pub const IDLE_TIMEOUT_MS: i64 = 45_000;
 /// Maximum delay before a packet is retransmitted, for example after a partition, in milliseconds.
-const PROBE_MS: i64 = 3_000;
+const MAX_RETRANSMIT_DELAY_MS: i64 = 3_000;
 /// Number of retransmissions after which a packet is assumed to be delivered.
-const RESENDS: u32 = 8;
+const MAX_RETRANSMITS: u32 = 8;
 
 /// The direction in which a message travels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Way {
-    Up,
-    Down,
+pub enum Direction {
+    ToControlPlane,
+    ToAgent,
 }
 
 /// The network links between the agents and the control plane.
@@ -28,69 +28,69 @@ pub struct Links {
     random: Random,
     /// Arrival time of each agent's latest message in each direction, used to keep messages in
     /// order.
-    newest: Vec<[i64; 2]>,
+    last_arrival: Vec<[i64; 2]>,
     /// The extra delay and packet loss of each fault in the scenario.
-    added: Vec<(i64, f64)>,
+    impairments: Vec<(i64, f64)>,
 }
 
 impl Links {
     /// Creates links with no messages in flight.
-    pub fn new(scenario: &Scenario, cast: &Cast) -> Self {
-        let added =
-            scenario.faults.iter().map(|it| (it.delay.map_or(0, ms), it.loss.unwrap_or(0.0)));
+    pub fn new(scenario: &Scenario, topology: &Topology) -> Self {
+        let impairments =
+            scenario.faults.iter().map(|fault| (fault.delay.map_or(0, to_millis), fault.loss.unwrap_or(0.0)));
         Self {
-            random: Random::new(cast.seed, Stream::Links),
-            newest: vec![[0; 2]; cast.agents.len()],
-            added: added.collect(),
+            random: Random::new(topology.seed, Stream::Links),
+            last_arrival: vec![[0; 2]; topology.agents.len()],
+            impairments: impairments.collect(),
         }
     }
 
     /// Returns the arrival time of a message sent at `now`, or `None` if it never arrives.
-    pub fn arrival(
+    pub fn arrival_time(
         &mut self,
-        cast: &Cast,
-        truth: &Truth,
+        topology: &Topology,
+        truth: &GroundTruth,
         agent: AgentIndex,
-        way: Way,
+        direction: Direction,
         now: i64,
     ) -> Option<i64> {
-        let sent = match Self::cut_until(truth, agent, now) {
-            Some(until) if until - now > IDLE_MS => return None,
-            Some(until) => until + self.random.between(0, PROBE_MS.min(until - now)),
+        let sent_at = match Self::partitioned_until(truth, agent, now) {
+            Some(until) if until - now > IDLE_TIMEOUT_MS => return None,
+            Some(until) => until + self.random.between(0, MAX_RETRANSMIT_DELAY_MS.min(until - now)),
             None => now,
         };
-        let at = sent + self.delay(cast, truth, agent, now);
-        let newest = &mut self.newest[agent][usize::from(way == Way::Down)];
-        *newest = at.max(*newest);
-        Some(*newest)
+        let arrival = sent_at + self.sample_delay(topology, truth, agent, now);
+        let last_arrival = &mut self.last_arrival[agent][usize::from(direction == Direction::ToAgent)];
+        *last_arrival = arrival.max(*last_arrival);
+        Some(*last_arrival)
     }
 
     /// Returns when the agent's current partition ends, or `None` if it is not partitioned.
-    pub fn cut_until(truth: &Truth, agent: AgentIndex, now: i64) -> Option<i64> {
-        let cuts = truth.of_agent(agent, now).filter(|it| it.kind == FaultKind::Partition);
-        let until = cuts.map(|it| it.until).max()?;
+    pub fn partitioned_until(truth: &GroundTruth, agent: AgentIndex, now: i64) -> Option<i64> {
+        let partitions = truth.active_agent_faults(agent, now).filter(|fault| fault.kind == FaultKind::Partition);
+        let until = partitions.map(|fault| fault.until).max()?;
         // Another partition may start just as this one ends.
-        Self::cut_until(truth, agent, until).or(Some(until))
+        Self::partitioned_until(truth, agent, until).or(Some(until))
     }
 
-    fn delay(&mut self, cast: &Cast, truth: &Truth, agent: AgentIndex, now: i64) -> i64 {
-        let region = &cast.regions[cast.agents[agent].region];
-        let mut passes = 1.0 - region.loss;
+    fn sample_delay(&mut self, topology: &Topology, truth: &GroundTruth, agent: AgentIndex, now: i64) -> i64 {
+        let region = &topology.regions[topology.agents[agent].region];
+        let mut delivery_rate = 1.0 - region.loss;
         let mut delay = region.delay;
-        for extent in truth.of_agent(agent, now) {
-            let (longer, loss) = self.added[extent.fault];
-            delay += longer;
-            passes *= 1.0 - loss;
+        for effect in truth.active_agent_faults(agent, now) {
+            let (extra_delay, loss) = self.impairments[effect.fault_index];
+            delay += extra_delay;
+            delivery_rate *= 1.0 - loss;
         }
 
         let mut total = delay + self.random.between(0, (delay / 4).max(1));
-        let mut wait = 3 * delay + 25;
-        for _ in 0..RESENDS {
-            if !self.random.chance(1.0 - passes) {
+        let mut retransmit_delay = 3 * delay + 25;
+        for _ in 0..MAX_RETRANSMITS {
+            if !self.random.chance(1.0 - delivery_rate) {
                 break;
             }
-            total += wait;
-            wait = (wait * 2).min(PROBE_MS);
+            total += retransmit_delay;
+            retransmit_delay = (retransmit_delay * 2).min(MAX_RETRANSMIT_DELAY_MS);
         }
         total
     }

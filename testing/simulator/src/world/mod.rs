@@ -14,28 +14,28 @@ mod controls;
 mod retries;
 mod trouble;
 
-use crate::agent::{Agent, Check, Down, Up};
-use crate::control::ingest::Waiting;
-use crate::control::note::{Note, StoredResult};
-use crate::control::{Control, Pending, Task, Work};
-use crate::queue::Queue;
+use crate::agent::{Agent, Check, DownlinkMessage, UplinkMessage};
+use crate::control::ingest::PendingBatch;
+use crate::control::note::{ControlEvent, StoredResult};
+use crate::control::{ControlPlane, PendingTransaction, Task, Work};
+use crate::queue::EventQueue;
 use crate::random::{Random, Stream};
-use crate::reference::{At, Reference};
-use crate::rule::{Fleet, Rule, RulePage};
+use crate::reference::{CheckContext, ReferenceModel};
+use crate::rule::{Fleet, Rule, RuleAlert};
 use crate::scenario::Scenario;
-use cast::{AgentIndex, Cast};
+use cast::{AgentIndex, Topology};
 use hyperverge_agent_core::schedule::Ticket;
 use link::Links;
-use truth::{Answer, Truth};
+use truth::{CheckResponse, GroundTruth};
 
-pub use retries::Retries;
+pub use retries::RetryPolicy;
 
 /// Options for a simulation run.
 #[derive(Debug, Clone, Copy)]
 pub struct Options {
     pub seed: u64,
     /// Whether HyperVerge's alerting logic runs. If `false`, only the attached rules send alerts.
-    pub decides: bool,
+    pub alerting_enabled: bool,
 }
 
 /// A scheduled simulation event.
@@ -45,12 +45,12 @@ pub(crate) enum Event {
         agent: AgentIndex,
         epoch: u64,
     },
-    Answered {
+    CheckCompleted {
         agent: AgentIndex,
         epoch: u64,
         ticket: Ticket,
         check: Check,
-        answer: Answer,
+        response: CheckResponse,
     },
     Connect {
         agent: AgentIndex,
@@ -61,28 +61,28 @@ pub(crate) enum Event {
         epoch: u64,
         connection: u64,
     },
-    Up {
+    MessageFromAgent {
         connection: u64,
-        message: Up,
+        message: UplinkMessage,
     },
-    Down {
+    MessageToAgent {
         connection: u64,
-        message: Down,
+        message: DownlinkMessage,
     },
     Task {
         replica: usize,
         epoch: u64,
         task: Task,
     },
-    Commit(Box<Pending>),
-    Again {
+    Commit(Box<PendingTransaction>),
+    Retry {
         replica: usize,
         epoch: u64,
         work: Work,
         attempt: u32,
     },
-    FaultBegins(usize),
-    FaultEnds(usize),
+    FaultStarted(usize),
+    FaultEnded(usize),
     /// Applies the scenario's monitor change with this index.
     Change(usize),
     Tick,
@@ -99,25 +99,25 @@ struct Connection {
 
 /// A timestamped control plane event, kept for the report.
 #[derive(Debug, Clone)]
-pub struct Line {
+pub struct LogEntry {
     /// Time in milliseconds since the start of the run.
     pub at: i64,
-    pub note: Note,
+    pub event: ControlEvent,
 }
 
 /// A timestamped alert from an attached rule.
 #[derive(Debug, Clone)]
-pub struct RuleLine {
+pub struct RuleLogEntry {
     /// Time in milliseconds since the start of the run.
     pub at: i64,
-    /// Index of the rule, in the order of the calls to [`World::watch`].
+    /// Index of the rule, in the order of the calls to [`World::attach_rule`].
     pub rule: usize,
-    pub page: RulePage,
+    pub alert: RuleAlert,
 }
 
 /// Counters for a simulation run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize)]
-pub struct Counts {
+pub struct RunStats {
     pub events: u64,
     /// Number of checks run, including confirmation checks.
     pub checks: u64,
@@ -135,54 +135,54 @@ pub struct Counts {
 pub struct World {
     pub now: i64,
     pub scenario: Scenario,
-    pub cast: Cast,
-    pub truth: Truth,
-    pub control: Control,
+    pub topology: Topology,
+    pub truth: GroundTruth,
+    pub control: ControlPlane,
     pub agents: Vec<Agent>,
-    pub lines: Vec<Line>,
-    pub rule_lines: Vec<RuleLine>,
-    pub counts: Counts,
-    pub reference: Reference,
-    pub(crate) queue: Queue<Event>,
+    pub event_log: Vec<LogEntry>,
+    pub rule_log: Vec<RuleLogEntry>,
+    pub counts: RunStats,
+    pub reference: ReferenceModel,
+    pub(crate) queue: EventQueue<Event>,
     links: Links,
     connections: Vec<Connection>,
     /// Whether each agent has a session, by agent index.
     connected: Vec<bool>,
-    probes: Random,
+    probe_rng: Random,
     rules: Vec<Box<dyn Rule>>,
-    retries: Option<Retries>,
+    retries: Option<RetryPolicy>,
 }
 
 impl World {
     /// Creates a simulation at time 0.
     pub fn new(scenario: &Scenario, options: Options) -> Self {
-        let cast = Cast::of(scenario, options.seed);
-        let truth = Truth::of(scenario, &cast);
+        let topology = Topology::new(scenario, options.seed);
+        let truth = GroundTruth::new(scenario, &topology);
         let mut world = Self {
             now: 0,
-            control: Control::new(&cast, options.decides),
-            agents: (0..cast.agents.len()).map(Agent::new).collect(),
-            lines: Vec::new(),
-            rule_lines: Vec::new(),
-            counts: Counts::default(),
-            reference: Reference::new(scenario, &cast),
-            queue: Queue::default(),
-            links: Links::new(scenario, &cast),
+            control: ControlPlane::new(&topology, options.alerting_enabled),
+            agents: (0..topology.agents.len()).map(Agent::new).collect(),
+            event_log: Vec::new(),
+            rule_log: Vec::new(),
+            counts: RunStats::default(),
+            reference: ReferenceModel::new(scenario, &topology),
+            queue: EventQueue::default(),
+            links: Links::new(scenario, &topology),
             connections: Vec::new(),
-            connected: vec![false; cast.agents.len()],
-            probes: Random::new(options.seed, Stream::Probes),
+            connected: vec![false; topology.agents.len()],
+            probe_rng: Random::new(options.seed, Stream::Probes),
             rules: Vec::new(),
             retries: None,
             scenario: scenario.clone(),
-            cast,
+            topology,
             truth,
         };
-        world.begin();
+        world.schedule_initial_events();
         world
     }
 
     /// Attaches an alerting rule. Its index identifies it in [`RuleLogEntry::rule`].
-    pub fn watch(&mut self, rule: Box<dyn Rule>) {
+    pub fn attach_rule(&mut self, rule: Box<dyn Rule>) {
         self.rules.push(rule);
     }
 
@@ -191,10 +191,10 @@ impl World {
         &self.rules
     }
 
-    fn begin(&mut self) {
-        for (index, extent) in self.truth.extents.iter().enumerate() {
-            self.queue.push(extent.from, Event::FaultBegins(index));
-            self.queue.push(extent.until, Event::FaultEnds(index));
+    fn schedule_initial_events(&mut self) {
+        for (index, effect) in self.truth.effects.iter().enumerate() {
+            self.queue.push(effect.from, Event::FaultStarted(index));
+            self.queue.push(effect.until, Event::FaultEnded(index));
         }
         for (index, change) in self.scenario.changes.iter().enumerate() {
             self.queue.push(change.at, Event::Change(index));
@@ -205,7 +205,7 @@ impl World {
         }
         for agent in 0..self.agents.len() {
             let actions = self.agents[agent].start(0);
-            self.act(agent, actions);
+            self.perform_actions(agent, actions);
         }
         self.queue.push(1_000, Event::Tick);
     }
@@ -218,80 +218,80 @@ impl World {
             }
             self.now = at;
             self.counts.events += 1;
-            self.happen(event);
+            self.dispatch(event);
         }
 
         self.now = self.scenario.duration;
-        let waiting: Vec<(AgentIndex, usize)> =
+        let unacked_batches: Vec<(AgentIndex, usize)> =
             self.agents.iter().map(|agent| (agent.index, agent.disk.batches.len())).collect();
-        let (cast, truth, control) = (&self.cast, &self.truth, &self.control);
-        let at = At { cast, truth, control, now: self.now };
-        self.reference.finish(&at, &waiting);
-        if control.decides() {
-            self.reference.compare_history(&at);
+        let (topology, truth, control) = (&self.topology, &self.truth, &self.control);
+        let ctx = CheckContext { topology, truth, control, now: self.now };
+        self.reference.finish(&ctx, &unacked_batches);
+        if control.is_alerting_enabled() {
+            self.reference.compare_history(&ctx);
         }
     }
 
-    fn happen(&mut self, event: Event) {
+    fn dispatch(&mut self, event: Event) {
         match event {
-            Event::Wake { .. } | Event::Answered { .. } | Event::Down { .. } => {
-                self.agent_event(event);
+            Event::Wake { .. } | Event::CheckCompleted { .. } | Event::MessageToAgent { .. } => {
+                self.handle_agent_event(event);
             }
-            Event::Connect { .. } | Event::Connected { .. } => self.agent_event(event),
-            Event::Up { .. } | Event::Task { .. } | Event::Commit(_) | Event::Again { .. } => {
-                self.control_event(event);
+            Event::Connect { .. } | Event::Connected { .. } => self.handle_agent_event(event),
+            Event::MessageFromAgent { .. } | Event::Task { .. } | Event::Commit(_) | Event::Retry { .. } => {
+                self.handle_control_event(event);
             }
-            Event::FaultBegins(index) => self.fault_begins(index),
-            Event::FaultEnds(index) => self.fault_ends(index),
-            Event::Change(index) => self.change(index),
+            Event::FaultStarted(index) => self.start_fault(index),
+            Event::FaultEnded(index) => self.end_fault(index),
+            Event::Change(index) => self.apply_change(index),
             Event::Tick => self.tick(),
         }
     }
 
     fn tick(&mut self) {
         let clock = self.control.clock(self.now);
-        let fleet = Fleet { cast: &self.cast, connected: &self.connected };
+        let fleet = Fleet { topology: &self.topology, connected: &self.connected };
         for (index, rule) in self.rules.iter_mut().enumerate() {
-            let mut pages = Vec::new();
-            rule.tick(&fleet, clock, &mut pages);
-            let line = |page| RuleLine { at: self.now, rule: index, page };
-            self.rule_lines.extend(pages.into_iter().map(line));
+            let mut alerts = Vec::new();
+            rule.tick(&fleet, clock, &mut alerts);
+            let to_entry = |alert| RuleLogEntry { at: self.now, rule: index, alert };
+            self.rule_log.extend(alerts.into_iter().map(to_entry));
         }
 
-        if self.control.decides() {
-            let (cast, truth, control) = (&self.cast, &self.truth, &self.control);
-            self.reference.tick(&At { cast, truth, control, now: self.now });
+        if self.control.is_alerting_enabled() {
+            let (topology, truth, control) = (&self.topology, &self.truth, &self.control);
+            self.reference.tick(&CheckContext { topology, truth, control, now: self.now });
         }
         self.queue.push(self.now + 1_000, Event::Tick);
     }
 
     /// Records the events of a committed transaction. Its results all became visible at once, so
     /// they are processed in order of their start times.
-    fn note(&mut self, mut notes: Vec<Note>) {
-        notes.sort_by_key(|note| match note {
-            Note::Stored(seen) => (0, seen.started_at),
+    fn record_events(&mut self, mut events: Vec<ControlEvent>) {
+        events.sort_by_key(|event| match event {
+            ControlEvent::ResultStored(result) => (0, result.started_at),
             _ => (1, 0),
         });
 
-        for note in notes {
-            let (cast, truth, control) = (&self.cast, &self.truth, &self.control);
-            self.reference.note(&At { cast, truth, control, now: self.now }, &note);
-            match note {
-                Note::Stored(seen) => self.observed(&seen),
-                Note::Batch { .. } => self.counts.batches += 1,
-                note => self.lines.push(Line { at: self.now, note }),
+        for event in events {
+            let (topology, truth, control) = (&self.topology, &self.truth, &self.control);
+            self.reference.handle_event(&CheckContext { topology, truth, control, now: self.now }, &event);
+            match event {
+                ControlEvent::ResultStored(result) => self.feed_rules(&result),
+                ControlEvent::BatchCommitted { .. } => self.counts.batches += 1,
+                event => self.event_log.push(LogEntry { at: self.now, event }),
             }
         }
     }
 
-    fn observed(&mut self, seen: &StoredResult) {
+    fn feed_rules(&mut self, result: &StoredResult) {
         let clock = self.control.clock(self.now);
-        let fleet = Fleet { cast: &self.cast, connected: &self.connected };
+        let fleet = Fleet { topology: &self.topology, connected: &self.connected };
         for (index, rule) in self.rules.iter_mut().enumerate() {
-            let mut pages = Vec::new();
-            rule.observe(seen, &fleet, clock, &mut pages);
-            let line = |page| RuleLine { at: self.now, rule: index, page };
-            self.rule_lines.extend(pages.into_iter().map(line));
+            let mut alerts = Vec::new();
+            rule.observe(result, &fleet, clock, &mut alerts);
+            let to_entry = |alert| RuleLogEntry { at: self.now, rule: index, alert };
+            self.rule_log.extend(alerts.into_iter().map(to_entry));
         }
     }
 
@@ -299,11 +299,11 @@ impl World {
         self.connections.get(usize::try_from(number).ok()?).copied()
     }
 
-    fn waiting(
+    fn pending_batch(
         connection: u64,
         agent: AgentIndex,
         batch: std::sync::Arc<hyperverge_protocol::wire::ResultBatch>,
-    ) -> Waiting {
-        Waiting { agent, connection, batch }
+    ) -> PendingBatch {
+        PendingBatch { agent, connection, batch }
     }
 }

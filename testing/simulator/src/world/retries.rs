@@ -3,41 +3,41 @@
 
 use super::World;
 use super::cast::{AgentIndex, MonitorIndex};
-use super::truth::Answer;
+use super::truth::CheckResponse;
 use hyperverge_protocol::outcome::Outcome;
 
 /// A policy for retrying failed checks.
 #[derive(Debug, Clone, Copy)]
-pub struct Retries {
+pub struct RetryPolicy {
     /// Maximum number of attempts, including the first.
-    pub attempts: u32,
+    pub max_attempts: u32,
     /// Delay between the end of the first attempt and the start of the second, in milliseconds.
-    pub wait: i64,
+    pub initial_delay_ms: i64,
     /// Percentage by which the delay increases after each retry.
-    pub growth: i64,
+    pub backoff_percent: i64,
 }
 
 impl World {
     /// Makes all agents retry failed checks.
-    pub fn retry(&mut self, retries: Retries) {
+    pub fn set_retry_policy(&mut self, retries: RetryPolicy) {
         self.retries = Some(retries);
     }
 
     /// Runs a check starting now, including any retries, and returns the final response.
-    pub(super) fn answer(&mut self, monitor: MonitorIndex, agent: AgentIndex) -> Answer {
-        let (mut took, mut attempt) = (0, 1);
-        let mut wait = self.retries.map_or(0, |retries| retries.wait);
+    pub(super) fn run_check(&mut self, monitor: MonitorIndex, agent: AgentIndex) -> CheckResponse {
+        let (mut elapsed, mut attempt) = (0, 1);
+        let mut wait = self.retries.map_or(0, |retries| retries.initial_delay_ms);
         loop {
-            let at = self.now + took;
-            let answer = self.truth.answer(&self.cast, monitor, agent, at, &mut self.probes);
+            let at = self.now + elapsed;
+            let response = self.truth.simulate_check(&self.topology, monitor, agent, at, &mut self.probe_rng);
             self.counts.checks += 1;
-            took += answer.took;
+            elapsed += response.duration_ms;
 
-            let fails = !matches!(answer.outcome, Outcome::Ok | Outcome::Degraded);
-            let again = self.retries.filter(|it| fails && attempt < it.attempts);
-            let Some(retries) = again else { return Answer { took, ..answer } };
-            (attempt, took) = (attempt + 1, took + wait);
-            wait += wait * retries.growth / 100;
+            let failed = !matches!(response.outcome, Outcome::Ok | Outcome::Degraded);
+            let retry = self.retries.filter(|policy| failed && attempt < policy.max_attempts);
+            let Some(retries) = retry else { return CheckResponse { duration_ms: elapsed, ..response } };
+            (attempt, elapsed) = (attempt + 1, elapsed + wait);
+            wait += wait * retries.backoff_percent / 100;
         }
     }
 }

@@ -5,63 +5,63 @@ use super::World;
 use crate::scenario::FaultKind;
 
 impl World {
-    pub(super) fn fault_begins(&mut self, index: usize) {
-        let extent = self.truth.extents[index].clone();
-        let fault = self.scenario.faults[extent.fault].clone();
-        match extent.kind {
+    pub(super) fn start_fault(&mut self, index: usize) {
+        let effect = self.truth.effects[index].clone();
+        let fault = self.scenario.faults[effect.fault_index].clone();
+        match effect.kind {
             FaultKind::AgentCrash => {
-                for agent in extent.agents {
-                    self.agents[agent].crash(extent.kind, fault.reboot, self.now);
+                for agent in effect.agents {
+                    self.agents[agent].crash(effect.kind, fault.reboot, self.now);
                     self.connected[agent] = false;
                 }
             }
             FaultKind::AgentSuspend => {
-                for agent in extent.agents {
+                for agent in effect.agents {
                     let asleep = &mut self.agents[agent].asleep_until;
-                    *asleep = (*asleep).max(Some(extent.until));
+                    *asleep = (*asleep).max(Some(effect.until));
                 }
             }
             FaultKind::ControlCrash => {
-                for replica in self.hit(fault.replica) {
+                for replica in self.affected_replicas(fault.replica) {
                     self.control.replicas[replica].crash();
                 }
-                self.forget_sessions();
+                self.refresh_connection_states();
             }
             FaultKind::ControlPause => {
-                for replica in self.hit(fault.replica) {
+                for replica in self.affected_replicas(fault.replica) {
                     let paused = &mut self.control.replicas[replica].paused_until;
-                    *paused = (*paused).max(Some(extent.until));
+                    *paused = (*paused).max(Some(effect.until));
                 }
             }
             FaultKind::Database => {
-                let away = &mut self.control.database_away;
-                let from = away.filter(|(_, until)| self.now < *until).map_or(self.now, |it| it.0);
-                let until = away.map_or(extent.until, |(_, until)| until.max(extent.until));
-                *away = Some((from, until));
+                let outage = &mut self.control.database_outage;
+                let from = outage.filter(|(_, until)| self.now < *until).map_or(self.now, |period| period.0);
+                let until = outage.map_or(effect.until, |(_, until)| until.max(effect.until));
+                *outage = Some((from, until));
             }
-            FaultKind::ControlClock => self.control.stepped += fault.step().unwrap_or(0),
+            FaultKind::ControlClock => self.control.clock_offset_ms += fault.clock_step_ms().unwrap_or(0),
             _ => {}
         }
     }
 
-    pub(super) fn fault_ends(&mut self, index: usize) {
-        let extent = self.truth.extents[index].clone();
-        let fault = self.scenario.faults[extent.fault].clone();
-        match extent.kind {
+    pub(super) fn end_fault(&mut self, index: usize) {
+        let effect = self.truth.effects[index].clone();
+        let fault = self.scenario.faults[effect.fault_index].clone();
+        match effect.kind {
             FaultKind::AgentCrash => {
-                for agent in extent.agents {
+                for agent in effect.agents {
                     if self.agents[agent].process.is_none()
-                        && !self.is_still(FaultKind::AgentCrash, index, Some(agent))
+                        && !self.has_other_active_fault(FaultKind::AgentCrash, index, Some(agent))
                     {
                         let actions = self.agents[agent].start(self.now);
-                        self.act(agent, actions);
+                        self.perform_actions(agent, actions);
                     }
                 }
             }
-            FaultKind::ControlCrash if !self.is_still(FaultKind::ControlCrash, index, None) => {
-                for replica in self.hit(fault.replica) {
-                    if !self.control.replicas[replica].up {
-                        self.control.replicas[replica].up = true;
+            FaultKind::ControlCrash if !self.has_other_active_fault(FaultKind::ControlCrash, index, None) => {
+                for replica in self.affected_replicas(fault.replica) {
+                    if !self.control.replicas[replica].is_up {
+                        self.control.replicas[replica].is_up = true;
                         self.start_tasks(replica);
                     }
                 }
@@ -71,24 +71,24 @@ impl World {
     }
 
     /// Returns `true` if another fault of the given kind is active.
-    fn is_still(&self, kind: FaultKind, except: usize, agent: Option<usize>) -> bool {
-        self.truth.extents.iter().enumerate().any(|(index, extent)| {
+    fn has_other_active_fault(&self, kind: FaultKind, except: usize, agent: Option<usize>) -> bool {
+        self.truth.effects.iter().enumerate().any(|(index, effect)| {
             index != except
-                && extent.kind == kind
-                && (extent.from..extent.until).contains(&self.now)
-                && agent.is_none_or(|agent| extent.agents.contains(&agent))
+                && effect.kind == kind
+                && (effect.from..effect.until).contains(&self.now)
+                && agent.is_none_or(|agent| effect.agents.contains(&agent))
         })
     }
 
     /// Returns the replicas that a control plane fault affects.
-    fn hit(&self, replica: Option<u32>) -> Vec<usize> {
+    fn affected_replicas(&self, replica: Option<u32>) -> Vec<usize> {
         match replica {
             Some(number) => vec![number as usize - 1],
             None => (0..self.control.replicas.len()).collect(),
         }
     }
 
-    fn forget_sessions(&mut self) {
+    fn refresh_connection_states(&mut self) {
         for agent in 0..self.connected.len() {
             let replicas = &self.control.replicas;
             self.connected[agent] =

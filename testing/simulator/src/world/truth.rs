@@ -3,24 +3,24 @@
 //! This module is independent of HyperVerge's alerting logic. A target fails if its response
 //! doesn't meet the monitor's expectations.
 
-use super::cast::{AgentIndex, Cast, CastMonitor, MonitorIndex, RegionIndex};
+use super::cast::{AgentIndex, Topology, MonitorConfig, MonitorIndex, RegionIndex};
 use crate::random::Random;
-use crate::scenario::{Fault, FaultKind, Scenario, Side, ms};
+use crate::scenario::{Fault, FaultKind, Scenario, Component, to_millis};
 use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeSet;
 
 /// The HTTP status that a target returns during a `status` fault.
-const ERROR: u16 = 500;
+const ERROR_STATUS: u16 = 500;
 
 /// How badly a target fails, in increasing order of severity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Failure {
+pub enum FailureLevel {
     Degraded,
     Down,
 }
 
-impl Failure {
+impl FailureLevel {
     /// Returns the name used in reports.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -33,28 +33,28 @@ impl Failure {
 /// The monitors, regions and agents that a fault really affects. A fault that takes some monitors
 /// down and degrades others has one effect for each level.
 #[derive(Debug, Clone)]
-pub struct Extent {
+pub struct FaultEffect {
     /// Index of the fault in the scenario.
-    pub fault: usize,
+    pub fault_index: usize,
     pub kind: FaultKind,
     /// Start time, in milliseconds since the start of the run.
     pub from: i64,
     pub until: i64,
     /// Fraction of requests affected.
-    pub share: f64,
+    pub failure_rate: f64,
     /// The affected monitors, sorted by index. Empty except for target faults.
     pub monitors: Vec<MonitorIndex>,
     pub regions: Vec<RegionIndex>,
     /// The affected agents. Empty except for agent and link faults.
     pub agents: Vec<AgentIndex>,
-    pub failure: Failure,
-    fault_data: Fault,
+    pub failure: FailureLevel,
+    definition: Fault,
 }
 
 /// The effects of a scenario's faults, indexed by monitor and by agent.
 #[derive(Debug)]
-pub struct Truth {
-    pub extents: Vec<Extent>,
+pub struct GroundTruth {
+    pub effects: Vec<FaultEffect>,
     /// Indices of the effects that apply to each monitor.
     by_monitor: Vec<Vec<usize>>,
     /// Indices of the effects that apply to each agent.
@@ -63,29 +63,29 @@ pub struct Truth {
 
 /// The result of a simulated check.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answer {
+pub struct CheckResponse {
     pub outcome: Outcome,
     /// The string form of a `protocol::outcome::Reason`, or empty on success.
     pub reason: &'static str,
-    pub took: i64,
+    pub duration_ms: i64,
     pub status: u32,
     /// Whether the check reached the target.
-    pub reached: bool,
+    pub reached_target: bool,
 }
 
-impl Truth {
+impl GroundTruth {
     /// Resolves the scenario's faults to the monitors, regions and agents that they affect.
-    pub fn of(scenario: &Scenario, cast: &Cast) -> Self {
+    pub fn new(scenario: &Scenario, topology: &Topology) -> Self {
         let faults = (0..).zip(&scenario.faults);
-        let extents: Vec<Extent> =
-            faults.flat_map(|(index, fault)| extents(cast, index, fault)).collect();
-        let mut by_monitor = vec![Vec::new(); cast.monitors.len()];
-        let mut by_agent = vec![Vec::new(); cast.agents.len()];
-        for (index, extent) in extents.iter().enumerate() {
-            extent.monitors.iter().for_each(|monitor| by_monitor[*monitor].push(index));
-            extent.agents.iter().for_each(|agent| by_agent[*agent].push(index));
+        let effects: Vec<FaultEffect> =
+            faults.flat_map(|(index, fault)| resolve_fault(topology, index, fault)).collect();
+        let mut by_monitor = vec![Vec::new(); topology.monitors.len()];
+        let mut by_agent = vec![Vec::new(); topology.agents.len()];
+        for (index, effect) in effects.iter().enumerate() {
+            effect.monitors.iter().for_each(|monitor| by_monitor[*monitor].push(index));
+            effect.agents.iter().for_each(|agent| by_agent[*agent].push(index));
         }
-        Self { extents, by_monitor, by_agent }
+        Self { effects, by_monitor, by_agent }
     }
 
     /// Returns the worst failure of `monitor` in `region` at time `at`.
@@ -94,8 +94,8 @@ impl Truth {
         monitor: MonitorIndex,
         region: RegionIndex,
         at: i64,
-    ) -> Option<Failure> {
-        self.hitting(monitor, region).filter(|extent| extent.is_on(at)).map(|it| it.failure).max()
+    ) -> Option<FailureLevel> {
+        self.faults_in_region(monitor, region).filter(|effect| effect.is_active(at)).map(|effect| effect.failure).max()
     }
 
     /// Returns `true` if `monitor` fails in `region` at any time between `from` and `until`.
@@ -106,173 +106,173 @@ impl Truth {
         from: i64,
         until: i64,
     ) -> bool {
-        self.hitting(monitor, region).any(|extent| extent.from < until && extent.until > from)
+        self.faults_in_region(monitor, region).any(|effect| effect.from < until && effect.until > from)
     }
 
     /// Returns `true` if `monitor` fails intermittently in `region` at any time between `from` and
     /// `until`.
-    pub fn fails_in_part(
+    pub fn fails_intermittently(
         &self,
         monitor: MonitorIndex,
         region: RegionIndex,
         from: i64,
         until: i64,
     ) -> bool {
-        let mut all = self.hitting(monitor, region);
-        all.any(|it| it.comes_and_goes() && it.from < until && it.until > from)
+        let mut effects = self.faults_in_region(monitor, region);
+        effects.any(|effect| effect.is_intermittent() && effect.from < until && effect.until > from)
     }
 
     /// Returns the faults that affect `monitor` in any region at time `at`.
-    pub fn hitting_at(&self, monitor: MonitorIndex, at: i64) -> impl Iterator<Item = &Extent> {
-        let all = self.by_monitor[monitor].iter().map(|index| &self.extents[*index]);
-        all.filter(move |extent| extent.is_on(at))
+    pub fn active_monitor_faults(&self, monitor: MonitorIndex, at: i64) -> impl Iterator<Item = &FaultEffect> {
+        let effects = self.by_monitor[monitor].iter().map(|index| &self.effects[*index]);
+        effects.filter(move |effect| effect.is_active(at))
     }
 
-    fn hitting(&self, monitor: MonitorIndex, region: RegionIndex) -> impl Iterator<Item = &Extent> {
+    fn faults_in_region(&self, monitor: MonitorIndex, region: RegionIndex) -> impl Iterator<Item = &FaultEffect> {
         self.by_monitor[monitor]
             .iter()
-            .map(|index| &self.extents[*index])
-            .filter(move |extent| extent.regions.contains(&region))
+            .map(|index| &self.effects[*index])
+            .filter(move |effect| effect.regions.contains(&region))
     }
 
     /// Returns the faults that affect `agent` at time `at`.
-    pub fn of_agent(&self, agent: AgentIndex, at: i64) -> impl Iterator<Item = &Extent> {
+    pub fn active_agent_faults(&self, agent: AgentIndex, at: i64) -> impl Iterator<Item = &FaultEffect> {
         self.by_agent[agent]
             .iter()
-            .map(|index| &self.extents[*index])
-            .filter(move |extent| (extent.from..extent.until).contains(&at))
+            .map(|index| &self.effects[*index])
+            .filter(move |effect| (effect.from..effect.until).contains(&at))
     }
 
     /// Returns `true` if `agent` had a fault matching `predicate` between `from` and `until`.
-    pub fn agent_had(
+    pub fn agent_had_fault(
         &self,
         agent: AgentIndex,
         from: i64,
         until: i64,
-        such: impl Fn(FaultKind) -> bool,
+        predicate: impl Fn(FaultKind) -> bool,
     ) -> bool {
         self.by_agent[agent]
             .iter()
-            .map(|index| &self.extents[*index])
-            .any(|extent| extent.from < until && extent.until >= from && such(extent.kind))
+            .map(|index| &self.effects[*index])
+            .any(|effect| effect.from < until && effect.until >= from && predicate(effect.kind))
     }
 
     /// Simulates a check that starts at time `at`.
-    pub fn answer(
+    pub fn simulate_check(
         &self,
-        cast: &Cast,
+        topology: &Topology,
         monitor: MonitorIndex,
         agent: AgentIndex,
         at: i64,
         random: &mut Random,
-    ) -> Answer {
-        let watched = &cast.monitors[monitor];
-        let region = cast.agents[agent].region;
-        let well = random.between(watched.slowest_answer / 5, watched.slowest_answer);
-        if let Some(answer) = self.of_agent(agent, at).find_map(|it| own_trouble(it.kind, watched))
+    ) -> CheckResponse {
+        let config = &topology.monitors[monitor];
+        let region = topology.agents[agent].region;
+        let base_latency = random.between(config.max_response_ms / 5, config.max_response_ms);
+        if let Some(response) = self.active_agent_faults(agent, at).find_map(|effect| agent_fault_response(effect.kind, config))
         {
-            return answer;
+            return response;
         }
 
-        let mut late = 0;
-        for extent in self.hitting(monitor, region).filter(|extent| extent.is_on(at)) {
-            if !random.chance(extent.share) {
+        let mut extra_latency = 0;
+        for effect in self.faults_in_region(monitor, region).filter(|effect| effect.is_active(at)) {
+            if !random.chance(effect.failure_rate) {
                 continue;
             }
-            match failed(extent.kind, watched.timeout, well) {
-                Some(answer) => return answer,
-                None => late += extent.fault_data.latency.map_or(0, ms),
+            match target_fault_response(effect.kind, config.timeout, base_latency) {
+                Some(response) => return response,
+                None => extra_latency += effect.definition.latency.map_or(0, to_millis),
             }
         }
-        answered(watched, well + late)
+        response_after(config, base_latency + extra_latency)
     }
 }
 
-impl Extent {
+impl FaultEffect {
     /// Returns `true` if the fault affects `monitor` in any region.
-    pub fn breaks(&self, monitor: MonitorIndex) -> bool {
+    pub fn affects(&self, monitor: MonitorIndex) -> bool {
         self.monitors.binary_search(&monitor).is_ok()
     }
 
     /// Returns `true` if the fault flaps or affects only some requests.
-    pub fn comes_and_goes(&self) -> bool {
-        self.share < 1.0 || self.kind == FaultKind::Flap
+    pub fn is_intermittent(&self) -> bool {
+        self.failure_rate < 1.0 || self.kind == FaultKind::Flap
     }
 
     /// Returns `true` if the fault is active at time `at`. A flapping fault is only active in its
     /// down phases.
-    pub fn is_on(&self, at: i64) -> bool {
+    pub fn is_active(&self, at: i64) -> bool {
         if !(self.from..self.until).contains(&at) {
             return false;
         }
-        let (Some(down), Some(up)) = (self.fault_data.down, self.fault_data.up) else {
+        let (Some(down), Some(up)) = (self.definition.down, self.definition.up) else {
             return true;
         };
-        (at - self.from) % (ms(down) + ms(up)).max(1) < ms(down)
+        (at - self.from) % (to_millis(down) + to_millis(up)).max(1) < to_millis(down)
     }
 }
 
-fn extents(cast: &Cast, index: usize, fault: &Fault) -> Vec<Extent> {
-    let region_named = |region: RegionIndex| {
-        let cast = &cast.regions[region];
-        let provider = cast.provider.as_ref().is_some_and(|it| fault.providers.contains(it));
-        provider || fault.regions.contains(&cast.name)
+fn resolve_fault(topology: &Topology, index: usize, fault: &Fault) -> Vec<FaultEffect> {
+    let is_region_selected = |region: RegionIndex| {
+        let config = &topology.regions[region];
+        let matches_provider = config.provider.as_ref().is_some_and(|provider| fault.providers.contains(provider));
+        matches_provider || fault.regions.contains(&config.name)
     };
-    let everywhere = fault.regions.is_empty() && fault.providers.is_empty();
-    let side = fault.kind.side();
-    let named_agent = |agent: &AgentIndex| {
-        let cast = &cast.agents[*agent];
-        let everyone = everywhere && fault.agents.is_empty();
-        everyone || fault.agents.contains(&cast.name) || (!everywhere && region_named(cast.region))
+    let all_regions = fault.regions.is_empty() && fault.providers.is_empty();
+    let component = fault.kind.component();
+    let is_agent_selected = |agent: &AgentIndex| {
+        let config = &topology.agents[*agent];
+        let all_agents = all_regions && fault.agents.is_empty();
+        all_agents || fault.agents.contains(&config.name) || (!all_regions && is_region_selected(config.region))
     };
 
-    let ours = matches!(side, Side::Agent | Side::Link);
-    let extent = Extent {
-        fault: index,
+    let affects_agents = matches!(component, Component::Agent | Component::Link);
+    let effect = FaultEffect {
+        fault_index: index,
         kind: fault.kind,
-        from: fault.from(),
-        until: fault.until(),
-        share: fault.share,
+        from: fault.start_ms(),
+        until: fault.end_ms(),
+        failure_rate: fault.failure_rate,
         monitors: Vec::new(),
         regions: Vec::new(),
-        agents: (0..cast.agents.len()).filter(|agent| ours && named_agent(agent)).collect(),
-        failure: Failure::Degraded,
-        fault_data: fault.clone(),
+        agents: (0..topology.agents.len()).filter(|agent| affects_agents && is_agent_selected(agent)).collect(),
+        failure: FailureLevel::Degraded,
+        definition: fault.clone(),
     };
-    if side != Side::Target {
-        return vec![extent];
+    if component != Component::Target {
+        return vec![effect];
     }
 
     let regions: Vec<RegionIndex> =
-        (0..cast.regions.len()).filter(|region| everywhere || region_named(*region)).collect();
-    let extent = Extent { regions, ..extent };
-    let failing = |wanted: Failure| {
-        let hit = |it: &MonitorIndex| {
-            let monitor = &cast.monitors[*it];
-            is_named(fault, monitor) && failure_by(fault, monitor) == Some(wanted)
+        (0..topology.regions.len()).filter(|region| all_regions || is_region_selected(*region)).collect();
+    let effect = FaultEffect { regions, ..effect };
+    let monitors_at_level = |level: FailureLevel| {
+        let is_affected = |index: &MonitorIndex| {
+            let monitor = &topology.monitors[*index];
+            selects_monitor(fault, monitor) && failure_level(fault, monitor) == Some(level)
         };
-        (0..cast.monitors.len()).filter(hit).collect::<Vec<_>>()
+        (0..topology.monitors.len()).filter(is_affected).collect::<Vec<_>>()
     };
 
-    let ways = [Failure::Down, Failure::Degraded].map(|failure| (failure, failing(failure)));
-    let some = ways.into_iter().filter(|(_, monitors)| !monitors.is_empty());
-    let some = some.map(|(failure, monitors)| Extent { failure, monitors, ..extent.clone() });
-    let some: Vec<Extent> = some.collect();
-    if some.is_empty() { vec![extent] } else { some }
+    let by_level = [FailureLevel::Down, FailureLevel::Degraded].map(|failure| (failure, monitors_at_level(failure)));
+    let non_empty = by_level.into_iter().filter(|(_, monitors)| !monitors.is_empty());
+    let effects = non_empty.map(|(failure, monitors)| FaultEffect { failure, monitors, ..effect.clone() });
+    let effects: Vec<FaultEffect> = effects.collect();
+    if effects.is_empty() { vec![effect] } else { effects }
 }
 
 /// Returns `true` if `name` matches `pattern`, which is an exact name or a prefix followed by `*`.
-pub(crate) fn is_name_of(pattern: &str, name: &str) -> bool {
+pub(crate) fn matches_pattern(pattern: &str, name: &str) -> bool {
     match pattern.strip_suffix('*') {
-        Some(beginning) => name.starts_with(beginning),
+        Some(prefix) => name.starts_with(prefix),
         None => name == pattern,
     }
 }
 
 /// Returns `true` if the fault selects the monitor, regardless of whether it makes the monitor
 /// fail.
-pub(crate) fn is_named(fault: &Fault, monitor: &CastMonitor) -> bool {
-    fault.monitors.iter().any(|pattern| is_name_of(pattern, monitor.name()))
+pub(crate) fn selects_monitor(fault: &Fault, monitor: &MonitorConfig) -> bool {
+    fault.monitors.iter().any(|pattern| matches_pattern(pattern, monitor.name()))
         || fault.hosts.contains(&monitor.monitor.host)
         || fault
             .networks
@@ -281,81 +281,81 @@ pub(crate) fn is_named(fault: &Fault, monitor: &CastMonitor) -> bool {
 }
 
 /// Returns how badly the fault affects the monitor, or `None` if its checks still succeed.
-fn failure_by(fault: &Fault, monitor: &CastMonitor) -> Option<Failure> {
+fn failure_level(fault: &Fault, monitor: &MonitorConfig) -> Option<FailureLevel> {
     let spec = &monitor.monitor.spec;
-    let down = |fails: bool| fails.then_some(Failure::Down);
+    let down_if = |fails: bool| fails.then_some(FailureLevel::Down);
     match fault.kind {
-        FaultKind::Certificate => down(monitor.monitor.speaks_tls()),
-        FaultKind::Name => down(monitor.monitor.has_name()),
-        FaultKind::Status => {
-            let taken = spec.expect.status.iter().any(|range| range.contains(ERROR));
-            down(spec.kind == Kind::Http && !taken)
+        FaultKind::ExpiredCertificate => down_if(monitor.monitor.uses_tls()),
+        FaultKind::NxDomain => down_if(monitor.monitor.needs_dns_lookup()),
+        FaultKind::ServerError => {
+            let accepts_error = spec.expect.status.iter().any(|range| range.contains(ERROR_STATUS));
+            down_if(spec.kind == Kind::Http && !accepts_error)
         }
         // ICMP checks don't open a connection, so they are unaffected.
-        FaultKind::Refuse | FaultKind::Reset | FaultKind::Flap => down(spec.kind != Kind::Icmp),
+        FaultKind::Refuse | FaultKind::Reset | FaultKind::Flap => down_if(spec.kind != Kind::Icmp),
         FaultKind::Slow => {
-            let answer = answered(
+            let response = response_after(
                 monitor,
-                (monitor.slowest_answer / 5).saturating_add(fault.latency.map_or(0, ms)),
+                (monitor.max_response_ms / 5).saturating_add(fault.latency.map_or(0, to_millis)),
             );
-            match answer.outcome {
+            match response.outcome {
                 Outcome::Ok => None,
-                Outcome::Degraded => Some(Failure::Degraded),
-                _ => Some(Failure::Down),
+                Outcome::Degraded => Some(FailureLevel::Degraded),
+                _ => Some(FailureLevel::Down),
             }
         }
-        _ => Some(Failure::Down),
+        _ => Some(FailureLevel::Down),
     }
 }
 
 /// Returns the result of a check whose response takes `duration_ms`.
-fn answered(monitor: &CastMonitor, took: i64) -> Answer {
+fn response_after(monitor: &MonitorConfig, duration_ms: i64) -> CheckResponse {
     let spec = &monitor.monitor.spec;
-    let over = |limit: Option<_>| limit.is_some_and(|limit| took > ms(limit));
-    let (outcome, reason) = if took >= monitor.timeout {
-        return Answer { took: monitor.timeout, ..failure("timeout_processing", 0, true) };
-    } else if over(spec.expect.latency) {
+    let exceeds = |limit: Option<_>| limit.is_some_and(|limit| duration_ms > to_millis(limit));
+    let (outcome, reason) = if duration_ms >= monitor.timeout {
+        return CheckResponse { duration_ms: monitor.timeout, ..failed_response("timeout_processing", 0, true) };
+    } else if exceeds(spec.expect.latency) {
         (Outcome::Fail, "latency")
-    } else if over(spec.warn.latency) {
+    } else if exceeds(spec.warn.latency) {
         (Outcome::Degraded, "latency")
     } else {
         (Outcome::Ok, "")
     };
-    Answer { outcome, reason, took, status: 200, reached: true }
+    CheckResponse { outcome, reason, duration_ms, status: 200, reached_target: true }
 }
 
-fn failure(reason: &'static str, took: i64, reached: bool) -> Answer {
-    Answer { outcome: Outcome::Fail, reason, took, status: 0, reached }
+fn failed_response(reason: &'static str, duration_ms: i64, reached_target: bool) -> CheckResponse {
+    CheckResponse { outcome: Outcome::Fail, reason, duration_ms, status: 0, reached_target }
 }
 
 /// Returns the failure caused by a target fault, or `None` if the fault only delays the response.
-fn failed(kind: FaultKind, timeout: i64, well: i64) -> Option<Answer> {
+fn target_fault_response(kind: FaultKind, timeout: i64, base_latency: i64) -> Option<CheckResponse> {
     Some(match kind {
-        FaultKind::Refuse | FaultKind::Flap => failure("connect_refused", well / 2, false),
-        FaultKind::Hang => failure("timeout_connect", timeout, false),
-        FaultKind::Reset => failure("reset_processing", well, true),
-        FaultKind::Status => Answer { status: u32::from(ERROR), ..failure("status", well, true) },
-        FaultKind::Certificate => failure("tls_expired", well, true),
-        FaultKind::Name => failure("dns_nxdomain", well / 2, false),
+        FaultKind::Refuse | FaultKind::Flap => failed_response("connect_refused", base_latency / 2, false),
+        FaultKind::Hang => failed_response("timeout_connect", timeout, false),
+        FaultKind::Reset => failed_response("reset_processing", base_latency, true),
+        FaultKind::ServerError => CheckResponse { status: u32::from(ERROR_STATUS), ..failed_response("status", base_latency, true) },
+        FaultKind::ExpiredCertificate => failed_response("tls_expired", base_latency, true),
+        FaultKind::NxDomain => failed_response("dns_nxdomain", base_latency / 2, false),
         _ => return None,
     })
 }
 
 /// Returns the failure caused by an agent fault, or `None` if the check is unaffected.
-fn own_trouble(kind: FaultKind, monitor: &CastMonitor) -> Option<Answer> {
-    let by_name = monitor.monitor.has_name();
+fn agent_fault_response(kind: FaultKind, monitor: &MonitorConfig) -> Option<CheckResponse> {
+    let uses_dns = monitor.monitor.needs_dns_lookup();
     match kind {
-        FaultKind::AgentDns if by_name => Some(failure("dns_servfail", 40, false)),
-        FaultKind::AgentResolver if by_name => Some(Answer {
+        FaultKind::AgentDns if uses_dns => Some(failed_response("dns_servfail", 40, false)),
+        FaultKind::AgentResolver if uses_dns => Some(CheckResponse {
             outcome: Outcome::Unsupported,
-            ..failure("agent_fault", monitor.timeout.min(5_000), false)
+            ..failed_response("agent_fault", monitor.timeout.min(5_000), false)
         }),
-        FaultKind::AgentEgress => Some(failure("timeout_connect", monitor.timeout, false)),
+        FaultKind::AgentEgress => Some(failed_response("timeout_connect", monitor.timeout, false)),
         _ => None,
     }
 }
 
 /// Returns the regions that contain at least one of `agents`.
-pub fn regions_of(cast: &Cast, agents: &[AgentIndex]) -> BTreeSet<RegionIndex> {
-    agents.iter().map(|agent| cast.agents[*agent].region).collect()
+pub fn agent_regions(topology: &Topology, agents: &[AgentIndex]) -> BTreeSet<RegionIndex> {
+    agents.iter().map(|agent| topology.agents[*agent].region).collect()
 }

@@ -6,74 +6,74 @@ use hyperverge_sim::scenario::{Scenario, read};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-fn files(dir: &str) -> Vec<PathBuf> {
+fn scenario_files(dir: &str) -> Vec<PathBuf> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join(dir);
     let entries = std::fs::read_dir(dir).expect("a folder");
     let entries = entries.map(|entry| entry.expect("an entry").path());
     let mut files: Vec<PathBuf> =
-        entries.filter(|path| path.extension().is_some_and(|it| it == "toml")).collect();
+        entries.filter(|path| path.extension().is_some_and(|ext| ext == "toml")).collect();
     files.sort();
     files
 }
 
-fn shown(scenario: &Scenario) -> Report {
+fn run_and_verify(scenario: &Scenario) -> Report {
     let report = simulate(scenario, scenario.seed);
     assert_eq!(report.violations, [""; 0], "{}", scenario.name);
-    let missed: Vec<_> = report.expectations.iter().filter(|it| !it.met).collect();
-    assert!(missed.is_empty(), "{}: {missed:?}", scenario.name);
+    let unmet: Vec<_> = report.expectations.iter().filter(|expectation| !expectation.met).collect();
+    assert!(unmet.is_empty(), "{}: {unmet:?}", scenario.name);
     report
 }
 
-const LARGE: &str = "shared-upstream";
+const LARGE_SCENARIO: &str = "shared-upstream";
 
 #[test]
-fn every_example_shows_what_it_says() {
-    let files = files("scenarios");
+fn example_scenarios_meet_expectations() {
+    let files = scenario_files("scenarios");
     assert!(files.len() >= 24);
     for path in files {
         let scenario = load(&path).unwrap();
         assert!(scenario.expect.is_some(), "{} expects nothing", scenario.name);
-        if scenario.name != LARGE {
-            shown(&scenario);
+        if scenario.name != LARGE_SCENARIO {
+            run_and_verify(&scenario);
         }
     }
 }
 
 #[test]
-fn a_quorum_of_regions_is_believed_whatever_the_seed() {
+fn failing_quorum_stays_trusted_across_seeds() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/regional-many.toml");
     let scenario = load(&path).unwrap();
     for seed in 1..=8 {
-        shown(&Scenario { seed, ..scenario.clone() });
+        run_and_verify(&Scenario { seed, ..scenario.clone() });
     }
 }
 
 /// Verifies the last column of the fault table in `testing/simulator/README.md`.
 #[test]
-fn every_kind_of_fault_is_shown_where_the_manual_says() {
+fn every_fault_kind_has_documented_example() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let manual = std::fs::read_to_string(root.join("README.md")).unwrap();
-    let (_, faults) = manual.split_once("\n## Faults\n").expect("a chapter about faults");
+    let readme = std::fs::read_to_string(root.join("README.md")).unwrap();
+    let (_, faults) = readme.split_once("\n## Faults\n").expect("a chapter about faults");
     let (faults, _) = faults.split_once("\n## ").expect("a chapter after it");
-    let words = |cell: &str| -> BTreeSet<String> {
+    let code_spans = |cell: &str| -> BTreeSet<String> {
         cell.split('`').skip(1).step_by(2).map(str::to_owned).collect()
     };
 
-    let (mut named, mut documented) = (BTreeSet::new(), BTreeSet::new());
+    let (mut all_examples, mut documented) = (BTreeSet::new(), BTreeSet::new());
     for row in faults.lines().filter(|line| line.starts_with("| `")) {
         let cells: Vec<&str> = row.trim_matches('|').split('|').collect();
-        let (kinds, shown) = (words(cells[0]), words(cells[cells.len() - 1]));
-        let mut found = BTreeSet::new();
-        for file in &shown {
+        let (kinds, examples) = (code_spans(cells[0]), code_spans(cells[cells.len() - 1]));
+        let mut covered_kinds = BTreeSet::new();
+        for file in &examples {
             let scenario = load(&root.join(format!("scenarios/{file}.toml"))).unwrap();
-            found.extend(scenario.faults.iter().map(|fault| fault.kind.as_str()));
+            covered_kinds.extend(scenario.faults.iter().map(|fault| fault.kind.as_str()));
         }
-        assert!(kinds.is_subset(&found), "{kinds:?} are not all in {shown:?}");
-        named.extend(shown);
+        assert!(kinds.is_subset(&covered_kinds), "{kinds:?} are not all in {examples:?}");
+        all_examples.extend(examples);
         documented.extend(kinds);
     }
 
-    for path in files("scenarios") {
+    for path in scenario_files("scenarios") {
         let scenario = load(&path).unwrap();
         for fault in &scenario.faults {
             assert!(documented.contains(&fault.kind.as_str()), "{}", scenario.name);
@@ -84,7 +84,7 @@ fn every_kind_of_fault_is_shown_where_the_manual_says() {
 
 /// The same fault can take one monitor down, degrade another and leave a third unaffected.
 #[test]
-fn one_fault_fails_each_monitor_in_its_own_way() {
+fn slow_fault_impact_depends_on_monitor_thresholds() {
     let text = r#"
         regions = ["eu-west", "us-east", "ap-south"]
 
@@ -113,44 +113,44 @@ fn one_fault_fails_each_monitor_in_its_own_way() {
         latency = "2s"
     "#;
 
-    let report = shown(&read(text, "mixed").unwrap());
-    let truth: Vec<_> = report.truth.iter().map(|it| (it.failure, it.monitors.clone())).collect();
-    let one = |name: &str| vec![name.to_owned()];
-    assert_eq!(truth, [(Some("down"), one("strict")), (Some("degraded"), one("patient"))]);
-    let found: Vec<_> = report.detections.iter().map(|it| (it.failure, it.detected)).collect();
-    assert_eq!(found, [("down", 1), ("degraded", 1)]);
-    let ends = report.incidents.iter().map(|it| (it.subject.as_str(), it.widest_scope.is_some()));
-    assert_eq!(ends.collect::<BTreeSet<_>>(), [("patient", false), ("strict", true)].into());
+    let report = run_and_verify(&read(text, "mixed").unwrap());
+    let effects: Vec<_> = report.faults.iter().map(|fault| (fault.failure, fault.monitors.clone())).collect();
+    let names = |name: &str| vec![name.to_owned()];
+    assert_eq!(effects, [(Some("down"), names("strict")), (Some("degraded"), names("patient"))]);
+    let detections: Vec<_> = report.detections.iter().map(|detection| (detection.failure, detection.detected)).collect();
+    assert_eq!(detections, [("down", 1), ("degraded", 1)]);
+    let outages = report.incidents.iter().map(|incident| (incident.subject.as_str(), incident.widest_scope.is_some()));
+    assert_eq!(outages.collect::<BTreeSet<_>>(), [("patient", false), ("strict", true)].into());
 }
 
 #[test]
-fn replicas_race() {
+fn concurrent_replicas_cause_transaction_conflicts() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/replicas.toml");
-    let report = shown(&load(&path).unwrap());
+    let report = run_and_verify(&load(&path).unwrap());
     assert!(report.counts.conflicts > 0, "no transaction met another");
 }
 
 /// The full scenario checks 2,800 monitors behind one upstream for ten minutes. This test uses a
 /// quarter of them, and `make campaign NAME=seeds` runs them all.
 #[test]
-fn a_shared_upstream_is_one_page() {
+fn shared_upstream_outage_sends_one_alert() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/shared-upstream.toml");
     let text = std::fs::read_to_string(path).unwrap().replace("2800", "700");
-    let report = shown(&read(&text, LARGE).unwrap());
+    let report = run_and_verify(&read(&text, LARGE_SCENARIO).unwrap());
     let opened: Vec<_> = report.pages.iter().filter(|page| page.kind == "opened").collect();
     assert_eq!(opened.len(), 1);
     assert!(opened[0].group.is_some());
 }
 
 #[test]
-fn what_failed_once_does_not_fail_again() {
-    for path in files("scenarios/regressions") {
-        shown(&load(&path).unwrap());
+fn regression_scenarios_pass() {
+    for path in scenario_files("scenarios/regressions") {
+        run_and_verify(&load(&path).unwrap());
     }
 }
 
 #[test]
-fn one_seed_is_one_run_and_another_is_another() {
+fn report_is_determined_by_seed() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/partial.toml");
     let scenario = load(&path).unwrap();
     let run = |seed| serde_json::to_string(&simulate(&scenario, seed)).unwrap();
@@ -159,64 +159,64 @@ fn one_seed_is_one_run_and_another_is_another() {
 }
 
 #[test]
-fn a_minimal_scenario_runs() {
+fn minimal_scenario_runs_without_incidents() {
     let text = r#"
         regions = ["eu-west"]
         [[monitors]]
         name = "shop"
         target = "https://shop.example.com"
     "#;
-    let report = shown(&read(text, "minimal").unwrap());
+    let report = run_and_verify(&read(text, "minimal").unwrap());
     assert_eq!((report.pages.len(), report.incidents.len()), (0, 0));
     assert!(report.counts.checks > 0);
 }
 
 /// Each case is an invalid scenario and the text that its error must contain.
 #[test]
-fn what_is_wrong_is_named_with_its_field_and_rule() {
-    let with = |head: &str, monitor: &str, fault: &str| {
+fn validation_errors_include_field_and_rule() {
+    let scenario = |header: &str, monitor: &str, fault: &str| {
         format!(
-            "{head}\nregions = [\"eu-west\", \"us-east\"]\n[[monitors]]\nname = \"shop\"\n\
+            "{header}\nregions = [\"eu-west\", \"us-east\"]\n[[monitors]]\nname = \"shop\"\n\
              target = \"https://shop.example.com\"\n{monitor}\n[[faults]]\nmonitors = [\"shop\"]\n{fault}"
         )
     };
-    let good = "kind = \"refuse\"\nat = \"5m\"\nfor = \"1m\"";
-    assert!(read(&with("", "", good), "good").is_ok());
-    for (text, wanted) in [
-        (with("seeed = 3", "", good), "seeed is not a known field; did you mean `seed`?"),
+    let valid_fault = "kind = \"refuse\"\nat = \"5m\"\nfor = \"1m\"";
+    assert!(read(&scenario("", "", valid_fault), "good").is_ok());
+    for (text, expected) in [
+        (scenario("seeed = 3", "", valid_fault), "seeed is not a known field; did you mean `seed`?"),
         (
-            with("", "adress = \"192.0.2.1\"", good),
+            scenario("", "adress = \"192.0.2.1\"", valid_fault),
             "monitors[0].adress is not a known field; did you mean `address`?",
         ),
         (
-            with("", "intervall = \"30s\"", good),
+            scenario("", "intervall = \"30s\"", valid_fault),
             "monitors[0].intervall is not a known field; did you mean `interval`?",
         ),
-        (with("", "interval = 30000", good), "monitors[0].interval must have a unit"),
+        (scenario("", "interval = 30000", valid_fault), "monitors[0].interval must have a unit"),
         (
-            with("", "regions = [\"eu-west\"]\npolicy = { quorum = { count = 9 } }", good),
+            scenario("", "regions = [\"eu-west\"]\npolicy = { quorum = { count = 9 } }", valid_fault),
             "monitors[0].policy.quorum",
         ),
-        (with("", "notify = [\"defualt\"]", good), "did you mean `default`?"),
+        (scenario("", "notify = [\"defualt\"]", valid_fault), "did you mean `default`?"),
         (
-            with("", "", "kind = \"refuse\"\nat = \"5m\""),
+            scenario("", "", "kind = \"refuse\"\nat = \"5m\""),
             "faults[0].for must say how long it lasts",
         ),
-        (with("", "", "kind = \"refused\"\nat = \"5m\"\nfor = \"1m\""), "faults[0].kind"),
+        (scenario("", "", "kind = \"refused\"\nat = \"5m\"\nfor = \"1m\""), "faults[0].kind"),
         (
-            with("", "", "kind = \"slow\"\nat = \"5m\"\nfor = \"1m\""),
+            scenario("", "", "kind = \"slow\"\nat = \"5m\"\nfor = \"1m\""),
             "faults[0].latency must be given for `slow`",
         ),
-        (with("", "", &format!("{good}\nregions = [\"eu-wset\"]")), "did you mean `eu-west`?"),
-        (with("", "", &format!("{good}\nby = \"3s\"")), "faults[0].by is not for `refuse`"),
-        (with("duration = \"2m\"", "", good), "faults[0] must end before the run does"),
+        (scenario("", "", &format!("{valid_fault}\nregions = [\"eu-wset\"]")), "did you mean `eu-west`?"),
+        (scenario("", "", &format!("{valid_fault}\nby = \"3s\"")), "faults[0].by is not for `refuse`"),
+        (scenario("duration = \"2m\"", "", valid_fault), "faults[0] must end before the run does"),
         (
-            with("", "", "kind = \"partition\"\nat = \"5m\"\nfor = \"1m\""),
+            scenario("", "", "kind = \"partition\"\nat = \"5m\"\nfor = \"1m\""),
             "faults[0].monitors is not for `partition`",
         ),
     ] {
         let error = read(&text, "bad").unwrap_err().to_string();
-        assert!(error.contains(wanted), "{wanted}: {error}");
+        assert!(error.contains(expected), "{expected}: {error}");
     }
     assert!(read("regions = [", "bad").unwrap_err().to_string().contains("not valid TOML"));
 }
