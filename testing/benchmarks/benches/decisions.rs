@@ -27,23 +27,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hint::black_box;
 
 const NOW: Timestamp = Timestamp::from_millis(1_767_225_600_000);
-const RESULTS: usize = 1_000;
-const MONITORS: u128 = 2_800;
+const RESULT_COUNT: usize = 1_000;
+const MONITOR_COUNT: u128 = 2_800;
 const REGIONS: [&str; 3] = ["ap-south", "eu-west", "us-east"];
 const THRESHOLDS: Thresholds =
     Thresholds { fail_after: 2, recover_after: 2, stale_after: TimeDelta::from_mins(3) };
-const INTERVAL_MS: TimeDelta = TimeDelta::from_mins(1);
+const INTERVAL: TimeDelta = TimeDelta::from_mins(1);
 
 fn slots() -> Slots {
-    Slots { anchor_ms: Timestamp::UNIX_EPOCH, interval_ms: INTERVAL_MS, first_due_ms: None }
+    Slots { anchor_ms: Timestamp::UNIX_EPOCH, interval_ms: INTERVAL, first_due_ms: None }
 }
 
-fn check(slots_ago: i64, outcome: Outcome) -> SlotReport {
-    let slot = NOW.div_euclid(INTERVAL_MS) - slots_ago;
+fn check_report(slots_ago: i64, outcome: Outcome) -> SlotReport {
+    let slot = NOW.div_euclid(INTERVAL) - slots_ago;
     SlotReport::Check(CheckReport {
         slot,
         confirmation: None,
-        started_at: Timestamp::UNIX_EPOCH + slot * INTERVAL_MS,
+        started_at: Timestamp::UNIX_EPOCH + slot * INTERVAL,
         outcome,
         reason: (outcome != Outcome::Ok).then(|| "connect_refused".to_owned()),
         message: None,
@@ -52,20 +52,20 @@ fn check(slots_ago: i64, outcome: Outcome) -> SlotReport {
 }
 
 /// Returns the state of a previously healthy region after `failures` consecutive failures.
-fn after_failures(failures: i64) -> Option<StateRow> {
-    let before = NOW.div_euclid(INTERVAL_MS) - failures;
-    let newest =
-        LatestCheck { slot: before - 1, started_at: Timestamp::UNIX_EPOCH + (before - 1) * INTERVAL_MS };
-    let mut track = StreakCounter::new(1, THRESHOLDS, None, Some(newest));
-    for ago in (0..failures).rev() {
-        track.record(&check(ago, Outcome::Fail), NOW);
+fn state_after_failures(failures: i64) -> Option<StateRow> {
+    let start_slot = NOW.div_euclid(INTERVAL) - failures;
+    let latest =
+        LatestCheck { slot: start_slot - 1, started_at: Timestamp::UNIX_EPOCH + (start_slot - 1) * INTERVAL };
+    let mut counter = StreakCounter::new(1, THRESHOLDS, None, Some(latest));
+    for slots_ago in (0..failures).rev() {
+        counter.record(&check_report(slots_ago, Outcome::Fail), NOW);
     }
-    track.into_row()
+    counter.into_row()
 }
 
-fn vote(rows: [Option<StateRow>; 3]) -> Evaluation {
-    let seats = REGIONS.iter().zip(rows).map(|(region, row)| {
-        let held = RegionAssignment {
+fn evaluate_votes(rows: [Option<StateRow>; 3]) -> Evaluation {
+    let votes = REGIONS.iter().zip(rows).map(|(region, row)| {
+        let assignment = RegionAssignment {
             revision: 1,
             first_slot: 0,
             slots: slots(),
@@ -73,21 +73,21 @@ fn vote(rows: [Option<StateRow>; 3]) -> Evaluation {
             complete_through: Some(NOW),
             distrusted: false,
         };
-        let seat = MonitorRegion {
+        let monitor_region = MonitorRegion {
             region: (*region).to_owned(),
             region_id: None,
-            assignment: Some(held),
+            assignment: Some(assignment),
             row,
             mismatch: None,
             vote_exclusion: None,
             failure_rate: None,
         };
-        view(&seat, THRESHOLDS.stale_after, NOW)
+        view(&monitor_region, THRESHOLDS.stale_after, NOW)
     });
-    evaluate(seats.collect(), Quorum::Majority)
+    evaluate(votes.collect(), Quorum::Majority)
 }
 
-fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
+fn plan_incident(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
     let input = incident::Input {
         name: name.to_owned(),
         open_incident: None,
@@ -115,33 +115,33 @@ fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
 
 /// Processes a batch and returns the number of incident changes. Routine successes with no stored
 /// state need no further work.
-fn batch(steps: &[SlotReport]) -> usize {
+fn process_batch(reports: &[SlotReport]) -> usize {
     let mut changes = 0;
-    for step in steps {
-        let mut track = StreakCounter::new(1, THRESHOLDS, None, None);
-        track.record(step, NOW);
-        let Some(row) = track.into_row() else { continue };
+    for report in reports {
+        let mut counter = StreakCounter::new(1, THRESHOLDS, None, None);
+        counter.record(report, NOW);
+        let Some(row) = counter.into_row() else { continue };
         let down =
             StateRow { state: hyperverge_control_core::correlation::RegionState::Down, ..row };
-        changes += usize::from(decide("shop", vote([Some(down), None, None])).is_some());
+        changes += usize::from(plan_incident("shop", evaluate_votes([Some(down), None, None])).is_some());
     }
     changes
 }
 
-fn results(criterion: &mut Criterion) {
+fn bench_results(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("results");
-    group.throughput(Throughput::Elements(RESULTS as u64));
-    let steady = vec![check(0, Outcome::Ok); RESULTS];
-    let mut some = steady.clone();
-    some.iter_mut().step_by(100).for_each(|step| *step = check(0, Outcome::Fail));
-    assert_eq!((batch(&steady), batch(&some)), (0, RESULTS / 100));
+    group.throughput(Throughput::Elements(RESULT_COUNT as u64));
+    let steady = vec![check_report(0, Outcome::Ok); RESULT_COUNT];
+    let mut with_failures = steady.clone();
+    with_failures.iter_mut().step_by(100).for_each(|report| *report = check_report(0, Outcome::Fail));
+    assert_eq!((process_batch(&steady), process_batch(&with_failures)), (0, RESULT_COUNT / 100));
 
-    group.bench_function("no_change", |bencher| bencher.iter(|| batch(black_box(&steady))));
-    group.bench_function("one_in_a_hundred", |bencher| bencher.iter(|| batch(black_box(&some))));
+    group.bench_function("no_change", |bencher| bencher.iter(|| process_batch(black_box(&steady))));
+    group.bench_function("one_in_a_hundred", |bencher| bencher.iter(|| process_batch(black_box(&with_failures))));
     group.finish();
 }
 
-fn candidate(
+fn paging_candidate(
     number: u128,
     evaluation: &Evaluation,
     change: &incident::Change,
@@ -184,13 +184,13 @@ fn candidate(
             regions: BTreeSet::new(),
         },
         parents: Vec::new(),
-        interval: INTERVAL_MS,
-        recovery_window: INTERVAL_MS + TimeDelta::from_secs(10),
+        interval: INTERVAL,
+        recovery_window: INTERVAL + TimeDelta::from_secs(10),
         suppression: None,
     }
 }
 
-fn watch(number: u128) -> vantage::ObservedTarget {
+fn failing_monitor(number: u128) -> vantage::ObservedTarget {
     vantage::ObservedTarget {
         host: format!("shop-{number}.example"),
         network: Some("198.51.100.0/24".to_owned()),
@@ -210,13 +210,13 @@ fn watch(number: u128) -> vantage::ObservedTarget {
 
 /// Runs the pipeline from the first failures to the notification plan, and returns the number of
 /// alerts.
-fn outage() -> usize {
+fn process_outage() -> usize {
     let mut candidates = Vec::new();
-    for number in 0..MONITORS {
-        let evaluation = vote([after_failures(2), after_failures(2), after_failures(2)]);
+    for number in 0..MONITOR_COUNT {
+        let evaluation = evaluate_votes([state_after_failures(2), state_after_failures(2), state_after_failures(2)]);
         assert_eq!(evaluation.verdict, Verdict::Down);
-        let change = decide("shop", evaluation.clone()).unwrap();
-        candidates.push(candidate(number, &evaluation, &change));
+        let change = plan_incident("shop", evaluation.clone()).unwrap();
+        candidates.push(paging_candidate(number, &evaluation, &change));
     }
 
     let agents = REGIONS.iter().map(|region| vantage::Agent {
@@ -227,7 +227,7 @@ fn outage() -> usize {
     });
     let fleet = vantage::TrustInput {
         agents: agents.collect(),
-        targets: (0..MONITORS).map(watch).collect(),
+        targets: (0..MONITOR_COUNT).map(failing_monitor).collect(),
         open_incidents: BTreeSet::new(),
     };
     assert!(vantage::plan_trust(&fleet, NOW).is_empty());
@@ -236,13 +236,13 @@ fn outage() -> usize {
     paging::plan(&input, NOW).announcements.len()
 }
 
-fn upstream(criterion: &mut Criterion) {
+fn bench_upstream_outage(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("outage");
     group.sample_size(20);
-    assert_eq!(outage(), 1, "one page");
-    group.bench_function("2800_monitors_one_upstream", |bencher| bencher.iter(outage));
+    assert_eq!(process_outage(), 1, "one page");
+    group.bench_function("2800_monitors_one_upstream", |bencher| bencher.iter(process_outage));
     group.finish();
 }
 
-criterion_group!(benches, results, upstream);
+criterion_group!(benches, bench_results, bench_upstream_outage);
 criterion_main!(benches);

@@ -55,14 +55,14 @@ use tokio::runtime::Runtime;
 use tokio_util::sync::CancellationToken;
 
 /// Number of rows in a batch: one per monitor.
-const ROWS: usize = 1_000;
-const AGENTS: usize = 8;
+const ROWS_PER_BATCH: usize = 1_000;
+const AGENT_COUNT: usize = 8;
 /// Number of past one-second slots available. This is more than any run can use.
 const PAST_SLOTS: i64 = 200_000;
 /// Number of monitors behind the shared upstream. This is more than fit in one batch.
-const UPSTREAM: usize = 2_800;
+const UPSTREAM_MONITORS: usize = 2_800;
 /// Number of monitors that start failing in each batch. The same number recover.
-const CHANGING: usize = ROWS / 200;
+const FAILURES_PER_BATCH: usize = ROWS_PER_BATCH / 200;
 
 struct Agent {
     key: SigningKey,
@@ -71,7 +71,7 @@ struct Agent {
 }
 
 /// An ingest pipeline with its own database and one agent per region.
-struct Bench {
+struct Fixture {
     _dir: TempDir,
     shared: Arc<Shared>,
     ingest: IngestHandle,
@@ -79,15 +79,15 @@ struct Bench {
     monitors: Vec<MonitorId>,
     first_slot: i64,
     /// Time between consecutive slots.
-    interval_ms: TimeDelta,
+    interval: TimeDelta,
 }
 
-fn url(dir: &Path) -> String {
+fn sqlite_url(dir: &Path) -> String {
     format!("sqlite://{}", dir.join("bench.db").display())
 }
 
 /// Erases the PostgreSQL database at `url` and opens it.
-async fn emptied(url: &str) -> Store {
+async fn reset_postgres(url: &str) -> Store {
     let mut connection = sqlx::PgConnection::connect(url).await.unwrap();
     let sql = "DROP SCHEMA public CASCADE; CREATE SCHEMA public";
     sqlx::raw_sql(sql).execute(&mut connection).await.unwrap();
@@ -95,10 +95,10 @@ async fn emptied(url: &str) -> Store {
     Store::open(url).await.unwrap()
 }
 
-impl Bench {
+impl Fixture {
     /// Times only the row inserts that ingest performs.
-    async fn insert(&mut self, batches: u64) -> Duration {
-        let mut spent = Duration::ZERO;
+    async fn time_inserts(&mut self, batches: u64) -> Duration {
+        let mut total = Duration::ZERO;
         for _ in 0..batches {
             let agent = &mut self.agents[0];
             let slot = self.first_slot + agent.next_number.cast_signed();
@@ -114,43 +114,43 @@ impl Bench {
                 complete_through: None,
             };
 
-            let began = clock::monotonic();
+            let start = clock::monotonic();
             let mut tx = self.shared.store.begin().await.unwrap();
-            assert_eq!(results::insert(&mut tx, &origin, &rows).await.unwrap(), ROWS as u64);
+            assert_eq!(results::insert(&mut tx, &origin, &rows).await.unwrap(), ROWS_PER_BATCH as u64);
             tx.commit().await.unwrap();
-            spent += began.elapsed();
+            total += start.elapsed();
         }
-        spent
+        total
     }
 
     /// Creates agents that have been checking once per second for a long time.
     async fn new(agents: usize) -> Self {
-        Self::of(agents, ROWS, TimeDelta::from_secs(1), TimeDelta::from_secs(PAST_SLOTS)).await
+        Self::with_options(agents, ROWS_PER_BATCH, TimeDelta::from_secs(1), TimeDelta::from_secs(PAST_SLOTS)).await
     }
 
     /// Creates an agent with a very short interval, so that the run ends before its results become
     /// too old to affect the live state.
-    async fn lively(monitors: usize) -> Self {
-        Self::of(1, monitors, TimeDelta::from_millis(1), TimeDelta::from_mins(1)).await
+    async fn with_recent_slots(monitors: usize) -> Self {
+        Self::with_options(1, monitors, TimeDelta::from_millis(1), TimeDelta::from_mins(1)).await
     }
 
-    async fn of(
+    async fn with_options(
         agents: usize,
         monitors: usize,
-        interval_ms: TimeDelta,
-        past_ms: TimeDelta,
+        interval: TimeDelta,
+        past: TimeDelta,
     ) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let store = match std::env::var("DATABASE_URL") {
-            Ok(url) => emptied(&url).await,
-            Err(_) => Store::open(&url(dir.path())).await.unwrap(),
+            Ok(url) => reset_postgres(&url).await,
+            Err(_) => Store::open(&sqlite_url(dir.path())).await.unwrap(),
         };
         let keys = Keys::generate(&mut clock::rng());
         let shared = Arc::new(Shared::new(store, keys, Settings::default()));
 
         let organisation = clock::new_id();
         let mut tx = shared.store.begin().await.unwrap();
-        let first_slot = (tx.now().await.unwrap() - past_ms).div_euclid(interval_ms);
+        let first_slot = (tx.now().await.unwrap() - past).div_euclid(interval);
         organisations::insert(&mut tx, organisation, "acme", Timestamp::from_millis(1))
             .await
             .unwrap();
@@ -179,45 +179,45 @@ impl Bench {
             .await
             .unwrap();
             for agent in &enrolled {
-                assign(&mut tx, agent, id, first_slot, interval_ms).await;
+                assign(&mut tx, agent, id, first_slot, interval).await;
             }
             ids.push(id);
         }
 
         tx.execute("UPDATE monitor_states SET verdict = 'up'", params![]).await.unwrap();
-        let confirmations = "UPDATE agents SET capabilities = '[\"burst:1\"]'";
-        tx.execute(confirmations, params![]).await.unwrap();
+        let enable_confirmations = "UPDATE agents SET capabilities = '[\"burst:1\"]'";
+        tx.execute(enable_confirmations, params![]).await.unwrap();
         tx.commit().await.unwrap();
 
-        let (ingest, running) = ingest_task(shared.clone(), CancellationToken::new());
-        tokio::spawn(running);
+        let (ingest, task) = ingest_task(shared.clone(), CancellationToken::new());
+        tokio::spawn(task);
         let monitors = ids;
-        Self { _dir: dir, shared, ingest, agents: enrolled, monitors, first_slot, interval_ms }
+        Self { _dir: dir, shared, ingest, agents: enrolled, monitors, first_slot, interval }
     }
 
     /// Returns the agent's next signed batch, in which all checks succeed.
-    fn envelope(&mut self, agent: usize) -> Envelope {
-        let all = 0..self.monitors.len();
-        self.seen(agent, all, self.agents[agent].next_number.cast_signed(), |_| false)
+    fn next_healthy_batch(&mut self, agent: usize) -> Envelope {
+        let monitors = 0..self.monitors.len();
+        self.next_batch(agent, monitors, self.agents[agent].next_number.cast_signed(), |_| false)
     }
 
     /// Returns the agent's next signed batch, with the results for `monitors` in `slot`.
-    fn seen(
+    fn next_batch(
         &mut self,
         agent: usize,
         monitors: Range<usize>,
         slot: i64,
-        fails: impl Fn(usize) -> bool,
+        should_fail: impl Fn(usize) -> bool,
     ) -> Envelope {
-        let (slot, interval_ms) = (self.first_slot + slot, self.interval_ms);
+        let (slot, interval_ms) = (self.first_slot + slot, self.interval);
         let agent = &mut self.agents[agent];
         let number = agent.next_number;
         agent.next_number += 1;
 
         let fingerprint = Fingerprint::from_key(&agent.source.public_key);
         let rows = monitors.map(|index| {
-            let well = row(self.monitors[index], slot, interval_ms);
-            if fails(index) { failed(well) } else { well }
+            let success = success_row(self.monitors[index], slot, interval_ms);
+            if should_fail(index) { into_failure(success) } else { success }
         });
         let batch = ResultBatch {
             agent_id: bytes::Bytes::copy_from_slice(fingerprint.as_bytes()),
@@ -234,63 +234,63 @@ impl Bench {
     /// Submits the first agent's batches concurrently and returns the elapsed time.
     async fn submit(&self, envelopes: &[Envelope]) -> Duration {
         let source = &self.agents[0].source;
-        let began = clock::monotonic();
-        let sent = envelopes.iter().map(async |envelope| {
+        let start = clock::monotonic();
+        let submissions = envelopes.iter().map(async |envelope| {
             assert_eq!(self.ingest.submit(source, envelope).await.unwrap().rejected, 0);
         });
-        futures_util::future::join_all(sent).await;
-        began.elapsed()
+        futures_util::future::join_all(submissions).await;
+        start.elapsed()
     }
 
     /// Times batches with one result per monitor, in which `changing` monitors start failing and as
     /// many recover.
-    async fn change(&mut self, batches: u64, changing: usize) -> Duration {
-        let mut spent = Duration::ZERO;
+    async fn time_state_changes(&mut self, batches: u64, changing: usize) -> Duration {
+        let mut total = Duration::ZERO;
         for _ in 0..batches {
             let slot = self.agents[0].next_number.cast_signed();
-            let all = self.monitors.len();
-            let from = slot.unsigned_abs() as usize * changing % all;
+            let monitor_count = self.monitors.len();
+            let from = slot.unsigned_abs() as usize * changing % monitor_count;
             let failing = from..from + changing;
-            let envelope = self.seen(0, 0..all, slot, |index| failing.contains(&index));
-            spent += self.submit(&[envelope]).await;
+            let envelope = self.next_batch(0, 0..monitor_count, slot, |index| failing.contains(&index));
+            total += self.submit(&[envelope]).await;
         }
-        spent
+        total
     }
 
     /// Repeatedly fails all monitors for two slots and then recovers them. Returns the total time
     /// spent on the first and on the second slot.
-    async fn upstream(&mut self, times: u64) -> [Duration; 2] {
-        let mut spent = [Duration::ZERO; 2];
-        for _ in 0..times {
+    async fn time_upstream_outage(&mut self, iterations: u64) -> [Duration; 2] {
+        let mut total = [Duration::ZERO; 2];
+        for _ in 0..iterations {
             for (step, fails) in [(Some(0), true), (Some(1), true), (None, false)] {
                 let slot = self.agents[0].next_number.cast_signed();
-                let half = UPSTREAM / 2;
-                let parts = [0..half, half..UPSTREAM];
-                let envelopes = parts.map(|part| self.seen(0, part, slot, |_| fails));
-                let took = self.submit(&envelopes).await;
+                let half = UPSTREAM_MONITORS / 2;
+                let parts = [0..half, half..UPSTREAM_MONITORS];
+                let envelopes = parts.map(|part| self.next_batch(0, part, slot, |_| fails));
+                let duration = self.submit(&envelopes).await;
                 if let Some(step) = step {
-                    spent[step] += took;
+                    total[step] += duration;
                 }
             }
         }
-        spent
+        total
     }
 
     /// Ingests one batch per agent in each round, and returns the total time.
-    async fn take(&mut self, rounds: u64) -> Duration {
-        let mut spent = Duration::ZERO;
+    async fn time_ingest(&mut self, rounds: u64) -> Duration {
+        let mut total = Duration::ZERO;
         for _ in 0..rounds {
             let envelopes: Vec<_> =
-                (0..self.agents.len()).map(|agent| self.envelope(agent)).collect();
-            let began = clock::monotonic();
-            let sent = self.agents.iter().zip(&envelopes).map(async |(agent, envelope)| {
+                (0..self.agents.len()).map(|agent| self.next_healthy_batch(agent)).collect();
+            let start = clock::monotonic();
+            let submissions = self.agents.iter().zip(&envelopes).map(async |(agent, envelope)| {
                 let outcome = self.ingest.submit(&agent.source, envelope).await.unwrap();
-                assert_eq!((outcome.stored, outcome.rejected), (ROWS as u32, 0));
+                assert_eq!((outcome.stored, outcome.rejected), (ROWS_PER_BATCH as u32, 0));
             });
-            futures_util::future::join_all(sent).await;
-            spent += began.elapsed();
+            futures_util::future::join_all(submissions).await;
+            total += start.elapsed();
         }
-        spent
+        total
     }
 }
 
@@ -311,7 +311,7 @@ async fn enrol(
     )
     .await
     .unwrap();
-    let new = NewAgent {
+    let new_agent = NewAgent {
         organisation_id,
         id: &agent_id,
         public_key: public_key.as_bytes(),
@@ -319,7 +319,7 @@ async fn enrol(
         host_name: "bench",
         version: "0.1.0",
     };
-    agents::enroll(tx, &new, Timestamp::from_millis(1)).await.unwrap();
+    agents::enroll(tx, &new_agent, Timestamp::from_millis(1)).await.unwrap();
     Agent {
         key,
         source: Source {
@@ -339,7 +339,7 @@ async fn assign(
     agent: &Agent,
     monitor_id: MonitorId,
     first_slot: i64,
-    interval_ms: TimeDelta,
+    interval: TimeDelta,
 ) {
     let assignment = Assignment {
         monitor_id,
@@ -348,7 +348,7 @@ async fn assign(
         revision: 1,
         first_slot,
         anchor_ms: Timestamp::UNIX_EPOCH,
-        interval_ms,
+        interval_ms: interval,
         assigned_at: Timestamp::from_millis(1),
         ended_at: None,
         last_slot: None,
@@ -360,12 +360,12 @@ async fn assign(
     assignments::assign(tx, agent.source.organisation_id, &[assignment]).await.unwrap();
 }
 
-fn failed(well: ResultRow) -> ResultRow {
-    ResultRow { outcome: Outcome::Fail.into(), reason: "connect_refused".to_owned(), ..well }
+fn into_failure(success: ResultRow) -> ResultRow {
+    ResultRow { outcome: Outcome::Fail.into(), reason: "connect_refused".to_owned(), ..success }
 }
 
-fn row(monitor_id: MonitorId, slot: i64, interval_ms: TimeDelta) -> ResultRow {
-    let due_us = slot * interval_ms.as_millis() * 1_000;
+fn success_row(monitor_id: MonitorId, slot: i64, interval: TimeDelta) -> ResultRow {
+    let due_us = slot * interval.as_millis() * 1_000;
     ResultRow {
         monitor_id: bytes::Bytes::copy_from_slice(monitor_id.as_bytes()),
         revision: 1,
@@ -391,14 +391,14 @@ fn row(monitor_id: MonitorId, slot: i64, interval_ms: TimeDelta) -> ResultRow {
 
 /// Returns the stored form of [`success_row`].
 fn new_result(monitor_id: MonitorId, slot: i64) -> NewResult {
-    let due_us = Timestamp::from_secs(slot).to_micros();
+    let due = Timestamp::from_secs(slot).to_micros();
     NewResult {
         monitor_id,
         revision: 1,
         slot,
-        due: due_us,
-        started: due_us + Micros::from_millis(1),
-        ended: due_us + Micros::from_millis(90),
+        due,
+        started: due + Micros::from_millis(1),
+        ended: due + Micros::from_millis(90),
         outcome: 1,
         resolve: Some(Micros::from_micros(900)),
         connect: Some(Micros::from_micros(20_000)),
@@ -414,23 +414,23 @@ fn new_result(monitor_id: MonitorId, slot: i64) -> NewResult {
 }
 
 /// The baseline, which only inserts rows.
-struct Bare {
+struct InsertBaseline {
     _dir: TempDir,
     connection: SqliteConnection,
     slot: i64,
 }
 
-const INSERT: &str = "INSERT INTO checks (series, due_us, revision, burst_index, slot, agent, outcome, late_us,
+const INSERT_SQL: &str = "INSERT INTO checks (series, due_us, revision, burst_index, slot, agent, outcome, late_us,
         total_us, resolve_us, connect_us, tls_us, processing_us, transfer_us, address, status, body_bytes, arrival_ms,
         certificate_expires_s)
     VALUES (?, ?, 1, 0, ?, 1, 1, 1000, 89000, 900, 20000, 41000, 26000, 100, ?, 200, 1234, ?, 1900000000)";
 
-impl Bare {
+impl InsertBaseline {
     async fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(&url(dir.path())).await.unwrap();
+        let store = Store::open(&sqlite_url(dir.path())).await.unwrap();
         store.close().await;
-        let options = SqliteConnectOptions::from_str(&url(dir.path()))
+        let options = SqliteConnectOptions::from_str(&sqlite_url(dir.path()))
             .unwrap()
             .journal_mode(SqliteJournalMode::Wal)
             .synchronous(SqliteSynchronous::Full);
@@ -438,14 +438,14 @@ impl Bare {
         Self { _dir: dir, connection, slot: 1 }
     }
 
-    async fn take(&mut self, batches: u64) -> Duration {
-        let began = clock::monotonic();
+    async fn time_inserts(&mut self, batches: u64) -> Duration {
+        let start = clock::monotonic();
         for _ in 0..batches {
             let slot = self.slot;
             self.slot += 1;
             let mut tx = self.connection.begin_with("BEGIN IMMEDIATE").await.unwrap();
-            for series in 0..ROWS as i64 {
-                sqlx::query(INSERT)
+            for series in 0..ROWS_PER_BATCH as i64 {
+                sqlx::query(INSERT_SQL)
                     .bind(series)
                     .bind(slot * 1_000_000)
                     .bind(slot)
@@ -457,72 +457,72 @@ impl Bare {
             }
             tx.commit().await.unwrap();
         }
-        began.elapsed()
+        start.elapsed()
     }
 }
 
-fn on_postgres(criterion: &mut Criterion, runtime: &Runtime) {
+fn bench_postgres(criterion: &mut Criterion, runtime: &Runtime) {
     let mut group = criterion.benchmark_group("ingest_postgres");
-    group.sample_size(20).throughput(Throughput::Elements(ROWS as u64));
-    let mut bare = runtime.block_on(Bench::new(1));
-    group.bench_function(BenchmarkId::new("bare", ROWS), |bencher| {
-        bencher.iter_custom(|batches| runtime.block_on(bare.insert(batches)));
+    group.sample_size(20).throughput(Throughput::Elements(ROWS_PER_BATCH as u64));
+    let mut baseline = runtime.block_on(Fixture::new(1));
+    group.bench_function(BenchmarkId::new("bare", ROWS_PER_BATCH), |bencher| {
+        bencher.iter_custom(|batches| runtime.block_on(baseline.time_inserts(batches)));
     });
 
-    group.throughput(Throughput::Elements((ROWS * AGENTS) as u64));
-    let mut eight = runtime.block_on(Bench::new(AGENTS));
-    group.bench_function(BenchmarkId::new("eight_agents", ROWS), |bencher| {
-        bencher.iter_custom(|rounds| runtime.block_on(eight.take(rounds)));
+    group.throughput(Throughput::Elements((ROWS_PER_BATCH * AGENT_COUNT) as u64));
+    let mut eight_agents = runtime.block_on(Fixture::new(AGENT_COUNT));
+    group.bench_function(BenchmarkId::new("eight_agents", ROWS_PER_BATCH), |bencher| {
+        bencher.iter_custom(|rounds| runtime.block_on(eight_agents.time_ingest(rounds)));
     });
     group.finish();
 }
 
-fn benchmark(criterion: &mut Criterion) {
+fn bench_ingest(criterion: &mut Criterion) {
     let runtime = Runtime::new().unwrap();
     if std::env::var_os("DATABASE_URL").is_some() {
-        return on_postgres(criterion, &runtime);
+        return bench_postgres(criterion, &runtime);
     }
 
     let mut group = criterion.benchmark_group("ingest_sqlite");
-    group.sample_size(20).throughput(Throughput::Elements(ROWS as u64));
-    let mut bare = runtime.block_on(Bare::new());
-    group.bench_function(BenchmarkId::new("bare", ROWS), |bencher| {
-        bencher.iter_custom(|batches| runtime.block_on(bare.take(batches)));
+    group.sample_size(20).throughput(Throughput::Elements(ROWS_PER_BATCH as u64));
+    let mut baseline = runtime.block_on(InsertBaseline::new());
+    group.bench_function(BenchmarkId::new("bare", ROWS_PER_BATCH), |bencher| {
+        bencher.iter_custom(|batches| runtime.block_on(baseline.time_inserts(batches)));
     });
 
-    let mut one = runtime.block_on(Bench::new(1));
-    group.bench_function(BenchmarkId::new("one_agent", ROWS), |bencher| {
-        bencher.iter_custom(|batches| runtime.block_on(one.take(batches)));
+    let mut one_agent = runtime.block_on(Fixture::new(1));
+    group.bench_function(BenchmarkId::new("one_agent", ROWS_PER_BATCH), |bencher| {
+        bencher.iter_custom(|batches| runtime.block_on(one_agent.time_ingest(batches)));
     });
 
-    group.throughput(Throughput::Elements((ROWS * AGENTS) as u64));
-    let mut eight = runtime.block_on(Bench::new(AGENTS));
-    group.bench_function(BenchmarkId::new("eight_agents", ROWS), |bencher| {
-        bencher.iter_custom(|rounds| runtime.block_on(eight.take(rounds)));
+    group.throughput(Throughput::Elements((ROWS_PER_BATCH * AGENT_COUNT) as u64));
+    let mut eight_agents = runtime.block_on(Fixture::new(AGENT_COUNT));
+    group.bench_function(BenchmarkId::new("eight_agents", ROWS_PER_BATCH), |bencher| {
+        bencher.iter_custom(|rounds| runtime.block_on(eight_agents.time_ingest(rounds)));
     });
     group.finish();
-    correlation(criterion, &runtime);
+    bench_correlation(criterion, &runtime);
 }
 
-fn correlation(criterion: &mut Criterion, runtime: &Runtime) {
+fn bench_correlation(criterion: &mut Criterion, runtime: &Runtime) {
     let mut group = criterion.benchmark_group("correlation_sqlite");
-    group.sample_size(10).throughput(Throughput::Elements(ROWS as u64));
-    for (name, changing) in [("no_change", 0), ("one_percent", CHANGING)] {
-        let mut bench = runtime.block_on(Bench::lively(ROWS));
-        group.bench_function(BenchmarkId::new(name, ROWS), |bencher| {
-            bencher.iter_custom(|batches| runtime.block_on(bench.change(batches, changing)));
+    group.sample_size(10).throughput(Throughput::Elements(ROWS_PER_BATCH as u64));
+    for (name, changing) in [("no_change", 0), ("one_percent", FAILURES_PER_BATCH)] {
+        let mut fixture = runtime.block_on(Fixture::with_recent_slots(ROWS_PER_BATCH));
+        group.bench_function(BenchmarkId::new(name, ROWS_PER_BATCH), |bencher| {
+            bencher.iter_custom(|batches| runtime.block_on(fixture.time_state_changes(batches, changing)));
         });
     }
 
-    group.throughput(Throughput::Elements(UPSTREAM as u64));
+    group.throughput(Throughput::Elements(UPSTREAM_MONITORS as u64));
     for (step, name) in [(0, "all_begin_to_fail"), (1, "all_go_on_failing")] {
-        let mut bench = runtime.block_on(Bench::lively(UPSTREAM));
-        group.bench_function(BenchmarkId::new(name, UPSTREAM), |bencher| {
-            bencher.iter_custom(|times| runtime.block_on(bench.upstream(times))[step]);
+        let mut fixture = runtime.block_on(Fixture::with_recent_slots(UPSTREAM_MONITORS));
+        group.bench_function(BenchmarkId::new(name, UPSTREAM_MONITORS), |bencher| {
+            bencher.iter_custom(|iterations| runtime.block_on(fixture.time_upstream_outage(iterations))[step]);
         });
     }
     group.finish();
 }
 
-criterion_group!(benches, benchmark);
+criterion_group!(benches, bench_ingest);
 criterion_main!(benches);

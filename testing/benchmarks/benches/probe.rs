@@ -10,7 +10,7 @@
 
 mod cpu;
 
-use cpu::{runtime, thread_time};
+use cpu::{current_thread_runtime, thread_cpu_time};
 use criterion::measurement::{Measurement, ValueFormatter, WallTime};
 use criterion::{BenchmarkId, Criterion, Throughput};
 use futures_util::future::join_all;
@@ -26,10 +26,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 
 /// Number of concurrent checks, chosen to resemble a busy agent.
-const IN_FLIGHT: u64 = 32;
+const CONCURRENCY: u64 = 32;
 /// Number of loopback addresses to rotate through, to avoid exhausting ephemeral ports.
-const ADDRESSES: u8 = 16;
-const ANSWER: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n\
+const ADDRESS_COUNT: u8 = 16;
+const RESPONSE: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n\
     Content-Length: 12\r\nConnection: close\r\n\r\nall is well\n";
 
 /// A criterion measurement of the calling thread's CPU time.
@@ -40,15 +40,15 @@ impl Measurement for ThreadTime {
     type Value = Duration;
 
     fn start(&self) -> Duration {
-        thread_time()
+        thread_cpu_time()
     }
 
-    fn end(&self, began: Duration) -> Duration {
-        thread_time().saturating_sub(began)
+    fn end(&self, start: Duration) -> Duration {
+        thread_cpu_time().saturating_sub(start)
     }
 
-    fn add(&self, one: &Duration, other: &Duration) -> Duration {
-        *one + *other
+    fn add(&self, lhs: &Duration, rhs: &Duration) -> Duration {
+        *lhs + *rhs
     }
 
     fn zero(&self) -> Duration {
@@ -70,13 +70,13 @@ fn serve() -> SocketAddr {
     listener.set_nonblocking(true).expect("a socket option");
     let address = listener.local_addr().expect("its address");
     std::thread::spawn(move || {
-        runtime().block_on(async move {
+        current_thread_runtime().block_on(async move {
             let listener = TcpListener::from_std(listener).expect("a listener");
             while let Ok((mut stream, _)) = listener.accept().await {
                 tokio::spawn(async move {
                     let mut request = [0; 1024];
                     if stream.read(&mut request).await.is_ok() {
-                        drop(stream.write_all(ANSWER).await);
+                        drop(stream.write_all(RESPONSE).await);
                     }
                 });
             }
@@ -86,77 +86,77 @@ fn serve() -> SocketAddr {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Way {
-    Bare,
+enum ClientKind {
+    RawSocket,
     Hyper,
     Check,
 }
 
 /// Sends requests from the current thread with any of the three clients.
-struct Asker {
+struct Runner {
     runtime: Runtime,
     context: ProbeContext,
     targets: Vec<(SocketAddr, PreparedMonitor)>,
 }
 
-impl Asker {
+impl Runner {
     fn new(port: u16) -> Self {
         let mut settings = ProbeSettings::default();
         settings.egress.allow = vec!["127.0.0.0/8".parse().expect("a network")];
         let context = ProbeContext::new(settings).expect("a context");
-        let targets = (1..=ADDRESSES).map(|last| {
-            let address = SocketAddr::from(([127, 0, 0, last], port));
+        let targets = (1..=ADDRESS_COUNT).map(|octet| {
+            let address = SocketAddr::from(([127, 0, 0, octet], port));
             let spec = format!(r#"{{"name": "bench", "target": "http://{address}/health"}}"#);
             let spec = MonitorSpec::from_json(spec.as_bytes()).expect("a good monitor");
             (address, PreparedMonitor::new(&context, &spec))
         });
-        Self { runtime: runtime(), targets: targets.collect(), context }
+        Self { runtime: current_thread_runtime(), targets: targets.collect(), context }
     }
 
     /// Sends `count` requests and returns the CPU time used.
-    fn ask(&self, way: Way, count: u64) -> Duration {
-        let began = thread_time();
-        self.runtime.block_on(join_all((0..IN_FLIGHT.min(count)).map(|lane| {
-            let share = count / IN_FLIGHT + u64::from(lane < count % IN_FLIGHT);
-            self.lane(way, lane, share)
+    fn measure(&self, client: ClientKind, count: u64) -> Duration {
+        let start = thread_cpu_time();
+        self.runtime.block_on(join_all((0..CONCURRENCY.min(count)).map(|worker| {
+            let worker_requests = count / CONCURRENCY + u64::from(worker < count % CONCURRENCY);
+            self.run_worker(client, worker, worker_requests)
         })));
-        thread_time().saturating_sub(began)
+        thread_cpu_time().saturating_sub(start)
     }
 
-    async fn lane(&self, way: Way, lane: u64, count: u64) {
+    async fn run_worker(&self, client: ClientKind, worker: u64, count: u64) {
         let check = CheckId { monitor_name: "bench", region: "here", slot: 1, trace: None };
-        for turn in lane..lane + count {
-            let index = usize::try_from(turn % u64::from(ADDRESSES)).unwrap_or_default();
+        for iteration in worker..worker + count {
+            let index = usize::try_from(iteration % u64::from(ADDRESS_COUNT)).unwrap_or_default();
             let (address, prepared) = &self.targets[index];
-            match way {
-                Way::Bare => bare(*address).await,
-                Way::Hyper => with_hyper(*address).await,
-                Way::Check => {
-                    let seen = prepared.run(&self.context, &check).await;
-                    assert_eq!(seen.outcome, Outcome::Ok, "{seen:?}");
+            match client {
+                ClientKind::RawSocket => raw_request(*address).await,
+                ClientKind::Hyper => hyper_request(*address).await,
+                ClientKind::Check => {
+                    let observation = prepared.run(&self.context, &check).await;
+                    assert_eq!(observation.outcome, Outcome::Ok, "{observation:?}");
                 }
             }
         }
     }
 }
 
-async fn bare(address: SocketAddr) {
+async fn raw_request(address: SocketAddr) {
     let mut stream = TcpStream::connect(address).await.expect("connected");
     stream.set_nodelay(true).expect("a socket option");
     let request = b"GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     stream.write_all(request).await.expect("sent");
 
-    let (mut answer, mut length) = ([0; 4096], 0);
+    let (mut response, mut length) = ([0; 4096], 0);
     loop {
-        match stream.read(&mut answer[length..]).await.expect("an answer") {
+        match stream.read(&mut response[length..]).await.expect("an answer") {
             0 => break,
             read => length += read,
         }
     }
-    assert!(answer[..length].starts_with(b"HTTP/1.1 200"));
+    assert!(response[..length].starts_with(b"HTTP/1.1 200"));
 }
 
-async fn with_hyper(address: SocketAddr) {
+async fn hyper_request(address: SocketAddr) {
     let stream = TcpStream::connect(address).await.expect("connected");
     stream.set_nodelay(true).expect("a socket option");
     let (mut sender, connection) =
@@ -167,52 +167,52 @@ async fn with_hyper(address: SocketAddr) {
         .header("connection", "close")
         .body(Empty::<bytes::Bytes>::new())
         .expect("a request");
-    let asking = async {
-        let answer = sender.send_request(request).await.expect("an answer");
-        assert_eq!(answer.status(), 200);
-        answer.into_body().collect().await.expect("a body").to_bytes()
+    let exchange = async {
+        let response = sender.send_request(request).await.expect("an answer");
+        assert_eq!(response.status(), 200);
+        response.into_body().collect().await.expect("a body").to_bytes()
     };
-    let (body, connection) = tokio::join!(asking, connection);
+    let (body, connection) = tokio::join!(exchange, connection);
     connection.expect("closed in order");
     assert_eq!(body.len(), 12);
 }
 
 fn main() {
-    let asker = Asker::new(serve().port());
+    let runner = Runner::new(serve().port());
     let mut criterion =
         Criterion::default().with_measurement(ThreadTime(WallTime)).configure_from_args();
     let mut group = criterion.benchmark_group("one HTTP check on loopback, CPU time of the asker");
     group.throughput(Throughput::Elements(1));
-    for (name, way) in [("bare", Way::Bare), ("hyper", Way::Hyper), ("check", Way::Check)] {
+    for (name, client) in [("bare", ClientKind::RawSocket), ("hyper", ClientKind::Hyper), ("check", ClientKind::Check)] {
         group.bench_function(BenchmarkId::from_parameter(name), |bencher| {
-            bencher.iter_custom(|count| asker.ask(way, count));
+            bencher.iter_custom(|count| runner.measure(client, count));
         });
     }
     group.finish();
 
     // Skip the ratios under `cargo test --benches`, which only checks that the benchmarks run.
     if !std::env::args().any(|argument| argument == "--test") {
-        report_ratios(&asker);
+        report_ratios(&runner);
     }
     criterion.final_summary();
 }
 
 /// Prints the median CPU time ratios over several interleaved rounds.
 #[expect(clippy::print_stdout, reason = "a benchmark's figures are its output")]
-fn report_ratios(asker: &Asker) {
+fn report_ratios(runner: &Runner) {
     const ROUNDS: usize = 15;
-    const CHECKS: u64 = 2_000;
+    const CHECKS_PER_ROUND: u64 = 2_000;
 
-    let mut over_hyper = Vec::new();
-    let mut over_bare = Vec::new();
+    let mut hyper_ratios = Vec::new();
+    let mut raw_ratios = Vec::new();
     for _ in 0..ROUNDS {
         let [bare, hyper, check] =
-            [Way::Bare, Way::Hyper, Way::Check].map(|way| asker.ask(way, CHECKS).as_secs_f64());
-        over_hyper.push(check / hyper);
-        over_bare.push(check / bare);
+            [ClientKind::RawSocket, ClientKind::Hyper, ClientKind::Check].map(|client| runner.measure(client, CHECKS_PER_ROUND).as_secs_f64());
+        hyper_ratios.push(check / hyper);
+        raw_ratios.push(check / bare);
     }
 
-    for (name, mut ratios) in [("hyper", over_hyper), ("bare", over_bare)] {
+    for (name, mut ratios) in [("hyper", hyper_ratios), ("bare", raw_ratios)] {
         ratios.sort_by(f64::total_cmp);
         let (low, median, high) = (ratios[0], ratios[ROUNDS / 2], ratios[ROUNDS - 1]);
         println!("check / {name}: {median:.2} (lowest {low:.2}, highest {high:.2})");

@@ -31,43 +31,43 @@ use sqlx::sqlite::{SqliteConnectOptions, SqliteSynchronous};
 use sqlx::{AssertSqlSafe, Connection};
 use std::time::{Duration, Instant};
 
-const MONITORS: usize = 10_000;
-const REGIONS: usize = 5;
-const DAYS: i64 = 90;
+const MONITOR_COUNT: usize = 10_000;
+const REGION_COUNT: usize = 5;
+const HISTORY_DAYS: i64 = 90;
 /// Number of monitors with compacted results for every day. The rest only have two days.
-const WITH_RESULTS: usize = 200;
+const MONITORS_WITH_FULL_HISTORY: usize = 200;
 /// Number of series used to measure disk usage.
-const SERIES: i64 = 100;
+const SERIES_COUNT: i64 = 100;
 /// Number of distinct series to generate. All other series are copies of these.
-const DIFFERENT: usize = 20;
+const TEMPLATE_SERIES_COUNT: usize = 20;
 
 /// Generates one day of checks, `interval` seconds apart.
-fn day(random: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck> {
+fn generate_checks(rng: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck> {
     let means: [f64; 5] = [900.0, 18_000.0, 39_000.0, 60_000.0, 400.0]
-        .map(|mean| mean * random.random_range(0.3..3.0));
-    let body = random.random_range(200..90_000);
-    let varies = random.random_ratio(1, 5);
-    let agent_id = format!("{:064x}", random.random::<u128>());
-    let normal = move |random: &mut StdRng| {
-        (0..12).map(|_| random.random_range(0.0..1.0)).sum::<f64>() - 6.0
+        .map(|mean| mean * rng.random_range(0.3..3.0));
+    let body_size = rng.random_range(200..90_000);
+    let body_varies = rng.random_ratio(1, 5);
+    let agent_id = format!("{:064x}", rng.random::<u128>());
+    let normal = move |rng: &mut StdRng| {
+        (0..12).map(|_| rng.random_range(0.0..1.0)).sum::<f64>() - 6.0
     };
-    let anchor = random.random_range(0..interval * 1_000) * 1_000;
+    let anchor = rng.random_range(0..interval * 1_000) * 1_000;
 
     (0..86_400 / interval)
         .map(|slot| {
             let due_us = day * DAY_US.as_micros() + anchor + slot * interval * 1_000_000;
-            let phases = means.map(|mean| (mean * (0.2 * normal(random)).exp()) as i64);
-            let started_us = due_us + random.random_range(0..4) * 1_000;
-            let ended_us = started_us + phases.iter().sum::<i64>() + random.random_range(20..90);
+            let phases = means.map(|mean| (mean * (0.2 * normal(rng)).exp()) as i64);
+            let started_us = due_us + rng.random_range(0..4) * 1_000;
+            let ended_us = started_us + phases.iter().sum::<i64>() + rng.random_range(20..90);
             let received_at =
-                Timestamp::from_millis(ended_us / 1_000 + random.random_range(5..1_100));
-            let [resolve_us, connect_us, tls_us, processing_us, transfer_us] =
+                Timestamp::from_millis(ended_us / 1_000 + rng.random_range(5..1_100));
+            let [resolve, connect, tls, processing, transfer] =
                 phases.map(Micros::from_micros).map(Some);
             StoredCheck {
                 agent_id: agent_id.clone(),
                 received_at,
                 complete_through: BatchWatermark::Reported(
-                    received_at - TimeDelta::from_millis(random.random_range(100..1_500)),
+                    received_at - TimeDelta::from_millis(rng.random_range(100..1_500)),
                 ),
                 row: NewResult {
                     revision: 1,
@@ -76,15 +76,15 @@ fn day(random: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck> {
                     started: TimestampMicros::from_micros(started_us),
                     ended: TimestampMicros::from_micros(ended_us),
                     outcome: 1,
-                    resolve: resolve_us,
-                    connect: connect_us,
-                    tls: tls_us,
-                    processing: processing_us,
-                    transfer: transfer_us,
+                    resolve,
+                    connect,
+                    tls,
+                    processing,
+                    transfer,
                     address: Some("192.0.2.7:443".to_owned()),
                     status: Some(200),
                     certificate_expires_s: Some(2_000_000_000),
-                    body_bytes: if varies { body + random.random_range(0..500) } else { body },
+                    body_bytes: if body_varies { body_size + rng.random_range(0..500) } else { body_size },
                     details: Some(vec![9; 120]),
                     ..NewResult::default()
                 },
@@ -93,13 +93,13 @@ fn day(random: &mut StdRng, day: i64, interval: i64) -> Vec<StoredCheck> {
         .collect()
 }
 
-fn packed(random: &mut StdRng, number: i64, interval: i64) -> PackedDay {
+fn generate_packed_day(rng: &mut StdRng, day_number: i64, interval: i64) -> PackedDay {
     let mut content = DaySegment::default();
-    content.add(day(random, number, interval));
-    PackedDay::new(number, &content)
+    content.add(generate_checks(rng, day_number, interval));
+    PackedDay::new(day_number, &content)
 }
 
-async fn open(dir: &std::path::Path, name: &str) -> Store {
+async fn open_store(dir: &std::path::Path, name: &str) -> Store {
     match std::env::var("DATABASE_URL") {
         Ok(url) => Store::open(&url).await.unwrap(),
         Err(_) => Store::open(&format!("sqlite://{}", dir.join(name).display())).await.unwrap(),
@@ -107,7 +107,7 @@ async fn open(dir: &std::path::Path, name: &str) -> Store {
 }
 
 /// Returns the database space used by compacted results, in bytes.
-async fn bytes(store: &Store) -> i64 {
+async fn storage_bytes(store: &Store) -> i64 {
     let sql = match store.dialect() {
         Dialect::Sqlite => {
             "SELECT page_count * page_size AS n FROM pragma_page_count, pragma_page_size"
@@ -120,50 +120,50 @@ async fn bytes(store: &Store) -> i64 {
     row.unwrap().get("n").unwrap()
 }
 
-async fn sizes(dir: &std::path::Path) {
+async fn bench_sizes(dir: &std::path::Path) {
     println!("| interval | bytes for a check, keys and summary included |\n|---|---|");
     for interval in [10, 30, 60, 300] {
-        let store = open(dir, &format!("{interval}.db")).await;
-        let mut random = StdRng::seed_from_u64(1);
-        let empty = bytes(&store).await;
+        let store = open_store(dir, &format!("{interval}.db")).await;
+        let mut rng = StdRng::seed_from_u64(1);
+        let initial_bytes = storage_bytes(&store).await;
         let days = 30;
-        for series in 0..SERIES {
+        for series in 0..SERIES_COUNT {
             let mut tx = store.begin().await.unwrap();
-            for number in 0..days {
-                let packed = packed(&mut random, 20_000 + number, interval);
+            for day_number in 0..days {
+                let packed = generate_packed_day(&mut rng, 20_000 + day_number, interval);
                 segments::upsert(&mut tx, series + interval * 1_000, packed).await.unwrap();
             }
             tx.commit().await.unwrap();
         }
 
-        let checks = SERIES * days * 86_400 / interval;
-        let each = (bytes(&store).await - empty) as f64 / checks as f64;
-        println!("| {interval} s | {each:.2} |");
+        let checks = SERIES_COUNT * days * 86_400 / interval;
+        let bytes_per_check = (storage_bytes(&store).await - initial_bytes) as f64 / checks as f64;
+        println!("| {interval} s | {bytes_per_check:.2} |");
     }
 }
 
-struct Timed(&'static str, Vec<Duration>);
+struct Timings(&'static str, Vec<Duration>);
 
-impl Timed {
+impl Timings {
     fn print(mut self) {
         self.1.sort_unstable();
-        let at = |share: usize| self.1[self.1.len() * share / 100].as_secs_f64() * 1e3;
-        println!("| {} | {:.1} | {:.1} |", self.0, at(50), at(95));
+        let percentile_ms = |percent: usize| self.1[self.1.len() * percent / 100].as_secs_f64() * 1e3;
+        println!("| {} | {:.1} | {:.1} |", self.0, percentile_ms(50), percentile_ms(95));
     }
 }
 
 /// Populates the database by generating template days and copying them to all series.
-async fn fill(
+async fn populate(
     store: &Store,
     dir: &std::path::Path,
     organisation: OrganisationId,
     monitors: &[MonitorId],
     today: i64,
 ) {
-    let mut random = StdRng::seed_from_u64(7);
+    let mut rng = StdRng::seed_from_u64(7);
     let mut tx = store.begin().await.unwrap();
     let mut regions = Vec::new();
-    for index in 0..REGIONS {
+    for index in 0..REGION_COUNT {
         let (id, name) = (clock::new_id(), format!("region-{index}"));
         regions::insert(&mut tx, organisation, id, &name, Timestamp::from_millis(1)).await.unwrap();
         regions.push(id);
@@ -173,11 +173,11 @@ async fn fill(
         for region in &regions {
             series::get_or_insert(&mut tx, organisation, *monitor, *region).await.unwrap();
         }
-        let state = "INSERT INTO monitor_states (organisation_id, monitor_id, generation, verdict, scope, since)
+        let insert_state = "INSERT INTO monitor_states (organisation_id, monitor_id, generation, verdict, scope, since)
             VALUES ($1, $2, 1, 'up', NULL, 1)";
-        tx.execute(state, params![organisation, *monitor]).await.unwrap();
+        tx.execute(insert_state, params![organisation, *monitor]).await.unwrap();
         let verdicts = (0..100i64).map(|change| {
-            let since = (today - DAYS) * 86_400_000 + change * 77_000_000;
+            let since = (today - HISTORY_DAYS) * 86_400_000 + change * 77_000_000;
             let verdict = if change % 2 == 0 { "up" } else { "down" };
             serde_json::json!({ "since": since, "verdict": verdict })
         });
@@ -188,28 +188,28 @@ async fn fill(
         tx.execute(sql, params![organisation, *monitor, rows]).await.unwrap();
     }
 
-    for number in today - DAYS..today {
-        for different in 0..DIFFERENT as i64 {
-            let packed = packed(&mut random, number, 30);
-            segments::upsert(&mut tx, -1 - different, packed).await.unwrap();
+    for day_number in today - HISTORY_DAYS..today {
+        for template in 0..TEMPLATE_SERIES_COUNT as i64 {
+            let packed = generate_packed_day(&mut rng, day_number, 30);
+            segments::upsert(&mut tx, -1 - template, packed).await.unwrap();
         }
     }
     tx.commit().await.unwrap();
 
-    for number in today - DAYS..today {
-        let all = if number >= today - 2 { MONITORS } else { WITH_RESULTS };
-        copy(dir, number, all * REGIONS).await;
+    for day_number in today - HISTORY_DAYS..today {
+        let monitor_count = if day_number >= today - 2 { MONITOR_COUNT } else { MONITORS_WITH_FULL_HISTORY };
+        copy_templates(dir, day_number, monitor_count * REGION_COUNT).await;
     }
 }
 
 /// Copies a day's template segments to the first `series_count` series, and its summaries to all
 /// series.
-async fn copy(dir: &std::path::Path, day: i64, series: usize) {
+async fn copy_templates(dir: &std::path::Path, day: i64, series_count: usize) {
     let sql = format!(
         "INSERT INTO segments (series, day, checks, body) SELECT s.id, t.day, t.checks, t.body
-            FROM series s JOIN segments t ON t.series = -1 - s.id % {DIFFERENT} AND t.day = {day} WHERE s.id <= {series};
+            FROM series s JOIN segments t ON t.series = -1 - s.id % {TEMPLATE_SERIES_COUNT} AND t.day = {day} WHERE s.id <= {series_count};
         INSERT INTO summaries (series, day, body) SELECT s.id, t.day, t.body
-            FROM series s JOIN summaries t ON t.series = -1 - s.id % {DIFFERENT} AND t.day = {day} WHERE s.id > 0"
+            FROM series s JOIN summaries t ON t.series = -1 - s.id % {TEMPLATE_SERIES_COUNT} AND t.day = {day} WHERE s.id > 0"
     );
     match std::env::var("DATABASE_URL") {
         Ok(url) => {
@@ -228,94 +228,94 @@ async fn copy(dir: &std::path::Path, day: i64, series: usize) {
     }
 }
 
-async fn chart(
+async fn query_charts(
     tx: &mut Tx,
     organisation: OrganisationId,
     monitor: MonitorId,
-    until_us: TimestampMicros,
-    step_us: Micros,
+    until: TimestampMicros,
+    step: Micros,
     points: usize,
 ) {
-    let from_us = (until_us - step_us * points as i64).floor(step_us);
+    let from_us = (until - step * points as i64).floor(step);
     for series in series::list_for_monitor(tx, organisation, monitor, None).await.unwrap() {
-        let chart = charts::load_chart(tx, &series, from_us, step_us, points).await.unwrap();
+        let chart = charts::load_chart(tx, &series, from_us, step, points).await.unwrap();
         assert!(chart.success_and_total_counts().1 > 0);
         std::hint::black_box(chart.into_points());
     }
 }
 
-async fn charts_of_many(dir: &std::path::Path) {
-    let store = open(dir, "charts.db").await;
+async fn bench_charts(dir: &std::path::Path) {
+    let store = open_store(dir, "charts.db").await;
     let organisation = clock::new_id();
-    let monitors: Vec<MonitorId> = (0..MONITORS).map(|_| clock::new_id()).collect();
+    let monitors: Vec<MonitorId> = (0..MONITOR_COUNT).map(|_| clock::new_id()).collect();
     let today = epoch_day(store.now().await.unwrap().to_micros());
-    let began = clock::monotonic();
-    fill(&store, dir, organisation, &monitors, today).await;
+    let start = clock::monotonic();
+    populate(&store, dir, organisation, &monitors, today).await;
     println!(
         "filled {} MB in {:.0} s",
-        bytes(&store).await / 1_000_000,
-        began.elapsed().as_secs_f64()
+        storage_bytes(&store).await / 1_000_000,
+        start.elapsed().as_secs_f64()
     );
 
     println!("| | p50 ms | p95 ms |\n|---|---|---|");
-    let until_us = TimestampMicros::UNIX_EPOCH + today * DAY_US;
+    let until = TimestampMicros::UNIX_EPOCH + today * DAY_US;
     for (name, step_us, points) in [
         ("24 hours", DAY_US / 288, 288),
         ("7 days", DAY_US / 48, 336),
         ("90 days", DAY_US / 4, 360),
     ] {
-        let mut timed = Timed(name, Vec::new());
+        let mut timings = Timings(name, Vec::new());
         // The first round only warms the cache.
         for round in 0..2 {
-            for monitor in &monitors[..WITH_RESULTS] {
+            for monitor in &monitors[..MONITORS_WITH_FULL_HISTORY] {
                 let mut tx = store.read().await.unwrap();
-                let began = clock::monotonic();
-                chart(&mut tx, organisation, *monitor, until_us, step_us, points).await;
-                timed.1.extend((round > 0).then(|| began.elapsed()));
+                let start = clock::monotonic();
+                query_charts(&mut tx, organisation, *monitor, until, step_us, points).await;
+                timings.1.extend((round > 0).then(|| start.elapsed()));
             }
         }
-        timed.print();
+        timings.print();
     }
 
-    let mut timed = Timed("uptime of 100 monitors, 90 days", Vec::new());
-    for some in monitors.chunks(100) {
+    let mut timings = Timings("uptime of 100 monitors, 90 days", Vec::new());
+    for batch in monitors.chunks(100) {
         let mut tx = store.read().await.unwrap();
-        let until = until_us.to_millis();
-        let from = until - TimeDelta::from_days(DAYS);
-        let began = clock::monotonic();
+        let until = until.to_millis();
+        let from = until - TimeDelta::from_days(HISTORY_DAYS);
+        let start = clock::monotonic();
         let changes =
-            uptime::load_changes(&mut tx, organisation, some.to_vec(), &(from..until)).await.unwrap();
+            uptime::load_changes(&mut tx, organisation, batch.to_vec(), &(from..until)).await.unwrap();
         for changes in changes.values() {
-            for day in 0..DAYS {
-                let begin = from + TimeDelta::from_days(day);
+            for day in 0..HISTORY_DAYS {
+                let day_start = from + TimeDelta::from_days(day);
                 std::hint::black_box(
-                    Timeline::from_verdicts(changes).time_spent(begin..begin + TimeDelta::from_days(1)),
+                    Timeline::from_verdicts(changes).time_spent(day_start..day_start + TimeDelta::from_days(1)),
                 );
             }
         }
-        timed.1.push(began.elapsed());
+        timings.1.push(start.elapsed());
     }
-    timed.print();
+    timings.print();
 }
 
 /// Returns the CPU time used by this process.
-fn cpu() -> Duration {
+fn process_cpu_time() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
     Duration::new(time.tv_sec.unsigned_abs(), u32::try_from(time.tv_nsec).unwrap())
 }
 
-async fn compaction_speed(dir: &std::path::Path) {
-    let store = open(dir, "compaction.db").await;
+async fn bench_compaction(dir: &std::path::Path) {
+    let store = open_store(dir, "compaction.db").await;
     let mut tx = store.begin().await.unwrap();
     let (organisation, region) = (clock::new_id(), clock::new_id());
     let now = tx.now().await.unwrap();
     let agent_id = "a".repeat(64);
-    let agent =
+    let insert_agent =
         "INSERT INTO agents (organisation_id, id, public_key, region_id, state, host_name, version,
             capabilities, enrolled_at) VALUES ($1, $2, $3, $4, 'enrolled', 'bench', '1', '[]', 1)";
-    tx.execute(agent, params![organisation, &agent_id, vec![0u8; 32], region]).await.unwrap();
+    tx.execute(insert_agent, params![organisation, &agent_id, vec![0u8; 32], region]).await.unwrap();
 
-    let mut random = StdRng::seed_from_u64(3);
+    let mut rng = StdRng::seed_from_u64(3);
     let mut checks = 0;
     for _ in 0..300 {
         let origin = Origin {
@@ -327,16 +327,16 @@ async fn compaction_speed(dir: &std::path::Path) {
             complete_through: None,
         };
         let monitor_id = clock::new_id();
-        let made = day(&mut random, epoch_day(now.to_micros()) - 2, 30);
+        let generated = generate_checks(&mut rng, epoch_day(now.to_micros()) - 2, 30);
         let rows: Vec<NewResult> =
-            made.into_iter().take(1_440).map(|one| NewResult { monitor_id, ..one.row }).collect();
+            generated.into_iter().take(1_440).map(|check| NewResult { monitor_id, ..check.row }).collect();
         checks += results::insert(&mut tx, &origin, &rows).await.unwrap();
     }
     tx.execute("UPDATE series SET compacted_at = 0", params![]).await.unwrap();
     tx.commit().await.unwrap();
 
-    let (began, before) = (clock::monotonic(), cpu());
-    let (mut longest, mut packed_checks) = (Duration::ZERO, 0);
+    let (start, cpu_start) = (clock::monotonic(), process_cpu_time());
+    let (mut longest_write, mut packed_checks) = (Duration::ZERO, 0);
     loop {
         let mut tx = store.read().await.unwrap();
         let due = compaction::list_due(&mut tx, now, 50).await.unwrap();
@@ -347,9 +347,9 @@ async fn compaction_speed(dir: &std::path::Path) {
         let mut packed = Vec::new();
         let mut checks = 0;
         for series in &due {
-            let one = compaction::pack(&mut tx, series, now.to_micros(), 5_000).await.unwrap();
-            checks += one.check_count;
-            packed.push(one);
+            let segment = compaction::pack(&mut tx, series, now.to_micros(), 5_000).await.unwrap();
+            checks += segment.check_count;
+            packed.push(segment);
             if checks >= 5_000 {
                 break;
             }
@@ -358,37 +358,37 @@ async fn compaction_speed(dir: &std::path::Path) {
         drop(tx);
 
         let mut tx = store.begin().await.unwrap();
-        let turn: Instant = clock::monotonic();
-        for one in packed {
-            compaction::write(&mut tx, one, now).await.unwrap();
+        let write_start: Instant = clock::monotonic();
+        for segment in packed {
+            compaction::write(&mut tx, segment, now).await.unwrap();
         }
         tx.commit().await.unwrap();
-        longest = longest.max(turn.elapsed());
+        longest_write = longest_write.max(write_start.elapsed());
     }
 
-    let (spent, took) = ((cpu() - before).as_secs_f64(), began.elapsed().as_secs_f64());
+    let (cpu_secs, elapsed_secs) = ((process_cpu_time() - cpu_start).as_secs_f64(), start.elapsed().as_secs_f64());
     println!(
-        "{packed_checks} of {checks} checks packed in {took:.1} s and {spent:.1} s of CPU: {:.0} for each second of \
+        "{packed_checks} of {checks} checks packed in {elapsed_secs:.1} s and {cpu_secs:.1} s of CPU: {:.0} for each second of \
          CPU; the longest turn of the writer took {:.0} ms",
-        packed_checks as f64 / spent,
-        longest.as_secs_f64() * 1e3
+        packed_checks as f64 / cpu_secs,
+        longest_write.as_secs_f64() * 1e3
     );
 }
 
 fn main() {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let asked: Vec<String> = std::env::args().skip(1).filter(|one| !one.starts_with('-')).collect();
-    let is_asked = |case: &str| asked.iter().any(|one| one == case);
+    let filters: Vec<String> = std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
+    let is_selected = |case: &str| filters.iter().any(|filter| filter == case);
     runtime.block_on(async {
-        if is_asked("sizes") {
-            sizes(dir.path()).await;
+        if is_selected("sizes") {
+            bench_sizes(dir.path()).await;
         }
-        if is_asked("compaction") {
-            compaction_speed(dir.path()).await;
+        if is_selected("compaction") {
+            bench_compaction(dir.path()).await;
         }
-        if is_asked("charts") {
-            charts_of_many(dir.path()).await;
+        if is_selected("charts") {
+            bench_charts(dir.path()).await;
         }
     });
 }

@@ -2,7 +2,7 @@
 
 use crate::measure::{self, Window};
 use crate::nginx::Nginx;
-use crate::process::{PROBER_CORE, Program, TARGET_CORE, on};
+use crate::process::{PROBER_CORE, ChildProcess, TARGET_CORE, pinned_command};
 use anyhow::Context;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -10,10 +10,10 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-const LISTEN: &str = "127.0.0.1:9115";
+const LISTEN_ADDR: &str = "127.0.0.1:9115";
 /// A `wrk` script that probes the 16 addresses in rotation, with a unique path each time. It checks
 /// the body for failures, because failed probes also return HTTP 200.
-const SCRIPT: &str = "local n, threads = 0, {}
+const WRK_SCRIPT: &str = "local n, threads = 0, {}
 made, failed = 0, 0
 function setup(thread) threads[#threads + 1] = thread end
 function request()
@@ -46,22 +46,22 @@ pub(crate) const TCP: Probe = Probe { module: "tcp", target: "127.0.0.%d:8081&n=
 
 /// The durations that the exporter reports for an HTTP probe.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Reported {
-    pub(crate) whole_ms: f64,
+pub(crate) struct ProbeTimings {
+    pub(crate) total_ms: f64,
     pub(crate) processing_ms: f64,
 }
 
 /// A measurement window, with probe counts that cover a slightly longer period.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Measured {
+pub(crate) struct ExporterRun {
     pub(crate) window: Window,
     pub(crate) probes: u64,
     pub(crate) failed: u64,
 }
 
-impl Measured {
+impl ExporterRun {
     /// Returns `true` if few enough probes failed for the measurement to be meaningful.
-    pub(crate) fn is_sound(&self) -> bool {
+    pub(crate) fn is_valid(&self) -> bool {
         self.failed * 100 <= self.probes && self.probes > 0
     }
 }
@@ -69,7 +69,7 @@ impl Measured {
 /// A running blackbox exporter process.
 #[derive(Debug)]
 pub(crate) struct Blackbox {
-    program: Program,
+    process: ChildProcess,
     dir: PathBuf,
 }
 
@@ -87,20 +87,20 @@ impl Blackbox {
 "
             ),
         )?;
-        std::fs::write(dir.join("blackbox.lua"), SCRIPT)?;
+        std::fs::write(dir.join("blackbox.lua"), WRK_SCRIPT)?;
 
-        let mut command = on(PROBER_CORE, "prometheus-blackbox-exporter");
+        let mut command = pinned_command(PROBER_CORE, "prometheus-blackbox-exporter");
         command.arg("--config.file").arg(&config).args(["--log.level", "error"]);
-        command.args(["--web.listen-address", LISTEN]).stderr(Stdio::inherit());
-        let blackbox = Self { program: Program::start(&mut command)?, dir: dir.to_owned() };
+        command.args(["--web.listen-address", LISTEN_ADDR]).stderr(Stdio::inherit());
+        let blackbox = Self { process: ChildProcess::start(&mut command)?, dir: dir.to_owned() };
 
         for _ in 0..100 {
-            if TcpStream::connect(LISTEN).await.is_ok() {
+            if TcpStream::connect(LISTEN_ADDR).await.is_ok() {
                 return Ok(blackbox);
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
-        anyhow::bail!("prometheus-blackbox-exporter does not answer on {LISTEN}")
+        anyhow::bail!("prometheus-blackbox-exporter does not answer on {LISTEN_ADDR}")
     }
 
     /// Measures the exporter with `concurrency` probes in flight.
@@ -110,45 +110,45 @@ impl Blackbox {
         probe: Probe,
         concurrency: u32,
         seconds: u64,
-    ) -> anyhow::Result<Measured> {
+    ) -> anyhow::Result<ExporterRun> {
         let query = format!("/probe?module={}&target={}", probe.module, probe.target);
-        let mut wrk = on(TARGET_CORE, "wrk");
+        let mut wrk = pinned_command(TARGET_CORE, "wrk");
         wrk.args(["-t1", "-c"]).arg(concurrency.to_string());
         wrk.arg("-d").arg(format!("{}s", seconds + 2)).arg("-s").arg(self.dir.join("blackbox.lua"));
-        wrk.arg(format!("http://{LISTEN}")).env("QUERY", query).stdout(Stdio::piped());
-        let wrk = Program::start(&mut wrk)?;
+        wrk.arg(format!("http://{LISTEN_ADDR}")).env("QUERY", query).stdout(Stdio::piped());
+        let wrk = ChildProcess::start(&mut wrk)?;
 
         tokio::time::sleep(Duration::from_secs(1)).await;
-        let length = Duration::from_secs(seconds);
-        let window = measure::window(self.program.pid, nginx, length).await?;
+        let duration = Duration::from_secs(seconds);
+        let window = measure::sample_process(self.process.pid, nginx, duration).await?;
 
-        let wrote = wrk.output().await?;
-        let counts = wrote.lines().find_map(|line| line.strip_prefix("probes "));
+        let output = wrk.output().await?;
+        let counts = output.lines().find_map(|line| line.strip_prefix("probes "));
         let counts = counts.and_then(|counts| counts.split_once(' '));
-        let (probes, failed) = counts.with_context(|| format!("wrk counts nothing: {wrote}"))?;
-        Ok(Measured { window, probes: probes.parse()?, failed: failed.parse()? })
+        let (probes, failed) = counts.with_context(|| format!("wrk counts nothing: {output}"))?;
+        Ok(ExporterRun { window, probes: probes.parse()?, failed: failed.parse()? })
     }
 
     /// Probes `target` once and returns the reported durations.
-    pub(crate) async fn probe(&self, module: &str, target: &str) -> anyhow::Result<Reported> {
-        let mut stream = TcpStream::connect(LISTEN).await?;
+    pub(crate) async fn probe(&self, module: &str, target: &str) -> anyhow::Result<ProbeTimings> {
+        let mut stream = TcpStream::connect(LISTEN_ADDR).await?;
         let request = format!("GET /probe?module={module}&target={target} HTTP/1.0\r\n\r\n");
         stream.write_all(request.as_bytes()).await?;
         let mut text = String::new();
         stream.read_to_string(&mut text).await?;
 
-        let of = |name: &str| {
+        let metric = |name: &str| {
             let line = text.lines().find_map(|line| line.strip_prefix(name))?;
             line.trim().parse::<f64>().ok()
         };
-        anyhow::ensure!(of("probe_success ") == Some(1.0), "a probe failed");
-        let ms = |name| Some(of(name)? * 1_000.0);
-        let whole = ms("probe_duration_seconds ").context("no duration")?;
-        let processing = ms("probe_http_duration_seconds{phase=\"processing\"} ");
-        Ok(Reported { whole_ms: whole, processing_ms: processing.context("no phases")? })
+        anyhow::ensure!(metric("probe_success ") == Some(1.0), "a probe failed");
+        let metric_ms = |name| Some(metric(name)? * 1_000.0);
+        let total = metric_ms("probe_duration_seconds ").context("no duration")?;
+        let processing = metric_ms("probe_http_duration_seconds{phase=\"processing\"} ");
+        Ok(ProbeTimings { total_ms: total, processing_ms: processing.context("no phases")? })
     }
 
     pub(crate) async fn stop(self) -> anyhow::Result<()> {
-        self.program.terminate().await
+        self.process.terminate().await
     }
 }

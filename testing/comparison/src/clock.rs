@@ -11,11 +11,11 @@ pub(crate) fn monotonic() -> Instant {
 /// Returns the time since the Unix epoch. Target logs and the mock control plane both use this
 /// clock.
 #[expect(clippy::disallowed_methods, reason = "this is where the clock is read")]
-pub(crate) fn wall() -> Duration {
+pub(crate) fn unix_time() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
 /// Returns the time since the Unix epoch in milliseconds.
-pub(crate) fn wall_ms() -> i64 {
-    i64::try_from(wall().as_millis()).unwrap_or(i64::MAX)
+pub(crate) fn unix_time_ms() -> i64 {
+    i64::try_from(unix_time().as_millis()).unwrap_or(i64::MAX)
 }

@@ -7,7 +7,7 @@
 use crate::measure::{self, Window};
 use crate::monitors;
 use crate::nginx::{self, Nginx};
-use crate::process::{PROBER_CORE, Program, on};
+use crate::process::{PROBER_CORE, ChildProcess, pinned_command};
 use anyhow::Context;
 use rustls::client::Resumption;
 use rustls::{CipherSuite, ClientConfig, RootCertStore};
@@ -33,7 +33,7 @@ pub(crate) enum Mode {
 
 impl Mode {
     /// Returns the command-line value for this mode.
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Http => "http",
             Self::Https => "https",
@@ -54,9 +54,9 @@ pub(crate) struct Arguments {
 }
 
 /// Number of concurrent checks when no rate is specified.
-const CLOSED: u32 = 32;
+const UNTHROTTLED_CONCURRENCY: u32 = 32;
 /// Interval between each worker's checks when a rate is specified.
-const EACH: Duration = Duration::from_millis(50);
+const WORKER_INTERVAL: Duration = Duration::from_millis(50);
 const REQUEST: &[u8] =
     b"GET /floor HTTP/1.1\r\nHost: localhost\r\nUser-Agent: floor\r\nConnection: close\r\n\r\n";
 
@@ -67,15 +67,15 @@ pub(crate) async fn measure(
     rate: Option<f64>,
     seconds: u64,
 ) -> anyhow::Result<Window> {
-    let mut command = on(PROBER_CORE, std::env::current_exe()?);
-    command.args(["floor", mode.word()]).arg(nginx.ca_file());
+    let mut command = pinned_command(PROBER_CORE, std::env::current_exe()?);
+    command.args(["floor", mode.as_str()]).arg(nginx.ca_file());
     if let Some(rate) = rate {
         command.arg("--rate").arg(rate.to_string());
     }
-    let floor = Program::start(&mut command)?;
+    let child = ChildProcess::start(&mut command)?;
     tokio::time::sleep(Duration::from_secs(1)).await;
-    let window = measure::window(floor.pid, nginx, Duration::from_secs(seconds)).await?;
-    floor.terminate().await?;
+    let window = measure::sample_process(child.pid, nginx, Duration::from_secs(seconds)).await?;
+    child.terminate().await?;
     Ok(window)
 }
 
@@ -88,30 +88,30 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let mode = arguments.mode;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
-        let (loops, every) = match arguments.rate {
+        let (worker_count, period) = match arguments.rate {
             Some(rate) => {
-                let loops = (rate * EACH.as_secs_f64()).ceil().max(1.0);
-                (loops as u32, Some(Duration::from_secs_f64(loops / rate)))
+                let worker_count = (rate * WORKER_INTERVAL.as_secs_f64()).ceil().max(1.0);
+                (worker_count as u32, Some(Duration::from_secs_f64(worker_count / rate)))
             }
-            None => (CLOSED, None),
+            None => (UNTHROTTLED_CONCURRENCY, None),
         };
 
         let mut tasks = Vec::new();
-        for index in 0..loops {
+        for index in 0..worker_count {
             let tls = tls.clone();
-            let phase = every.map(|every| every * index / loops).unwrap_or_default();
+            let offset = period.map(|period| period * index / worker_count).unwrap_or_default();
             tasks.push(tokio::spawn(async move {
-                tokio::time::sleep(phase).await;
-                let mut pace = every.map(|every| {
-                    let mut pace = tokio::time::interval(every);
-                    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
-                    pace
+                tokio::time::sleep(offset).await;
+                let mut ticker = period.map(|period| {
+                    let mut ticker = tokio::time::interval(period);
+                    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+                    ticker
                 });
-                for turn in index.. {
-                    if let Some(pace) = &mut pace {
-                        pace.tick().await;
+                for iteration in index.. {
+                    if let Some(ticker) = &mut ticker {
+                        ticker.tick().await;
                     }
-                    check(mode, tls.as_ref(), turn).await?;
+                    check(mode, tls.as_ref(), iteration).await?;
                 }
                 anyhow::Ok(())
             }));
@@ -124,9 +124,9 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
     })
 }
 
-async fn check(mode: Mode, tls: Option<&TlsConnector>, turn: u32) -> anyhow::Result<()> {
-    let port = if tls.is_some() { nginx::HTTPS } else { nginx::HTTP };
-    let address = SocketAddr::from((monitors::address(turn), port));
+async fn check(mode: Mode, tls: Option<&TlsConnector>, iteration: u32) -> anyhow::Result<()> {
+    let port = if tls.is_some() { nginx::HTTPS_PORT } else { nginx::HTTP_PORT };
+    let address = SocketAddr::from((monitors::address(iteration), port));
     let mut stream = TcpStream::connect(address).await.context("the floor cannot connect")?;
     stream.set_nodelay(true)?;
     match (mode, tls) {
@@ -141,14 +141,14 @@ async fn check(mode: Mode, tls: Option<&TlsConnector>, turn: u32) -> anyhow::Res
 
 async fn get<S: AsyncRead + AsyncWrite + Unpin>(stream: &mut S) -> anyhow::Result<()> {
     stream.write_all(REQUEST).await?;
-    let (mut answer, mut length) = ([0; 4_096], 0);
+    let (mut response, mut length) = ([0; 4_096], 0);
     loop {
-        match stream.read(&mut answer[length..]).await {
+        match stream.read(&mut response[length..]).await {
             Ok(0) | Err(_) => break,
             Ok(read) => length += read,
         }
     }
-    anyhow::ensure!(answer[..length].starts_with(b"HTTP/1.1 200"), "not the target's answer");
+    anyhow::ensure!(response[..length].starts_with(b"HTTP/1.1 200"), "not the target's answer");
     Ok(())
 }
 
@@ -160,8 +160,8 @@ fn connector(ca_file: &Path) -> anyhow::Result<TlsConnector> {
 
     // Prefer the same cipher suite as the agent, which is also the cheapest.
     let mut provider = rustls::crypto::ring::default_provider();
-    let first = CipherSuite::TLS13_AES_128_GCM_SHA256;
-    provider.cipher_suites.sort_by_key(|suite| suite.suite() != first);
+    let preferred = CipherSuite::TLS13_AES_128_GCM_SHA256;
+    provider.cipher_suites.sort_by_key(|suite| suite.suite() != preferred);
     let mut config = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)

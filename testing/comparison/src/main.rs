@@ -53,28 +53,28 @@ fn main() -> ExitCode {
     let arguments = Arguments::parse();
     // This only fails if a provider is already installed, which is fine.
     let _installed = rustls::crypto::ring::default_provider().install_default();
-    let done = match &arguments.command {
+    let result = match &arguments.command {
         Command::Campaign(arguments) => cases::run(arguments),
         Command::Floor(arguments) => floor::run(arguments),
         Command::Known(arguments) => known::run(arguments),
         Command::Plugin(arguments) => plugin::run(arguments),
     };
-    match done {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            say(&format!("error: {error:#}"));
+            print_line(&format!("error: {error:#}"));
             ExitCode::FAILURE
         }
     }
 }
 
 /// Prints a line, ignoring errors such as a closed standard output.
-fn say(line: &str) {
+fn print_line(line: &str) {
     let _closed = writeln!(std::io::stdout(), "{line}");
 }
 
 /// Returns the directory that contains this binary, where working files are stored.
-fn beside() -> anyhow::Result<PathBuf> {
+fn exe_dir() -> anyhow::Result<PathBuf> {
     let mut dir = std::env::current_exe()?;
     dir.pop();
     Ok(dir)

@@ -9,11 +9,11 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Window {
     pub(crate) seconds: f64,
-    pub(crate) cpu_s: f64,
+    pub(crate) cpu_secs: f64,
     pub(crate) requests: u64,
     pub(crate) connections: u64,
     /// Number of ICMP echo requests received by this host's kernel.
-    pub(crate) echoes: u64,
+    pub(crate) echo_requests: u64,
 }
 
 impl Window {
@@ -23,46 +23,46 @@ impl Window {
     }
 
     /// Returns the CPU time per request, in microseconds.
-    pub(crate) fn us_per_request(&self) -> f64 {
-        self.cpu_s * 1e6 / self.requests as f64
+    pub(crate) fn cpu_us_per_request(&self) -> f64 {
+        self.cpu_secs * 1e6 / self.requests as f64
     }
 
     /// Returns the CPU time per connection, in microseconds.
-    pub(crate) fn us_per_connection(&self) -> f64 {
-        self.cpu_s * 1e6 / self.connections as f64
+    pub(crate) fn cpu_us_per_connection(&self) -> f64 {
+        self.cpu_secs * 1e6 / self.connections as f64
     }
 
     /// Returns the CPU time per echo request, in microseconds.
-    pub(crate) fn us_per_echo(&self) -> f64 {
-        self.cpu_s * 1e6 / self.echoes as f64
+    pub(crate) fn cpu_us_per_echo(&self) -> f64 {
+        self.cpu_secs * 1e6 / self.echo_requests as f64
     }
 
     /// Returns the CPU usage as a percentage of one core.
-    pub(crate) fn core(&self) -> f64 {
-        100.0 * self.cpu_s / self.seconds
+    pub(crate) fn cpu_percent(&self) -> f64 {
+        100.0 * self.cpu_secs / self.seconds
     }
 }
 
 /// Measures process `pid` for `duration`.
-pub(crate) async fn window(pid: u32, nginx: &Nginx, length: Duration) -> anyhow::Result<Window> {
-    let before = (clock::monotonic(), process::cpu_s(pid)?, nginx.count().await?, echoes()?);
-    tokio::time::sleep(length).await;
-    let after = (clock::monotonic(), process::cpu_s(pid)?, nginx.count().await?, echoes()?);
+pub(crate) async fn sample_process(pid: u32, nginx: &Nginx, duration: Duration) -> anyhow::Result<Window> {
+    let before = (clock::monotonic(), process::cpu_secs(pid)?, nginx.read_counters().await?, echo_request_count()?);
+    tokio::time::sleep(duration).await;
+    let after = (clock::monotonic(), process::cpu_secs(pid)?, nginx.read_counters().await?, echo_request_count()?);
     // Subtract the connection and request used to read nginx's counters.
     Ok(Window {
         seconds: (after.0 - before.0).as_secs_f64(),
-        cpu_s: after.1 - before.1,
+        cpu_secs: after.1 - before.1,
         requests: (after.2.requests - before.2.requests).saturating_sub(1),
         connections: (after.2.accepted - before.2.accepted).saturating_sub(1),
-        echoes: after.3 - before.3,
+        echo_requests: after.3 - before.3,
     })
 }
 
 /// Returns the total number of ICMP echo requests that this host has received.
-pub(crate) fn echoes() -> anyhow::Result<u64> {
+pub(crate) fn echo_request_count() -> anyhow::Result<u64> {
     let snmp = std::fs::read_to_string("/proc/net/snmp")?;
     let mut lines = snmp.lines().filter(|line| line.starts_with("Icmp:"));
     let (names, values) = lines.next().zip(lines.next()).context("a strange /proc/net/snmp")?;
-    let at = names.split_whitespace().position(|name| name == "InEchos");
-    at.and_then(|at| values.split_whitespace().nth(at)?.parse().ok()).context("no InEchos")
+    let column = names.split_whitespace().position(|name| name == "InEchos");
+    column.and_then(|column| values.split_whitespace().nth(column)?.parse().ok()).context("no InEchos")
 }

@@ -28,18 +28,18 @@ pub(crate) struct Workload {
     pub(crate) specs: Vec<Value>,
     pub(crate) interval_ms: u64,
     /// Whether the agent resolves names through the delay server.
-    pub(crate) known_names: bool,
+    pub(crate) use_mock_dns: bool,
 }
 
 impl Workload {
     /// Creates `count` monitors by calling `spec` with each index.
     pub(crate) fn new(count: u32, interval_ms: u64, spec: impl Fn(u32) -> Value) -> Self {
-        Self { specs: (0..count).map(spec).collect(), interval_ms, known_names: false }
+        Self { specs: (0..count).map(spec).collect(), interval_ms, use_mock_dns: false }
     }
 
     /// Makes the agent resolve names through the delay server.
-    pub(crate) fn with_known_names(self) -> Self {
-        Self { known_names: true, ..self }
+    pub(crate) fn with_mock_dns(self) -> Self {
+        Self { use_mock_dns: true, ..self }
     }
 
     /// Returns the number of checks per second.
@@ -49,21 +49,21 @@ impl Workload {
 
     /// Encodes the monitors as a signed assignment set for `agent`. No slot is due before
     /// `start_ms`.
-    pub(crate) fn frames(
+    pub(crate) fn encode_frames(
         &self,
         key: &SigningKey,
         agent: &VerifyingKey,
-        starts_ms: i64,
+        start_ms: i64,
     ) -> anyhow::Result<Vec<Bytes>> {
-        let version = clock::wall_ms().unsigned_abs();
-        let payloads = self.parts(starts_ms);
+        let version = clock::unix_time_ms().unsigned_abs();
+        let payloads = self.encode_parts(start_ms);
         let set = AssignmentSet {
             agent_id: Bytes::copy_from_slice(Fingerprint::from_key(agent).as_bytes()),
             version,
-            issued_ms: clock::wall_ms(),
+            issued_ms: clock::unix_time_ms(),
             lifetime_ms: 86_400_000,
             region: crate::plane::REGION.to_owned(),
-            part_hashes: payloads.iter().map(|p| Sha256::digest(p).to_vec().into()).collect(),
+            part_hashes: payloads.iter().map(|payload| Sha256::digest(payload).to_vec().into()).collect(),
             assignment_keys: Vec::new(),
         };
         let sealed = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
@@ -79,38 +79,38 @@ impl Workload {
     }
 
     /// Encodes the assignments, splitting them into parts of the maximum size.
-    fn parts(&self, starts_ms: i64) -> Vec<Bytes> {
+    fn encode_parts(&self, start_ms: i64) -> Vec<Bytes> {
         let mut parts = Vec::new();
         let mut part = AssignmentPart::default();
-        let mut bytes = 0;
+        let mut part_len = 0;
         for (index, spec) in (0u32..).zip(&self.specs) {
-            let assignment = self.assignment(index, spec, starts_ms);
+            let assignment = self.assignment(index, spec, start_ms);
             let length = assignment.encoded_len() + 8;
-            if bytes + length > MAX_SET_PART_BYTES {
+            if part_len + length > MAX_SET_PART_BYTES {
                 parts.push(part.encode_to_vec().into());
                 part.assignments.clear();
-                bytes = 0;
+                part_len = 0;
             }
-            bytes += length;
+            part_len += length;
             part.assignments.push(assignment);
         }
         parts.push(part.encode_to_vec().into());
         parts
     }
 
-    fn assignment(&self, index: u32, spec: &Value, starts_ms: i64) -> Assignment {
+    fn assignment(&self, index: u32, spec: &Value, start_ms: i64) -> Assignment {
         let slots = slots(index, self.interval_ms, self.specs.len());
         let mut spec = spec.clone();
-        spec["name"] = name(index).into();
+        spec["name"] = monitor_name(index).into();
         spec["interval"] = format!("{}s", self.interval_ms / 1_000).into();
         Assignment {
-            monitor_id: Bytes::copy_from_slice(id(index).as_bytes()),
+            monitor_id: Bytes::copy_from_slice(monitor_id(index).as_bytes()),
             revision: 1,
             spec_json: spec.to_string().into(),
             traceparent: false,
             anchor_ms: slots.anchor_ms.as_millis(),
             interval_ms: self.interval_ms,
-            first_slot: slots.first_after(Timestamp::from_millis(starts_ms)),
+            first_slot: slots.first_after(Timestamp::from_millis(start_ms)),
             first_due_ms: None,
         }
     }
@@ -119,7 +119,7 @@ impl Workload {
 /// Returns the schedule of monitor `index` in a workload of `count` monitors.
 pub(crate) fn slots(index: u32, interval_ms: u64, count: usize) -> Slots {
     Slots::staggered(
-        MonitorId::from_uuid(id(index)),
+        MonitorId::from_uuid(monitor_id(index)),
         TimeDelta::from_millis(i64::try_from(interval_ms).unwrap_or(i64::MAX)),
         0,
         1,
@@ -129,18 +129,18 @@ pub(crate) fn slots(index: u32, interval_ms: u64, count: usize) -> Slots {
 
 /// Returns the offset of the wall-clock time `at_ms` from the nearest slot. Positive values are
 /// late.
-pub(crate) fn late_ms(slots: Slots, at_ms: f64) -> f64 {
+pub(crate) fn lateness_ms(slots: Slots, at_ms: f64) -> f64 {
     let interval = slots.interval_ms.as_millis() as f64;
-    let since = (at_ms - slots.anchor_ms.as_millis() as f64).rem_euclid(interval);
-    if since > interval / 2.0 { since - interval } else { since }
+    let offset = (at_ms - slots.anchor_ms.as_millis() as f64).rem_euclid(interval);
+    if offset > interval / 2.0 { offset - interval } else { offset }
 }
 
-fn id(index: u32) -> Uuid {
+fn monitor_id(index: u32) -> Uuid {
     Uuid::from_u128(u128::from(index))
 }
 
 /// Returns the name of monitor `index`.
-pub(crate) fn name(index: u32) -> String {
+pub(crate) fn monitor_name(index: u32) -> String {
     format!("m{index}")
 }
 

@@ -6,7 +6,7 @@
 
 use crate::clock;
 use crate::monitors::Workload;
-use crate::tally::Tally;
+use crate::tally::AgentResults;
 use anyhow::{Context, bail};
 use bytes::Bytes;
 use ed25519_dalek::{SigningKey, VerifyingKey};
@@ -27,24 +27,24 @@ use tokio::sync::Notify;
 /// The region that the agent is enrolled in.
 pub(crate) const REGION: &str = "bench";
 /// Delay between the start of a session and the first slot.
-const SETTLE: Duration = Duration::from_millis(1_500);
-const PATIENCE: Duration = Duration::from_secs(60);
+const STARTUP_DELAY: Duration = Duration::from_millis(1_500);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
 struct State {
     /// Wall-clock time at which the first slot is due. Set once the agent accepts its assignments.
-    accepted_ms: Option<i64>,
-    offered_ms: i64,
-    next: BTreeMap<i32, u64>,
-    greeted: bool,
-    ended: bool,
-    tally: Tally,
-    wrong: Option<String>,
+    accepted_start_ms: Option<i64>,
+    offered_start_ms: i64,
+    next_batch_by_lane: BTreeMap<i32, u64>,
+    session_started: bool,
+    session_ended: bool,
+    results: AgentResults,
+    error: Option<String>,
 }
 
 /// A mock control plane that serves one workload to one agent.
 #[derive(Debug, Clone)]
-pub(crate) struct Plane {
+pub(crate) struct MockControlPlane {
     address: SocketAddr,
     link_key: SigningKey,
     assignment_key: SigningKey,
@@ -54,13 +54,13 @@ pub(crate) struct Plane {
     changed: Arc<Notify>,
 }
 
-impl Plane {
+impl MockControlPlane {
     /// Starts listening on a free port.
     pub(crate) fn start(workload: Workload) -> anyhow::Result<Self> {
         let link_key = SigningKey::from_bytes(&[11; 32]);
-        let any = SocketAddr::from(([127, 0, 0, 1], 0));
-        let endpoint = Endpoint::server(quic::server_config(&link_key), any)?;
-        let plane = Self {
+        let bind_addr = SocketAddr::from(([127, 0, 0, 1], 0));
+        let endpoint = Endpoint::server(quic::server_config(&link_key), bind_addr)?;
+        let control_plane = Self {
             address: endpoint.local_addr()?,
             link_key,
             assignment_key: SigningKey::from_bytes(&[12; 32]),
@@ -70,25 +70,25 @@ impl Plane {
             changed: Arc::default(),
         };
 
-        let serving = plane.clone();
+        let acceptor = control_plane.clone();
         tokio::spawn(async move {
-            while let Some(incoming) = serving.endpoint.accept().await {
-                let plane = serving.clone();
+            while let Some(incoming) = acceptor.endpoint.accept().await {
+                let handler = acceptor.clone();
                 tokio::spawn(async move {
                     if let Ok(connection) = incoming.await
-                        && let Err(error) = plane.session(connection).await
+                        && let Err(error) = handler.run_session(connection).await
                     {
-                        plane.state().wrong.get_or_insert(error.to_string());
+                        handler.state().error.get_or_insert(error.to_string());
                     }
                     {
-                        let mut state = plane.state();
-                        state.ended = state.greeted;
+                        let mut state = handler.state();
+                        state.session_ended = state.session_started;
                     }
-                    plane.changed.notify_waiters();
+                    handler.changed.notify_waiters();
                 });
             }
         });
-        Ok(plane)
+        Ok(control_plane)
     }
 
     /// Returns an enrolment token for the agent.
@@ -105,79 +105,79 @@ impl Plane {
 
     /// Waits until the agent accepts its assignments. Returns the wall-clock time, in milliseconds,
     /// from which slots are due.
-    pub(crate) async fn accepted(&self) -> anyhow::Result<i64> {
-        self.until("the set is accepted", |state| state.accepted_ms).await
+    pub(crate) async fn wait_for_acceptance(&self) -> anyhow::Result<i64> {
+        self.wait_until("the set is accepted", |state| state.accepted_start_ms).await
     }
 
     /// Waits until the agent's session ends. The agent waits for outstanding acknowledgements
     /// before it disconnects.
-    pub(crate) async fn ended(&self) -> anyhow::Result<()> {
-        self.until("the session ends", |state| state.ended.then_some(())).await
+    pub(crate) async fn wait_for_disconnect(&self) -> anyhow::Result<()> {
+        self.wait_until("the session ends", |state| state.session_ended.then_some(())).await
     }
 
     /// Shuts down the server and returns all reported results.
-    pub(crate) fn close(self) -> Tally {
+    pub(crate) fn close(self) -> AgentResults {
         self.endpoint.close(quinn::VarInt::from_u32(0), b"");
-        std::mem::take(&mut self.state().tally)
+        std::mem::take(&mut self.state().results)
     }
 
-    async fn until<T>(&self, what: &str, holds: impl Fn(&State) -> Option<T>) -> anyhow::Result<T> {
+    async fn wait_until<T>(&self, description: &str, condition: impl Fn(&State) -> Option<T>) -> anyhow::Result<T> {
         let waiting = async {
             loop {
                 let notified = self.changed.notified();
                 {
                     let state = self.state();
-                    if let Some(found) = holds(&state) {
-                        return Ok(found);
+                    if let Some(value) = condition(&state) {
+                        return Ok(value);
                     }
-                    if let Some(wrong) = &state.wrong {
-                        bail!("{wrong}, before {what}");
+                    if let Some(error) = &state.error {
+                        bail!("{error}, before {description}");
                     }
                 }
                 notified.await;
             }
         };
-        tokio::time::timeout(PATIENCE, waiting).await.with_context(|| format!("never: {what}"))?
+        tokio::time::timeout(WAIT_TIMEOUT, waiting).await.with_context(|| format!("never: {description}"))?
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn session(&self, connection: Connection) -> anyhow::Result<()> {
+    async fn run_session(&self, connection: Connection) -> anyhow::Result<()> {
         let peer = quic::peer_key(&connection).context("a peer without a key")?;
         let (mut send, mut recv) = connection.accept_bi().await?;
-        while let Some(frame) = read(&mut recv).await? {
-            for bytes in self.answer(frame, &peer)? {
+        while let Some(frame) = read_frame(&mut recv).await? {
+            for bytes in self.handle_frame(frame, &peer)? {
                 // Ignore write errors, because an agent that is shutting down doesn't wait for the
                 // last responses.
-                let _gone = send.write_all(&bytes).await;
+                let _result = send.write_all(&bytes).await;
             }
             self.changed.notify_waiters();
         }
         Ok(())
     }
 
-    fn answer(&self, frame: AgentFrame, peer: &VerifyingKey) -> anyhow::Result<Vec<Bytes>> {
+    fn handle_frame(&self, frame: AgentFrame, peer: &VerifyingKey) -> anyhow::Result<Vec<Bytes>> {
         match frame.body.context("a frame without a body")? {
             agent_frame::Body::Enroll(_) | agent_frame::Body::Standing(_) => {
                 let agent_id = Bytes::copy_from_slice(Fingerprint::from_key(peer).as_bytes());
                 let enrolled = Enrolled { agent_id, region: REGION.to_owned() };
                 Ok(vec![encode(control_frame::Body::Enrolled(enrolled))?])
             }
-            agent_frame::Body::Hello(hello) => self.greet(&hello, peer),
+            agent_frame::Body::Hello(hello) => self.handle_hello(&hello, peer),
             agent_frame::Body::Heartbeat(heartbeat) => {
                 let reply = HeartbeatReply {
                     boot_time_ms: heartbeat.boot_time_ms,
-                    control_time_ms: clock::wall_ms(),
+                    control_time_ms: clock::unix_time_ms(),
                     backlog_credit: 4,
                 };
                 Ok(vec![encode(control_frame::Body::Heartbeat(reply))?])
             }
-            agent_frame::Body::ResultBatch(envelope) => self.store(&envelope, peer),
+            agent_frame::Body::ResultBatch(envelope) => self.handle_batch(&envelope, peer),
             agent_frame::Body::SetAccepted(_) => {
                 let mut state = self.state();
-                state.accepted_ms = Some(state.offered_ms);
+                state.accepted_start_ms = Some(state.offered_start_ms);
                 Ok(vec![])
             }
             agent_frame::Body::Goodbye(_)
@@ -189,15 +189,15 @@ impl Plane {
         }
     }
 
-    fn greet(&self, hello: &Hello, peer: &VerifyingKey) -> anyhow::Result<Vec<Bytes>> {
+    fn handle_hello(&self, hello: &Hello, peer: &VerifyingKey) -> anyhow::Result<Vec<Bytes>> {
         let mut state = self.state();
         let lane = |lane: i32| LaneState {
             lane,
-            next_number: state.next.get(&lane).copied().unwrap_or(1),
+            next_number: state.next_batch_by_lane.get(&lane).copied().unwrap_or(1),
             waiting_batches: 0,
         };
         let welcome = Welcome {
-            control_time_ms: clock::wall_ms(),
+            control_time_ms: clock::unix_time_ms(),
             boot_time_ms: hello.boot_time_ms,
             lanes: vec![lane(1), lane(2)],
             region: REGION.to_owned(),
@@ -207,33 +207,33 @@ impl Plane {
         };
         let mut frames = vec![encode(control_frame::Body::Welcome(welcome))?];
 
-        let settle = i64::try_from(SETTLE.as_millis()).unwrap_or(0);
+        let startup_delay_ms = i64::try_from(STARTUP_DELAY.as_millis()).unwrap_or(0);
         // Allow extra time for the agent to read and store a large assignment set.
-        let reading = i64::try_from(self.workload.specs.len() / 10).unwrap_or(0);
-        state.offered_ms = clock::wall_ms() + settle + reading;
-        state.greeted = true;
-        frames.extend(self.workload.frames(&self.assignment_key, peer, state.offered_ms)?);
+        let load_time_ms = i64::try_from(self.workload.specs.len() / 10).unwrap_or(0);
+        state.offered_start_ms = clock::unix_time_ms() + startup_delay_ms + load_time_ms;
+        state.session_started = true;
+        frames.extend(self.workload.encode_frames(&self.assignment_key, peer, state.offered_start_ms)?);
         Ok(frames)
     }
 
-    fn store(&self, envelope: &Envelope, peer: &VerifyingKey) -> anyhow::Result<Vec<Bytes>> {
+    fn handle_batch(&self, envelope: &Envelope, peer: &VerifyingKey) -> anyhow::Result<Vec<Bytes>> {
         let payload = envelope::open(Purpose::ResultBatch, envelope, peer)?;
         let batch = ResultBatch::decode(payload.clone())?;
 
         let mut state = self.state();
-        let next = state.next.entry(batch.lane).or_insert(1);
-        let new = *next == batch.number;
-        if new {
+        let next = state.next_batch_by_lane.entry(batch.lane).or_insert(1);
+        let is_new = *next == batch.number;
+        if is_new {
             *next += 1;
-            state.tally.take(&batch);
+            state.results.add_batch(&batch);
         }
 
         let rows = u32::try_from(batch.rows.len())?;
         Ok(vec![encode(control_frame::Body::Acknowledged(BatchAcknowledged {
             lane: batch.lane,
             number: batch.number,
-            stored: if new { rows } else { 0 },
-            duplicates: if new { 0 } else { rows },
+            stored: if is_new { rows } else { 0 },
+            duplicates: if is_new { 0 } else { rows },
             refused: 0,
         }))?])
     }
@@ -244,7 +244,7 @@ fn encode(body: control_frame::Body) -> anyhow::Result<Bytes> {
 }
 
 /// Reads the next frame, or returns `None` if the agent closed the stream or disconnected.
-async fn read(recv: &mut RecvStream) -> anyhow::Result<Option<AgentFrame>> {
+async fn read_frame(recv: &mut RecvStream) -> anyhow::Result<Option<AgentFrame>> {
     let mut prefix = [0; frame::PREFIX_BYTES];
     if recv.read_exact(&mut prefix).await.is_err() {
         return Ok(None);

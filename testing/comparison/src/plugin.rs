@@ -5,7 +5,7 @@
 
 use crate::measure::{self, Window};
 use crate::nginx::{self, Nginx};
-use crate::process::{PROBER_CORE, Program, on};
+use crate::process::{PROBER_CORE, ChildProcess, pinned_command};
 use crate::{floor, monitors};
 use anyhow::Context;
 use std::path::Path;
@@ -13,7 +13,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 /// The directory in which Debian's `monitoring-plugins-basic` installs plugins.
-const DIR: &str = "/usr/lib/nagios/plugins";
+const PLUGIN_DIR: &str = "/usr/lib/nagios/plugins";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
@@ -21,7 +21,7 @@ pub(crate) struct Arguments {
 }
 
 /// Returns the plugin command for `mode`.
-pub(crate) fn name(mode: floor::Mode) -> &'static str {
+pub(crate) fn command_line(mode: floor::Mode) -> &'static str {
     match mode {
         floor::Mode::Http => "check_http",
         floor::Mode::Https => "check_http -S",
@@ -35,36 +35,36 @@ pub(crate) async fn measure(
     mode: floor::Mode,
     seconds: u64,
 ) -> anyhow::Result<Window> {
-    let mut command = on(PROBER_CORE, std::env::current_exe()?);
-    let program = Program::start(command.args(["plugin", mode.word()]))?;
+    let mut command = pinned_command(PROBER_CORE, std::env::current_exe()?);
+    let child = ChildProcess::start(command.args(["plugin", mode.as_str()]))?;
     tokio::time::sleep(Duration::from_millis(500)).await;
-    let window = measure::window(program.pid, nginx, Duration::from_secs(seconds)).await?;
-    program.terminate().await?;
+    let window = measure::sample_process(child.pid, nginx, Duration::from_secs(seconds)).await?;
+    child.terminate().await?;
     Ok(window)
 }
 
 /// Runs checks until the process is terminated.
 pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
-    let mut name = name(arguments.mode).split(' ');
-    let program = Path::new(DIR).join(name.next().unwrap_or_default());
+    let mut words = command_line(arguments.mode).split(' ');
+    let binary = Path::new(PLUGIN_DIR).join(words.next().unwrap_or_default());
     let port = match arguments.mode {
-        floor::Mode::Https => nginx::HTTPS,
-        floor::Mode::Http | floor::Mode::Tcp => nginx::HTTP,
+        floor::Mode::Https => nginx::HTTPS_PORT,
+        floor::Mode::Http | floor::Mode::Tcp => nginx::HTTP_PORT,
     };
-    let more: Vec<&str> = name.collect();
+    let extra_args: Vec<&str> = words.collect();
 
-    for turn in 0..u32::MAX {
-        let address = monitors::address(turn).to_string();
-        let mut command = Command::new(&program);
+    for iteration in 0..u32::MAX {
+        let address = monitors::address(iteration).to_string();
+        let mut command = Command::new(&binary);
         command.arg(if arguments.mode == floor::Mode::Tcp { "-H" } else { "-I" }).arg(address);
-        command.arg("-p").arg(port.to_string()).args(&more);
+        command.arg("-p").arg(port.to_string()).args(&extra_args);
         if arguments.mode != floor::Mode::Tcp {
-            command.arg("-u").arg(format!("/c{turn}"));
+            command.arg("-u").arg(format!("/c{iteration}"));
         }
 
         let status = command.stdout(Stdio::null()).stdin(Stdio::null()).status();
-        let status = status.with_context(|| format!("cannot start {}", program.display()))?;
-        anyhow::ensure!(status.success(), "{} says that the target is down", program.display());
+        let status = status.with_context(|| format!("cannot start {}", binary.display()))?;
+        anyhow::ensure!(status.success(), "{} says that the target is down", binary.display());
     }
     Ok(())
 }

@@ -5,53 +5,53 @@ use std::fmt::Write;
 /// A performance goal and whether it was met.
 #[derive(Debug)]
 pub(crate) struct Goal {
-    of: String,
-    wanted: String,
-    reached: String,
+    name: String,
+    expected: String,
+    actual: String,
     pub(crate) met: bool,
 }
 
 /// Renders the goals as a Markdown table.
-pub(crate) fn goals(goals: &[Goal]) -> String {
+pub(crate) fn render_goals(goals: &[Goal]) -> String {
     let mut table = Table::new("goals", &["", "goal", "reached", "met"]);
     for goal in goals {
         let met = if goal.met { "yes" } else { "**no**" };
-        table.row([goal.of.clone(), goal.wanted.clone(), goal.reached.clone(), met.to_owned()]);
+        table.add_row([goal.name.clone(), goal.expected.clone(), goal.actual.clone(), met.to_owned()]);
     }
-    table.text()
+    table.to_markdown()
 }
 
 /// A result table with a title, notes and goals.
 #[derive(Debug, Default)]
 pub(crate) struct Table {
     title: String,
-    head: Vec<&'static str>,
+    header: Vec<&'static str>,
     rows: Vec<Vec<String>>,
     notes: Vec<String>,
     pub(crate) goals: Vec<Goal>,
 }
 
 impl Table {
-    pub(crate) fn new(title: impl Into<String>, head: &[&'static str]) -> Self {
-        Self { title: title.into(), head: head.to_vec(), rows: Vec::new(), ..Self::default() }
+    pub(crate) fn new(title: impl Into<String>, header: &[&'static str]) -> Self {
+        Self { title: title.into(), header: header.to_vec(), rows: Vec::new(), ..Self::default() }
     }
 
-    pub(crate) fn row(&mut self, cells: impl IntoIterator<Item = String>) {
+    pub(crate) fn add_row(&mut self, cells: impl IntoIterator<Item = String>) {
         self.rows.push(cells.into_iter().collect());
     }
 
-    pub(crate) fn note(&mut self, note: impl Into<String>) {
+    pub(crate) fn add_note(&mut self, note: impl Into<String>) {
         self.notes.push(note.into());
     }
 
     /// Records a goal and whether the measurement met it.
-    pub(crate) fn goal(&mut self, of: impl Into<String>, wanted: &str, reached: String, met: bool) {
-        self.goals.push(Goal { of: of.into(), wanted: wanted.to_owned(), reached, met });
+    pub(crate) fn add_goal(&mut self, name: impl Into<String>, expected: &str, actual: String, met: bool) {
+        self.goals.push(Goal { name: name.into(), expected: expected.to_owned(), actual, met });
     }
 
-    pub(crate) fn text(&self) -> String {
-        let mut out = format!("## {}\n\n| {} |\n", self.title, self.head.join(" | "));
-        let _ok = writeln!(out, "|{}", "---|".repeat(self.head.len()));
+    pub(crate) fn to_markdown(&self) -> String {
+        let mut out = format!("## {}\n\n| {} |\n", self.title, self.header.join(" | "));
+        let _ok = writeln!(out, "|{}", "---|".repeat(self.header.len()));
         for row in &self.rows {
             let _ok = writeln!(out, "| {} |", row.join(" | "));
         }
@@ -63,22 +63,22 @@ impl Table {
 }
 
 /// Formats `value` with `digits` decimal places.
-pub(crate) fn figure(value: f64, digits: usize) -> String {
+pub(crate) fn format_decimal(value: f64, digits: usize) -> String {
     format!("{value:.digits$}")
 }
 
 /// Formats the median of `values`, followed by their minimum and maximum.
-pub(crate) fn spread(values: &[f64], digits: usize) -> String {
+pub(crate) fn format_spread(values: &[f64], digits: usize) -> String {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
     match sorted.as_slice() {
         [] => "none".to_owned(),
-        [one] => figure(*one, digits),
+        [value] => format_decimal(*value, digits),
         [low, .., high] => format!(
             "{} ({} to {})",
-            figure(median(values), digits),
-            figure(*low, digits),
-            figure(*high, digits)
+            format_decimal(median(values), digits),
+            format_decimal(*low, digits),
+            format_decimal(*high, digits)
         ),
     }
 }

@@ -20,10 +20,10 @@ pub(crate) struct CheckRow {
 }
 
 impl CheckRow {
-    fn of(row: &ResultRow) -> Self {
+    fn from_wire(row: &ResultRow) -> Self {
         let phases = row.phases.unwrap_or_default();
         Self {
-            monitor: monitor(&row.monitor_id),
+            monitor: monitor_index(&row.monitor_id),
             slot: row.slot,
             due_us: row.due_us,
             started_us: row.started_us,
@@ -37,11 +37,11 @@ impl CheckRow {
         }
     }
 
-    pub(crate) fn late_ms(&self) -> f64 {
+    pub(crate) fn start_delay_ms(&self) -> f64 {
         (self.started_us - self.due_us) as f64 / 1_000.0
     }
 
-    pub(crate) fn took_ms(&self) -> f64 {
+    pub(crate) fn duration_ms(&self) -> f64 {
         (self.ended_us - self.started_us) as f64 / 1_000.0
     }
 }
@@ -50,43 +50,43 @@ impl CheckRow {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Gap {
     pub(crate) monitor: u32,
-    pub(crate) first: i64,
-    pub(crate) last: i64,
+    pub(crate) first_slot: i64,
+    pub(crate) last_slot: i64,
     pub(crate) reason: MissedReason,
 }
 
 /// All results reported by one agent.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Tally {
+pub(crate) struct AgentResults {
     pub(crate) rows: Vec<CheckRow>,
     pub(crate) gaps: Vec<Gap>,
     /// The first error message reported for each failure reason.
-    pub(crate) sentences: BTreeMap<String, String>,
+    pub(crate) error_messages: BTreeMap<String, String>,
     pub(crate) batches: u64,
 }
 
-impl Tally {
-    pub(crate) fn take(&mut self, batch: &ResultBatch) {
+impl AgentResults {
+    pub(crate) fn add_batch(&mut self, batch: &ResultBatch) {
         self.batches += 1;
         for row in &batch.rows {
-            self.rows.push(CheckRow::of(row));
-            if row.outcome() != Outcome::Ok && !self.sentences.contains_key(&row.reason) {
-                self.sentences.insert(row.reason.clone(), row.message.clone());
+            self.rows.push(CheckRow::from_wire(row));
+            if row.outcome() != Outcome::Ok && !self.error_messages.contains_key(&row.reason) {
+                self.error_messages.insert(row.reason.clone(), row.message.clone());
             }
         }
         self.gaps.extend(batch.missed.iter().map(|missed| Gap {
-            monitor: monitor(&missed.monitor_id),
-            first: missed.first_slot,
-            last: missed.last_slot,
+            monitor: monitor_index(&missed.monitor_id),
+            first_slot: missed.first_slot,
+            last_slot: missed.last_slot,
             reason: missed.reason(),
         }));
     }
 
     /// Counts the rows with each outcome.
-    pub(crate) fn outcomes(rows: &[CheckRow]) -> BTreeMap<&'static str, usize> {
+    pub(crate) fn count_outcomes(rows: &[CheckRow]) -> BTreeMap<&'static str, usize> {
         let mut counts = BTreeMap::new();
         for row in rows {
-            let word = match row.outcome {
+            let label = match row.outcome {
                 Outcome::Ok => "ok",
                 Outcome::Degraded => "degraded",
                 Outcome::Fail => "fail",
@@ -94,22 +94,22 @@ impl Tally {
                 Outcome::Unsupported => "unsupported",
                 Outcome::Unspecified => "unspecified",
             };
-            *counts.entry(word).or_default() += 1;
+            *counts.entry(label).or_default() += 1;
         }
         counts
     }
 }
 
 /// Extracts the index that `monitors::Workload` encodes in a monitor ID.
-fn monitor(id: &[u8]) -> u32 {
+fn monitor_index(id: &[u8]) -> u32 {
     id.last_chunk::<4>().map_or(u32::MAX, |last| u32::from_be_bytes(*last))
 }
 
 /// Returns the quantile of `values` at `fraction` (0 to 1), or NaN if there are no values.
-pub(crate) fn quantile(values: impl IntoIterator<Item = f64>, share: f64) -> f64 {
+pub(crate) fn quantile(values: impl IntoIterator<Item = f64>, fraction: f64) -> f64 {
     let mut values: Vec<f64> = values.into_iter().collect();
     values.sort_by(f64::total_cmp);
     let last = values.len().saturating_sub(1);
-    let at = (share * last as f64).round() as usize;
-    values.get(at).copied().unwrap_or(f64::NAN)
+    let index = (fraction * last as f64).round() as usize;
+    values.get(index).copied().unwrap_or(f64::NAN)
 }

@@ -10,7 +10,7 @@ use hyperverge_protocol::wire::{self, MissedSlots, ResultBatch, ResultRow};
 use prost::Message;
 
 const ID: MonitorId = MonitorId::from_u128(7);
-const NOW_MS: Timestamp = Timestamp::from_millis(100_000);
+const NOW: Timestamp = Timestamp::from_millis(100_000);
 
 pub(crate) fn target() -> Target {
     let (slots, last_slot) = (Slots::new(Timestamp::UNIX_EPOCH, TimeDelta::from_secs(1)), None);
@@ -27,7 +27,7 @@ pub(crate) fn target() -> Target {
             [assigned],
             [(ConfirmationId::from_uuid(ID.as_uuid()), order)].into(),
             boot,
-            NOW_MS,
+            NOW,
         )
     });
 
@@ -44,10 +44,10 @@ pub(crate) fn target() -> Target {
         }
         accepted > 0
     };
-    Target { name: "batch", seeds: vec![seed().encode_to_vec()], run: Box::new(run) }
+    Target { name: "batch", seeds: vec![seed_batch().encode_to_vec()], run: Box::new(run) }
 }
 
-fn seed() -> ResultBatch {
+fn seed_batch() -> ResultBatch {
     let monitor_id = ID.as_bytes().to_vec();
     let (tls, dns, icmp) =
         (Some(Default::default()), Some(Default::default()), Some(Default::default()));

@@ -1,7 +1,7 @@
 //! Fuzzes the DNS, NTP and ICMP response parsers.
 
 use crate::Target;
-use crate::server::{Checks, over_tcp, runtime, seed};
+use crate::server::{CheckRunner, tcp_target, runtime, seed};
 use hyperverge_agent::probe::icmp::packet::{self, Message, Version};
 use serde_json::json;
 use tokio::net::UdpSocket;
@@ -28,39 +28,39 @@ fn dns() -> Target {
     });
     let seeds = (0..).zip(records).map(|(monitor, (_, code, data))| {
         let (code, length) = (code.to_be_bytes(), (data.len() as u16).to_be_bytes());
-        let head: &[u8] = b"\x81\x80\0\x01\0\x01\0\0\0\0\x01a\x07invalid\0";
+        let header: &[u8] = b"\x81\x80\0\x01\0\x01\0\0\0\0\x01a\x07invalid\0";
         seed(
             monitor,
-            &[&[head, &code, b"\0\x01\xc0\x0c", &code, b"\0\x01\0\0\0\x3c", &length, data]
+            &[&[header, &code, b"\0\x01\xc0\x0c", &code, b"\0\x01\0\0\0\x3c", &length, data]
                 .concat()],
         )
     });
 
-    let with_id = |request: &[u8], turn: &[u8]| {
+    let frame_response = |request: &[u8], payload: &[u8]| {
         [
-            &(turn.len() as u16).wrapping_add(2).to_be_bytes(),
+            &(payload.len() as u16).wrapping_add(2).to_be_bytes(),
             request.get(2..4).unwrap_or_default(),
-            turn,
+            payload,
         ]
         .concat()
     };
-    over_tcp("dns", &monitors, with_id, seeds.collect())
+    tcp_target("dns", &monitors, frame_response, seeds.collect())
 }
 
 fn ntp() -> Target {
     let runtime = runtime();
     let socket = runtime.block_on(UdpSocket::bind("127.0.0.1:0")).expect("a free port");
     let monitor = json!({ "kind": "ntp", "target": "SERVER" });
-    let checks = Checks::new(runtime, socket.local_addr().expect("its address"), &[monitor]);
+    let checks = CheckRunner::new(runtime, socket.local_addr().expect("its address"), &[monitor]);
     let run = move |input: &[u8]| {
         checks.run(0, async {
-            let (mut request, mut answer) = ([0; 48], input.to_vec());
+            let (mut request, mut response) = ([0; 48], input.to_vec());
             let (_, from) = socket.recv_from(&mut request).await.expect("a request");
             // A valid response must echo the request's transmit timestamp.
-            if let Some(origin) = answer.get_mut(24..32) {
+            if let Some(origin) = response.get_mut(24..32) {
                 origin.copy_from_slice(&request[40..]);
             }
-            drop(socket.send_to(&answer, from).await);
+            drop(socket.send_to(&response, from).await);
         })
     };
 
@@ -71,9 +71,9 @@ fn ntp() -> Target {
 fn icmp() -> Target {
     let run = |input: &[u8]| {
         let messages = [Some(input), packet::strip_ipv4_header(input)].into_iter().flatten();
-        let read = messages
-            .flat_map(|it| [Version::V4, Version::V6].map(|version| packet::parse(version, it)));
-        let texts = read.flatten().map(|message| match message {
+        let parsed = messages
+            .flat_map(|bytes| [Version::V4, Version::V6].map(|version| packet::parse(version, bytes)));
+        let texts = parsed.flatten().map(|message| match message {
             Message::Error(fault, _) => fault.to_string(),
             Message::Reply(_) => String::new(),
         });

@@ -1,7 +1,7 @@
 //! Fuzzes the database, email, SSH and STARTTLS protocol clients.
 
 use crate::Target;
-use crate::server::{as_it_is, over_tcp, seed};
+use crate::server::{passthrough, tcp_target, seed};
 use serde_json::{Value, json};
 
 const MYSQL_GREETING: &[u8] =
@@ -9,11 +9,11 @@ const MYSQL_GREETING: &[u8] =
     \0\0\0\0\0\0\0\0\0\0ijklmnopqrst\0caching_sha2_password\0";
 
 pub(crate) fn targets() -> Vec<Target> {
-    vec![mysql(), postgres(), lines(), starttls(), ssh()]
+    vec![mysql(), postgres(), line_protocols(), starttls(), ssh()]
 }
 
 /// Returns two monitors of the given kind: one with credentials and one without.
-fn logins(kind: &str) -> [Value; 2] {
+fn login_variants(kind: &str) -> [Value; 2] {
     let login = json!({ "username": "monitor", "password": "made up" });
     [
         json!({ "kind": kind, "target": "SERVER", "login": login }),
@@ -42,7 +42,7 @@ fn mysql() -> Target {
             ],
         ),
     ];
-    over_tcp("mysql", &logins("mysql"), as_it_is, seeds)
+    tcp_target("mysql", &login_variants("mysql"), passthrough, seeds)
 }
 
 fn postgres() -> Target {
@@ -56,15 +56,15 @@ fn postgres() -> Target {
     ];
     // A valid SCRAM challenge must echo the nonce at the end of the client's request.
     let with_nonce =
-        |request: &[u8], turn: &[u8]| match (request.last_chunk::<24>(), turn.get(9..35)) {
-            (Some(nonce), Some([b'r', b'=', ..])) => [&turn[..11], nonce, &turn[35..]].concat(),
-            _ => turn.to_vec(),
+        |request: &[u8], message: &[u8]| match (request.last_chunk::<24>(), message.get(9..35)) {
+            (Some(nonce), Some([b'r', b'=', ..])) => [&message[..11], nonce, &message[35..]].concat(),
+            _ => message.to_vec(),
         };
-    over_tcp("postgres", &logins("postgres"), with_nonce, seeds)
+    tcp_target("postgres", &login_variants("postgres"), with_nonce, seeds)
 }
 
-fn lines() -> Target {
-    let [with_login, _] = logins("redis");
+fn line_protocols() -> Target {
+    let [with_login, _] = login_variants("redis");
     let others = ["redis", "smtp", "imap"].map(|kind| json!({ "kind": kind, "target": "SERVER" }));
     let seeds = vec![
         seed(0, &[b"+OK\r\n", b"+PONG\r\n"]),
@@ -72,13 +72,13 @@ fn lines() -> Target {
         seed(2, &[b"220 mail\r\n", b"250-mail\r\n250 AUTH PLAIN LOGIN\r\n"]),
         seed(3, &[b"* OK [CAPABILITY IMAP4rev1] ready\r\n", b"a OK done\r\n"]),
     ];
-    over_tcp("lines", &[&[with_login], &others[..]].concat(), as_it_is, seeds)
+    tcp_target("lines", &[&[with_login], &others[..]].concat(), passthrough, seeds)
 }
 
 fn starttls() -> Target {
     let protocols = ["smtp", "imap", "pop3", "ftp", "ldap", "postgres", "mysql"];
     let monitors =
-        protocols.map(|it| json!({ "kind": "tls", "target": "SERVER", "tls": { "starttls": it } }));
+        protocols.map(|protocol| json!({ "kind": "tls", "target": "SERVER", "tls": { "starttls": protocol } }));
     let alert: &[u8] = b"\x15\x03\x03\0\x02\x02\x28";
     let seeds = vec![
         seed(0, &[b"220 mail\r\n", b"250-mail\r\n250 STARTTLS\r\n", b"220 go\r\n", alert]),
@@ -89,24 +89,24 @@ fn starttls() -> Target {
         seed(5, &[b"S", alert]),
         seed(6, &[MYSQL_GREETING, alert]),
     ];
-    over_tcp("starttls", &monitors, as_it_is, seeds)
+    tcp_target("starttls", &monitors, passthrough, seeds)
 }
 
 fn ssh() -> Target {
-    let text = |parts: &[&[u8]]| -> Vec<u8> {
+    let length_prefixed = |parts: &[&[u8]]| -> Vec<u8> {
         parts.iter().flat_map(|part| [&(part.len() as u32).to_be_bytes(), *part].concat()).collect()
     };
-    let packet = |head: &[u8], parts: &[&[u8]]| text(&[&[&[0], head, &text(parts)].concat()]);
-    let exchange = |method: &str, key: &str, way: &str, public_bytes: usize| {
-        let offer = packet(&[20; 17], &[method.as_bytes(), way.as_bytes(), b"aes128-ctr"]);
-        let signature = text(&[way.as_bytes(), &text(&[&[1; 28], &[2; 28]])]);
-        let key = text(&[key.as_bytes(), &[3; 32], &[4; 65]]);
+    let packet = |header: &[u8], parts: &[&[u8]]| length_prefixed(&[&[&[0], header, &length_prefixed(parts)].concat()]);
+    let exchange = |method: &str, key: &str, algorithm: &str, public_key_len: usize| {
+        let offer = packet(&[20; 17], &[method.as_bytes(), algorithm.as_bytes(), b"aes128-ctr"]);
+        let signature = length_prefixed(&[algorithm.as_bytes(), &length_prefixed(&[&[1; 28], &[2; 28]])]);
+        let key = length_prefixed(&[key.as_bytes(), &[3; 32], &[4; 65]]);
         seed(
             0,
             &[
                 b"hello\r\nSSH-2.0-a\r\n",
                 &offer,
-                &packet(&[31], &[&key, &vec![9; public_bytes], &signature]),
+                &packet(&[31], &[&key, &vec![9; public_key_len], &signature]),
             ],
         )
     };
@@ -116,5 +116,5 @@ fn ssh() -> Target {
         seeds.push(exchange("curve25519-sha256", key, key, 32));
     }
     seeds.push(exchange("mlkem768x25519-sha256", "ssh-ed25519", "ssh-ed25519", 1_120));
-    over_tcp("ssh", &[json!({ "kind": "ssh", "target": "SERVER" })], as_it_is, seeds)
+    tcp_target("ssh", &[json!({ "kind": "ssh", "target": "SERVER" })], passthrough, seeds)
 }

@@ -13,8 +13,8 @@ use hyperverge_protocol::redaction::redact_row;
 use hyperverge_protocol::wire::ResultRow;
 use serde_json::json;
 
-const TEXT: &str = r#"{"key": "{{secret.K}}", "at": "{{now-1h}}", "id": "{{uuid}}"}"#;
-const ANSWERS: [&str; 3] = [
+const TEMPLATE_SEED: &str = r#"{"key": "{{secret.K}}", "at": "{{now-1h}}", "id": "{{uuid}}"}"#;
+const RESPONSE_SEEDS: [&str; 3] = [
     r#"{"token": "a1b2c3d4e5", "list": [{"name": "password", "value": "eyJa.b.c"}]}"#,
     r#"`a` is false: h["set-cookie"] is "a=b; Path=/", b is "c?key=d…""#,
     "a: Authorization: Bearer a1b2c3d4e5\n<input name=\"csrf\" value='a'><pin>1</pin>",
@@ -22,13 +22,13 @@ const ANSWERS: [&str; 3] = [
 
 pub(crate) fn targets() -> Vec<Target> {
     vec![
-        Target { name: "secrets", seeds: vec![TEXT.into()], run: Box::new(expand) },
-        Target { name: "redaction", seeds: ANSWERS.map(Vec::from).into(), run: Box::new(hide) },
+        Target { name: "secrets", seeds: vec![TEMPLATE_SEED.into()], run: Box::new(fuzz_expansion) },
+        Target { name: "redaction", seeds: RESPONSE_SEEDS.map(Vec::from).into(), run: Box::new(fuzz_redaction) },
     ]
 }
 
 /// Uses the input as the body of every step in a flow, and expands it with a maximum-size secret.
-fn expand(input: &[u8]) -> bool {
+fn fuzz_expansion(input: &[u8]) -> bool {
     let text = String::from_utf8_lossy(input);
     let step = |n| json!({ "name": format!("s{n}"), "method": "POST", "path": "/", "body": text });
     let steps: Vec<_> = (0..4).map(step).collect();
@@ -43,7 +43,7 @@ fn expand(input: &[u8]) -> bool {
         && substitute_monitor_secrets(&spec, &secrets.into()).is_ok()
 }
 
-fn hide(input: &[u8]) -> bool {
+fn fuzz_redaction(input: &[u8]) -> bool {
     let mut message = String::from_utf8_lossy(input).into_owned();
     message.truncate(message.floor_char_boundary(MAX_MESSAGE_BYTES));
     let sample = input[..input.len().min(MAX_SAMPLE_BYTES)].to_vec().into();

@@ -17,14 +17,14 @@ mod server;
 mod web;
 
 /// Feeds one input to a parser and returns whether the parser accepted it.
-pub type Run = Box<dyn Fn(&[u8]) -> bool>;
+pub type FuzzFn = Box<dyn Fn(&[u8]) -> bool>;
 
 /// A fuzz target for one parser.
 pub struct Target {
     pub name: &'static str,
     /// The initial corpus. The parser must accept the first seed.
     pub seeds: Vec<Vec<u8>>,
-    pub run: Run,
+    pub run: FuzzFn,
 }
 
 impl std::fmt::Debug for Target {

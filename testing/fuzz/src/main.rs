@@ -6,14 +6,14 @@
 use hyperverge_fuzz::{Target, targets};
 
 thread_local! {
-    static TARGET: Target = chosen();
+    static TARGET: Target = target_from_env();
 }
 
 libfuzzer_sys::fuzz_target!(init: TARGET.with(|_| ()), |input: &[u8]| {
     TARGET.with(|target| (target.run)(input));
 });
 
-fn chosen() -> Target {
+fn target_from_env() -> Target {
     if let Ok(name) = std::env::var("FUZZ_TARGET") {
         return targets().into_iter().find(|target| target.name == name).expect("a known target");
     }

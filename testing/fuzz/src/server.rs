@@ -18,25 +18,25 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 
-const PAUSE: &[u8] = b"<->";
+const MESSAGE_SEPARATOR: &[u8] = b"<->";
 /// Number of times to yield so that the check can read a message and respond.
-const PATIENCE: usize = 8;
+const YIELD_COUNT: usize = 8;
 
 /// Adapts a server message to the check's request, for example by copying a random ID.
-pub(crate) type Fit = fn(request: &[u8], turn: &[u8]) -> Vec<u8>;
+pub(crate) type ResponseAdapter = fn(request: &[u8], turn: &[u8]) -> Vec<u8>;
 
-pub(crate) fn as_it_is(_: &[u8], turn: &[u8]) -> Vec<u8> {
-    turn.to_vec()
+pub(crate) fn passthrough(_: &[u8], message: &[u8]) -> Vec<u8> {
+    message.to_vec()
 }
 
-pub(crate) fn seed(monitor: u8, turns: &[&[u8]]) -> Vec<u8> {
-    [&[monitor], &turns.join(PAUSE)[..]].concat()
+pub(crate) fn seed(monitor_index: u8, messages: &[&[u8]]) -> Vec<u8> {
+    [&[monitor_index], &messages.join(MESSAGE_SEPARATOR)[..]].concat()
 }
 
 #[derive(Debug)]
-struct NoNames;
+struct FailingResolver;
 
-impl Resolve for NoNames {
+impl Resolve for FailingResolver {
     fn resolve<'a>(&'a self, _: &'a str, _: Family) -> BoxFuture<'a, Result<Vec<IpAddr>, Failure>> {
         Box::pin(async { Err(Failure::target(Reason::DnsNxdomain, "no name exists")) })
     }
@@ -44,20 +44,20 @@ impl Resolve for NoNames {
 
 /// A set of monitors that check the mock server. `SERVER` in their specifications is replaced with
 /// its address.
-pub(crate) struct Checks {
+pub(crate) struct CheckRunner {
     pub(crate) runtime: Runtime,
     context: ProbeContext,
     monitors: Vec<PreparedMonitor>,
 }
 
-impl Checks {
+impl CheckRunner {
     pub(crate) fn new(runtime: Runtime, server: SocketAddr, monitors: &[Value]) -> Self {
         let egress = EgressPolicy { allow: vec!["127.0.0.1".parse().expect("an address")] };
         // Restrict ports and DNS so that a response can't redirect a check to another server. The
         // fuzzing campaign also runs without network access.
         let mut settings = ProbeSettings { egress, ..ProbeSettings::default() };
         settings.rules.ports = vec![server.port()..=server.port()];
-        settings.resolver = Some(std::sync::Arc::new(NoNames));
+        settings.resolver = Some(std::sync::Arc::new(FailingResolver));
         let context = ProbeContext::new(settings).expect("a context");
 
         let prepare = |monitor: &Value| {
@@ -70,13 +70,13 @@ impl Checks {
     }
 
     /// Runs the selected check and returns `true` if it succeeds before `serve` finishes.
-    pub(crate) fn run(&self, choice: u8, serve: impl Future<Output = ()>) -> bool {
-        let monitor = &self.monitors[usize::from(choice) % self.monitors.len()];
+    pub(crate) fn run(&self, monitor_index: u8, serve: impl Future<Output = ()>) -> bool {
+        let monitor = &self.monitors[usize::from(monitor_index) % self.monitors.len()];
         let check = CheckId { monitor_name: "fuzz", region: "here", slot: 1, trace: None };
         self.runtime.block_on(async {
             tokio::select! {
-                seen = monitor.run(&self.context, &check) => seen.outcome == Outcome::Ok,
-                () = async { serve.await; pause().await } => false,
+                observation = monitor.run(&self.context, &check) => observation.outcome == Outcome::Ok,
+                () = async { serve.await; yield_to_client().await } => false,
             }
         })
     }
@@ -86,10 +86,10 @@ pub(crate) fn runtime() -> Runtime {
     Builder::new_current_thread().enable_all().build().expect("a runtime")
 }
 
-pub(crate) fn listen(monitors: &[Value]) -> (Checks, TcpListener) {
+pub(crate) fn listen(monitors: &[Value]) -> (CheckRunner, TcpListener) {
     let runtime = runtime();
     let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).expect("a free port");
-    (Checks::new(runtime, listener.local_addr().expect("its address"), monitors), listener)
+    (CheckRunner::new(runtime, listener.local_addr().expect("its address"), monitors), listener)
 }
 
 /// Accepts a connection that is reset on close, so that its port can be reused immediately.
@@ -99,50 +99,50 @@ pub(crate) async fn accept(listener: &TcpListener) -> TcpStream {
     stream
 }
 
-pub(crate) async fn pause() {
-    for _ in 0..PATIENCE {
+pub(crate) async fn yield_to_client() {
+    for _ in 0..YIELD_COUNT {
         tokio::task::yield_now().await;
     }
 }
 
 /// Creates a fuzz target with a TCP server. An empty message closes the connection and accepts the
 /// next one.
-pub(crate) fn over_tcp(
+pub(crate) fn tcp_target(
     name: &'static str,
     monitors: &[Value],
-    fit: Fit,
+    adapt: ResponseAdapter,
     seeds: Vec<Vec<u8>>,
 ) -> Target {
     let (checks, listener) = listen(monitors);
     let run = move |input: &[u8]| {
-        let Some((choice, mut rest)) = input.split_first() else { return false };
-        let is_ok = checks.run(*choice, async {
+        let Some((monitor_index, mut rest)) = input.split_first() else { return false };
+        let is_ok = checks.run(*monitor_index, async {
             let mut stream = accept(&listener).await;
             while !rest.is_empty() {
                 let end =
-                    rest.windows(PAUSE.len()).position(|part| part == PAUSE).unwrap_or(rest.len());
-                pause().await;
+                    rest.windows(MESSAGE_SEPARATOR.len()).position(|part| part == MESSAGE_SEPARATOR).unwrap_or(rest.len());
+                yield_to_client().await;
                 let mut request = Vec::with_capacity(4_096);
                 drop(stream.try_read_buf(&mut request));
-                drop(stream.write_all(&fit(&request, &rest[..end])).await);
+                drop(stream.write_all(&adapt(&request, &rest[..end])).await);
                 if end == 0
-                    && let Some(next) = waiting(&listener).await
+                    && let Some(next) = try_accept(&listener).await
                 {
                     stream = next;
                 }
-                rest = rest.get(end + PAUSE.len()..).unwrap_or_default();
+                rest = rest.get(end + MESSAGE_SEPARATOR.len()..).unwrap_or_default();
             }
-            pause().await;
+            yield_to_client().await;
             drop(stream.shutdown().await);
-            pause().await;
+            yield_to_client().await;
         });
-        while checks.runtime.block_on(waiting(&listener)).is_some() {}
+        while checks.runtime.block_on(try_accept(&listener)).is_some() {}
         is_ok
     };
     Target { name, seeds, run: Box::new(run) }
 }
 
-async fn waiting(listener: &TcpListener) -> Option<TcpStream> {
+async fn try_accept(listener: &TcpListener) -> Option<TcpStream> {
     tokio::select! {
         biased;
         stream = accept(listener) => Some(stream),

@@ -2,11 +2,11 @@
 //! handling.
 
 use crate::Target;
-use crate::server::{as_it_is, over_tcp, seed};
+use crate::server::{passthrough, tcp_target, seed};
 use serde_json::json;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 
-const OK: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n{\"a\":\"ok\"}";
+const OK_RESPONSE: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n{\"a\":\"ok\"}";
 
 pub(crate) fn targets() -> Vec<Target> {
     vec![http(), websocket(), rdap(), api()]
@@ -25,16 +25,16 @@ fn http() -> Target {
     let challenge = b"HTTP/1.1 401 No\r\nWWW-Authenticate: Digest realm=\"a\", nonce=\"b\", qop=\"auth\"\r\n\r\n";
 
     let seeds = vec![
-        seed(0, &[OK]),
-        seed(0, &[redirect, b"", OK]),
+        seed(0, &[OK_RESPONSE]),
+        seed(0, &[redirect, b"", OK_RESPONSE]),
         seed(0, &[b"HTTP/1.1 200 OK\r\nContent-Type: text/html; charset=utf-16\r\n\r\n\xff\xfeo", b"\0k\0"]),
         seed(1, &[b"HTTP/1.1 200 OK\r\nContent-Encoding: deflate\r\n\r\n\x78\x9c\xcb\xcf\x06\0\x01\x4b\0\xdb"]),
         seed(1, &[b"HTTP/1.1 200 OK\r\nContent-Encoding: gzip, br, zstd\r\n\r\n\x28\xb5\x2f\xfd"]),
-        seed(1, &[challenge, b"", OK]),
+        seed(1, &[challenge, b"", OK_RESPONSE]),
         seed(2, &[b"\x05\x02", b"\x01\0", b"\x05\0\0\x03\x01a\0\x01"]),
         seed(3, &[b"HTTP/1.1 200 Connected\r\n\r\n"]),
     ];
-    over_tcp("http", &monitors, as_it_is, seeds)
+    tcp_target("http", &monitors, passthrough, seeds)
 }
 
 fn websocket() -> Target {
@@ -42,27 +42,27 @@ fn websocket() -> Target {
         |options| json!({ "kind": "websocket", "target": "ws://SERVER/", "websocket": options }),
     );
     let head: &[u8] = b"HTTP/1.1 101 Go\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: ";
-    let with_key = |request: &[u8], turn: &[u8]| {
+    let with_key = |request: &[u8], message: &[u8]| {
         let request = String::from_utf8_lossy(request);
         match request.lines().find_map(|line| line.strip_prefix("Sec-WebSocket-Key: ")) {
-            Some(key) => [turn, derive_accept_key(key.as_bytes()).as_bytes(), b"\r\n\r\n"].concat(),
-            None => turn.to_vec(),
+            Some(key) => [message, derive_accept_key(key.as_bytes()).as_bytes(), b"\r\n\r\n"].concat(),
+            None => message.to_vec(),
         }
     };
     let seeds = vec![
         seed(0, &[head, b"\x89\x01a\x01\x01o\x80\x01k\x88\x02\x03\xe8"]),
         seed(1, &[head, b"\x82\x7e\0\x01a", b"\x88\x04\x03\xf0no"]),
     ];
-    over_tcp("websocket", &monitors, with_key, seeds)
+    tcp_target("websocket", &monitors, with_key, seeds)
 }
 
 fn rdap() -> Target {
     let options = json!({ "server": "http://SERVER/" });
     let monitor =
         json!({ "kind": "domain", "target": "a.invalid", "interval": "1h", "domain": options });
-    let answer = br#"{"status":["active"],"events":[{"eventAction":"expiration","eventDate":"2998-09-14T04:00:00.5-05:00"}]}"#;
-    let as_body = |_: &[u8], turn: &[u8]| [b"HTTP/1.1 200 OK\r\n\r\n", turn].concat();
-    over_tcp("rdap", &[monitor], as_body, vec![seed(0, &[answer])])
+    let response = br#"{"status":["active"],"events":[{"eventAction":"expiration","eventDate":"2998-09-14T04:00:00.5-05:00"}]}"#;
+    let as_body = |_: &[u8], message: &[u8]| [b"HTTP/1.1 200 OK\r\n\r\n", message].concat();
+    tcp_target("rdap", &[monitor], as_body, vec![seed(0, &[response])])
 }
 
 /// Fuzzes schema validation, timestamp parsing, string functions and measurements.
@@ -77,9 +77,9 @@ fn api() -> Target {
             "part": "response.body.extract('(.)\"').replace('a', 'é').split('é')[0].substring(response.json().from)",
         },
     });
-    let answer =
+    let response =
         br#"{"at":"2026-01-01T00:00:00.5+01:00","span":"1h","from":0,"list":[{"list":[null]},1]}"#;
-    let as_body = |_: &[u8], turn: &[u8]| [b"HTTP/1.1 200 OK\r\n\r\n", turn].concat();
+    let as_body = |_: &[u8], message: &[u8]| [b"HTTP/1.1 200 OK\r\n\r\n", message].concat();
     let http_date = br#"{"at":"Wed, 31 Dec 2025 23:55:00 GMT","span":"-1.5s"}"#;
-    over_tcp("api", &[monitor], as_body, vec![seed(0, &[answer]), seed(0, &[http_date])])
+    tcp_target("api", &[monitor], as_body, vec![seed(0, &[response]), seed(0, &[http_date])])
 }

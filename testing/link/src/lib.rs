@@ -16,13 +16,13 @@ use rustls_pki_types::{CertificateDer, PrivatePkcs8KeyDer, SubjectPublicKeyInfoD
 use std::sync::Arc;
 
 /// The `SubjectPublicKeyInfo` bytes that precede a 32-byte Ed25519 key (RFC 8410).
-const SPKI: [u8; 12] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0];
+const SPKI_PREFIX: [u8; 12] = [0x30, 0x2a, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 3, 0x21, 0];
 
 /// Returns the public key that the peer authenticated with.
 pub fn peer_key(connection: &Connection) -> Option<VerifyingKey> {
     let identity = connection.peer_identity()?;
     let chain = identity.downcast::<Vec<CertificateDer<'static>>>().ok()?;
-    let raw = chain.first()?.as_ref().strip_prefix(&SPKI)?;
+    let raw = chain.first()?.as_ref().strip_prefix(&SPKI_PREFIX)?;
     VerifyingKey::from_bytes(raw.try_into().ok()?).ok()
 }
 
@@ -36,14 +36,14 @@ pub fn server_config(key: &SigningKey) -> quinn::ServerConfig {
     let signer =
         rustls::crypto::ring::sign::any_eddsa_type(&PrivatePkcs8KeyDer::from(der.as_bytes()))
             .expect("ed25519");
-    let spki = [&SPKI[..], key.verifying_key().as_bytes()].concat();
+    let spki = [&SPKI_PREFIX[..], key.verifying_key().as_bytes()].concat();
     let certified = Arc::new(CertifiedKey::new(vec![CertificateDer::from(spki)], signer));
 
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = rustls::ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])
         .expect("TLS 1.3")
-        .with_client_cert_verifier(Arc::new(AnyKey))
+        .with_client_cert_verifier(Arc::new(AnyKeyVerifier))
         .with_cert_resolver(Arc::new(AlwaysResolvesServerRawPublicKeys::new(certified)));
     config.alpn_protocols = vec![b"hyperverge/1".to_vec()];
     quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(config).expect("a suite")))
@@ -52,9 +52,9 @@ pub fn server_config(key: &SigningKey) -> quinn::ServerConfig {
 /// Accepts any client that proves possession of an Ed25519 key. The client's identity is looked up
 /// later.
 #[derive(Debug)]
-struct AnyKey;
+struct AnyKeyVerifier;
 
-impl ClientCertVerifier for AnyKey {
+impl ClientCertVerifier for AnyKeyVerifier {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         &[]
     }

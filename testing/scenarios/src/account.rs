@@ -1,7 +1,7 @@
 //! Verifies stored data against HyperVerge's durability guarantees.
 
-use crate::Bed;
-use crate::agent_log::acknowledged;
+use crate::Testbed;
+use crate::agent_log::read_acks;
 use crate::database::{Database, Series};
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::wait::{PollStatus, poll_until};
@@ -12,26 +12,26 @@ use std::time::Duration;
 /// the number of slots checked.
 ///
 /// `stored` is awaited after the logs are read, because the agents keep running.
-pub async fn every_acknowledged_result_is_stored_once(
-    bed: &Bed,
+pub async fn verify_acknowledged_results(
+    testbed: &Testbed,
     stored: impl Future<Output = Result<BTreeMap<Series, BTreeMap<i64, i64>>>>,
 ) -> Result<usize> {
-    let mut claims = Vec::new();
-    for agent in &bed.agents {
-        let mut claimed = BTreeSet::new();
-        for batch in acknowledged(&agent.log_path())? {
-            ensure!(batch.refused == 0, "{} had rows refused: {batch:?}", agent.region());
-            claimed.extend(batch.slots);
+    let mut acked_by_agent = Vec::new();
+    for agent in &testbed.agents {
+        let mut acked_slots = BTreeSet::new();
+        for batch in read_acks(&agent.log_path())? {
+            ensure!(batch.rejected == 0, "{} had rows refused: {batch:?}", agent.region());
+            acked_slots.extend(batch.slots);
         }
-        ensure!(!claimed.is_empty(), "{} was acknowledged nothing", agent.region());
-        claims.push((agent, claimed));
+        ensure!(!acked_slots.is_empty(), "{} was acknowledged nothing", agent.region());
+        acked_by_agent.push((agent, acked_slots));
     }
 
     let stored = stored.await?;
     let mut checked = 0;
-    for (agent, claimed) in claims {
-        checked += claimed.len();
-        for slot in claimed {
+    for (agent, acked_slots) in acked_by_agent {
+        checked += acked_slots.len();
+        for slot in acked_slots {
             let series = Series {
                 monitor: slot.monitor,
                 region: agent.region().to_owned(),
@@ -49,34 +49,34 @@ pub async fn every_acknowledged_result_is_stored_once(
 
 /// Verifies that each lane's batch numbers have no gaps, and that its counter follows the highest
 /// stored batch, so no later number was acknowledged.
-pub async fn counters_agree_with_batches(database: &Database) -> Result<()> {
+pub async fn verify_lane_counters(database: &Database) -> Result<()> {
     let lanes = database.lanes().await?;
     ensure!(!lanes.is_empty(), "no agent ever sent a batch");
     for lane in lanes {
-        let (Some(lowest), Some(highest)) = (lane.lowest, lane.highest) else { continue };
+        let (Some(lowest), Some(highest)) = (lane.min_number, lane.max_number) else { continue };
         ensure!(lane.next_number == highest + 1, "the counter is off: {lane:?}");
-        ensure!(lane.batches == highest - lowest + 1, "a number was left out: {lane:?}");
+        ensure!(lane.batch_count == highest - lowest + 1, "a number was left out: {lane:?}");
     }
     Ok(())
 }
 
 /// Waits until there are `series_count` series, and every slot between the first and last of each
 /// has a result or is reported as missed.
-pub async fn until_no_gaps(database: &Database, series: usize, within: Duration) -> Result<()> {
-    poll_until("no slot is unaccounted for", within, async || {
-        let mut known: BTreeMap<Series, BTreeSet<i64>> = BTreeMap::new();
-        let stored = database.slots().await?;
+pub async fn wait_for_no_gaps(database: &Database, series_count: usize, timeout: Duration) -> Result<()> {
+    poll_until("no slot is unaccounted for", timeout, async || {
+        let mut accounted: BTreeMap<Series, BTreeSet<i64>> = BTreeMap::new();
+        let stored = database.slot_counts().await?;
         for (name, slots) in &stored {
-            known.entry(name.clone()).or_default().extend(slots.keys());
+            accounted.entry(name.clone()).or_default().extend(slots.keys());
         }
-        for (name, first, last, _) in database.missed().await? {
-            known.entry(name).or_default().extend(first..=last);
+        for (name, first, last, _) in database.missed_slots().await? {
+            accounted.entry(name).or_default().extend(first..=last);
         }
-        if known.len() != series {
-            return Ok(PollStatus::Pending(format!("{} series", known.len())));
+        if accounted.len() != series_count {
+            return Ok(PollStatus::Pending(format!("{} series", accounted.len())));
         }
 
-        for (name, slots) in &known {
+        for (name, slots) in &accounted {
             let (first, last) = (slots.first(), slots.last());
             let (first, last) = first.zip(last).context("a series without slots")?;
             let gaps: Vec<_> = (*first..=*last).filter(|slot| !slots.contains(slot)).collect();

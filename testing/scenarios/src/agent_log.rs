@@ -8,17 +8,17 @@ use serde_json::Value;
 use std::path::Path;
 use uuid::Uuid;
 
-const EVENT: &str = "batch acknowledged";
+const ACK_MESSAGE: &str = "batch acknowledged";
 
 /// A batch acknowledgement logged by an agent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Acknowledged {
+pub struct BatchAck {
     /// The spool lane: `live` or `backlog`.
     pub lane: String,
     pub number: i64,
     pub stored: i64,
     pub duplicates: i64,
-    pub refused: i64,
+    pub rejected: i64,
     pub slots: Vec<Slot>,
 }
 
@@ -31,24 +31,24 @@ pub struct Slot {
 }
 
 /// Returns the acknowledgements in the log at `path`, in order. A batch may appear twice.
-pub fn acknowledged(path: &Path) -> Result<Vec<Acknowledged>> {
+pub fn read_acks(path: &Path) -> Result<Vec<BatchAck>> {
     let text = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
     let text = String::from_utf8_lossy(&text);
-    let lines = text.lines().filter(|line| line.contains(EVENT));
+    let lines = text.lines().filter(|line| line.contains(ACK_MESSAGE));
     let events = lines.filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    events.map(|event| read(&event).with_context(|| format!("reading {event}"))).collect()
+    events.map(|event| parse_ack(&event).with_context(|| format!("reading {event}"))).collect()
 }
 
-fn read(event: &Value) -> Result<Acknowledged> {
+fn parse_ack(event: &Value) -> Result<BatchAck> {
     let number = |name: &str| event[name].as_i64().with_context(|| format!("no number `{name}`"));
     let slots: Vec<(Uuid, i64, i64)> =
         serde_json::from_str(event["slots"].as_str().context("no `slots`")?)?;
-    Ok(Acknowledged {
+    Ok(BatchAck {
         lane: event["lane"].as_str().context("no `lane`")?.to_owned(),
         number: number("number")?,
         stored: number("stored")?,
         duplicates: number("duplicates")?,
-        refused: number("refused")?,
+        rejected: number("refused")?,
         slots: slots
             .into_iter()
             .map(|(monitor, revision, slot)| Slot { monitor, revision, slot })
@@ -61,17 +61,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn acknowledgements_are_read_and_a_torn_line_is_none() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("agent.log");
+    fn parses_acks_and_skips_truncated_line() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("agent.log");
         let monitor = Uuid::from_u128(7);
         let line = format!(
             r#"{{"level":"DEBUG","message":"batch acknowledged","lane":"live","number":4,"stored":1,"duplicates":0,"refused":0,"slots":"[[\"{monitor}\",1,9]]"}}"#
         );
-        let torn = &line[..line.len() - 20];
-        std::fs::write(&path, format!("{{\"level\":\"INFO\"}}\n{line}\n{torn}")).expect("written");
+        let truncated = &line[..line.len() - 20];
+        std::fs::write(&path, format!("{{\"level\":\"INFO\"}}\n{line}\n{truncated}")).expect("written");
 
-        let batches = acknowledged(&path).expect("read");
+        let batches = read_acks(&path).expect("read");
         assert_eq!(batches.len(), 1);
         assert_eq!((batches[0].number, batches[0].stored), (4, 1));
         assert_eq!(batches[0].slots, [Slot { monitor, revision: 1, slot: 9 }]);

@@ -5,7 +5,7 @@ use std::time::{Instant, SystemTime};
 
 /// Returns the current wall-clock time.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
-pub fn wall() -> Timestamp {
+pub fn now() -> Timestamp {
     Timestamp::try_from(SystemTime::now()).expect("the clock is before the year 9999")
 }
 
@@ -17,5 +17,5 @@ pub(crate) fn monotonic() -> Instant {
 
 /// Returns the current time in the API's timestamp format.
 pub fn timestamp() -> String {
-    format!("{:.3}", wall())
+    format!("{:.3}", now())
 }

@@ -14,22 +14,22 @@ const BUSY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Advances every lane's next batch number by `count`, as if that many more batches had been
 /// stored.
-pub async fn raise_lanes(path: &Path, by: i64) -> Result<()> {
+pub async fn advance_lane_counters(path: &Path, count: i64) -> Result<()> {
     let options = SqliteConnectOptions::new().filename(path).busy_timeout(BUSY_TIMEOUT);
     let mut database = sqlx::SqliteConnection::connect_with(&options).await?;
-    let raised = sqlx::query("UPDATE agent_lanes SET next_number = next_number + ?").bind(by);
-    raised.execute(&mut database).await?;
+    let update = sqlx::query("UPDATE agent_lanes SET next_number = next_number + ?").bind(count);
+    update.execute(&mut database).await?;
     Ok(database.close().await?)
 }
 
 /// Expires all leases, so that a new control plane doesn't have to wait for those of a killed
 /// process.
-pub async fn end_leases(path: &Path) -> Result<()> {
+pub async fn expire_leases(path: &Path) -> Result<()> {
     execute(path, "UPDATE leases SET held_until = 0").await
 }
 
 /// Marks all agents as offline, which a control plane with only the `api` role never does.
-pub async fn lose_agents(path: &Path) -> Result<()> {
+pub async fn mark_agents_offline(path: &Path) -> Result<()> {
     execute(path, "UPDATE agents SET lost_at = last_heartbeat_at WHERE lost_at IS NULL").await
 }
 
@@ -54,14 +54,14 @@ pub struct Series {
 
 /// The counter of an agent's lane, with statistics on its stored batches.
 #[derive(Debug, Clone)]
-pub struct Lane {
+pub struct LaneStats {
     pub agent: String,
     pub region: String,
     pub lane: i64,
     pub next_number: i64,
-    pub batches: i64,
-    pub lowest: Option<i64>,
-    pub highest: Option<i64>,
+    pub batch_count: i64,
+    pub min_number: Option<i64>,
+    pub max_number: Option<i64>,
 }
 
 /// A row of the `deliveries` table, which is the notification outbox.
@@ -90,7 +90,7 @@ pub struct IncidentRow {
 pub struct Check {
     pub region: String,
     /// The confirmation round's ID, or the nil UUID for a scheduled check.
-    pub burst: Uuid,
+    pub confirmation_id: Uuid,
     pub index: i64,
     pub failed: bool,
     pub received_at: i64,
@@ -98,8 +98,8 @@ pub struct Check {
 
 /// A region's order in a confirmation round, and its results.
 #[derive(Debug, Clone)]
-pub struct Order {
-    pub burst: Uuid,
+pub struct ConfirmationOrder {
+    pub confirmation_id: Uuid,
     pub region: String,
     pub sent: bool,
     pub failures: i64,
@@ -126,22 +126,22 @@ impl Database {
     ///
     /// This covers recent rows, compacted segments and the legacy `results` table. A check that is
     /// being moved may be in two of them, but is only counted once.
-    pub async fn slots(&self) -> Result<BTreeMap<Series, BTreeMap<i64, i64>>> {
-        const ROWS: &str = "SELECT s.monitor_id, g.name, c.revision, c.slot, count(*) AS copies \
+    pub async fn slot_counts(&self) -> Result<BTreeMap<Series, BTreeMap<i64, i64>>> {
+        const CHECKS_SQL: &str = "SELECT s.monitor_id, g.name, c.revision, c.slot, count(*) AS copies \
              FROM checks c JOIN series s ON s.id = c.series \
              JOIN regions g ON g.organisation_id = s.organisation_id AND g.id = s.region_id \
              WHERE c.burst_index = 0 GROUP BY 1, 2, 3, 4";
-        const OLDER: &str = "SELECT r.monitor_id, g.name, r.revision, r.slot, count(*) AS copies \
+        const LEGACY_RESULTS_SQL: &str = "SELECT r.monitor_id, g.name, r.revision, r.slot, count(*) AS copies \
              FROM results r JOIN regions g ON g.organisation_id = r.organisation_id AND g.id = r.region_id \
              WHERE r.burst_id = zeroblob(16) GROUP BY 1, 2, 3, 4";
-        const DAYS: &str = "SELECT s.monitor_id, g.name, d.body FROM segments d JOIN series s ON s.id = d.series \
+        const SEGMENTS_SQL: &str = "SELECT s.monitor_id, g.name, d.body FROM segments d JOIN series s ON s.id = d.series \
              JOIN regions g ON g.organisation_id = s.organisation_id AND g.id = s.region_id";
 
         let mut slots: BTreeMap<Series, BTreeMap<i64, i64>> = BTreeMap::new();
         // Read in one transaction, so that checks can't move between the queries.
-        let mut look = self.0.begin().await?;
-        for sql in [ROWS, OLDER] {
-            for row in sqlx::query(sql).fetch_all(&mut *look).await? {
+        let mut tx = self.0.begin().await?;
+        for sql in [CHECKS_SQL, LEGACY_RESULTS_SQL] {
+            for row in sqlx::query(sql).fetch_all(&mut *tx).await? {
                 let (monitor, region, revision) =
                     (row.try_get(0)?, row.try_get(1)?, row.try_get(2)?);
                 let series = slots.entry(Series { monitor, region, revision }).or_default();
@@ -150,7 +150,7 @@ impl Database {
             }
         }
 
-        for row in sqlx::query(DAYS).fetch_all(&mut *look).await? {
+        for row in sqlx::query(SEGMENTS_SQL).fetch_all(&mut *tx).await? {
             let (monitor, region): (Uuid, String) = (row.try_get(0)?, row.try_get(1)?);
             let day = DaySegment::unpack(&row.try_get::<Vec<u8>, _>(2)?)?;
             for check in day.checks().iter().filter(|check| check.confirmation_index == 0) {
@@ -164,7 +164,7 @@ impl Database {
 
     /// Returns the number of unconverted legacy results and the number of checks that are due for
     /// compaction.
-    pub async fn to_be_packed(&self) -> Result<(i64, i64)> {
+    pub async fn compaction_backlog(&self) -> Result<(i64, i64)> {
         let row = sqlx::query(
             "SELECT (SELECT count(*) FROM results), \
                  (SELECT count(*) FROM checks WHERE due_us < (unixepoch() - 4000) * 1000000)",
@@ -175,7 +175,7 @@ impl Database {
     }
 
     /// Returns each range of missed slots as `(series, first slot, last slot, reason code)`.
-    pub async fn missed(&self) -> Result<Vec<(Series, i64, i64, i64)>> {
+    pub async fn missed_slots(&self) -> Result<Vec<(Series, i64, i64, i64)>> {
         let rows = sqlx::query(
             "SELECT m.monitor_id, g.name, m.revision, m.first_slot, m.last_slot, m.reason \
              FROM missed_slots m JOIN regions g ON g.organisation_id = m.organisation_id AND g.id = m.region_id \
@@ -211,7 +211,7 @@ impl Database {
             .map(|row| {
                 Ok(Check {
                     region: row.try_get(0)?,
-                    burst: row.try_get(1)?,
+                    confirmation_id: row.try_get(1)?,
                     index: row.try_get(2)?,
                     failed: row.try_get(3)?,
                     received_at: row.try_get(4)?,
@@ -221,7 +221,7 @@ impl Database {
     }
 
     /// Returns all confirmation orders for `monitor`, oldest round first.
-    pub async fn burst_orders(&self, monitor: Uuid) -> Result<Vec<Order>> {
+    pub async fn confirmation_orders(&self, monitor: Uuid) -> Result<Vec<ConfirmationOrder>> {
         let rows = sqlx::query(
             "SELECT o.burst_id, g.name, o.sent_at IS NOT NULL, o.failures, o.successes, b.outcome \
              FROM bursts b \
@@ -234,8 +234,8 @@ impl Database {
         .await?;
         rows.into_iter()
             .map(|row| {
-                Ok(Order {
-                    burst: row.try_get(0)?,
+                Ok(ConfirmationOrder {
+                    confirmation_id: row.try_get(0)?,
                     region: row.try_get(1)?,
                     sent: row.try_get(2)?,
                     failures: row.try_get(3)?,
@@ -247,7 +247,7 @@ impl Database {
     }
 
     /// Returns the time of the first `down` event in the incident's timeline.
-    pub async fn down_at(&self, incident: Uuid) -> Result<Option<i64>> {
+    pub async fn first_down_at(&self, incident: Uuid) -> Result<Option<i64>> {
         let row = sqlx::query(
             "SELECT min(at) FROM incident_events WHERE incident_id = ? AND verdict = 'down'",
         )
@@ -258,7 +258,7 @@ impl Database {
     }
 
     /// Returns the counter and batch statistics of every lane.
-    pub async fn lanes(&self) -> Result<Vec<Lane>> {
+    pub async fn lanes(&self) -> Result<Vec<LaneStats>> {
         let rows = sqlx::query(
             "SELECT l.agent_id, g.name, l.lane, l.next_number, count(b.number), min(b.number), max(b.number) \
              FROM agent_lanes l \
@@ -272,14 +272,14 @@ impl Database {
         .await?;
         rows.into_iter()
             .map(|row| {
-                Ok(Lane {
+                Ok(LaneStats {
                     agent: row.try_get(0)?,
                     region: row.try_get(1)?,
                     lane: row.try_get(2)?,
                     next_number: row.try_get(3)?,
-                    batches: row.try_get(4)?,
-                    lowest: row.try_get(5)?,
-                    highest: row.try_get(6)?,
+                    batch_count: row.try_get(4)?,
+                    min_number: row.try_get(5)?,
+                    max_number: row.try_get(6)?,
                 })
             })
             .collect()
@@ -304,14 +304,14 @@ impl Database {
     }
 
     /// Counts the test runs that still store part of a response.
-    pub async fn kept_previews(&self) -> Result<i64> {
+    pub async fn count_stored_previews(&self) -> Result<i64> {
         let sql =
             "SELECT count(*) FROM trials WHERE sealed_preview IS NOT NULL OR length(answer) > 0";
         Ok(sqlx::query(sql).fetch_one(&self.0).await?.try_get(0)?)
     }
 
     /// Counts the notification intents that are still pending.
-    pub async fn unsettled_intents(&self) -> Result<i64> {
+    pub async fn count_pending_intents(&self) -> Result<i64> {
         let row = sqlx::query("SELECT count(*) FROM page_intents WHERE settled_at IS NULL")
             .fetch_one(&self.0)
             .await?;
@@ -345,16 +345,16 @@ impl Database {
 
 /// Inserts old synthetic checks, 30 seconds apart: `count` into the legacy `results` table, and
 /// another `count` into the uncompacted `checks` table.
-pub async fn fill_with_history(path: &Path, results: i64) -> Result<()> {
-    const OLDER: &str = "WITH RECURSIVE slots(n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM slots WHERE n + 1 < ?1)
+pub async fn insert_old_checks(path: &Path, count: i64) -> Result<()> {
+    const INSERT_LEGACY_RESULTS: &str = "WITH RECURSIVE slots(n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM slots WHERE n + 1 < ?1)
         INSERT INTO results (organisation_id, monitor_id, region_id, revision, slot, burst_id, burst_index, agent_id,
             lane, batch_number, due_us, started_us, ended_us, outcome, redirects, body_bytes, undated, received_at)
         SELECT organisation_id, ?3, region_id, 1, ?2 + n, zeroblob(16), 0, id, 1, 1, (?2 + n) * 30000000,
             (?2 + n) * 30000000, (?2 + n) * 30000000 + 5000, 1, 0, 0, FALSE, (?2 + n) * 30000
         FROM slots, (SELECT * FROM agents ORDER BY id LIMIT 1)";
-    const SERIES: &str = "INSERT INTO series (organisation_id, monitor_id, region_id, compacted_at)
+    const INSERT_SERIES: &str = "INSERT INTO series (organisation_id, monitor_id, region_id, compacted_at)
         SELECT organisation_id, ?1, region_id, 0 FROM agents ORDER BY id LIMIT 1";
-    const TODAYS: &str = "WITH RECURSIVE slots(n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM slots WHERE n + 1 < ?1)
+    const INSERT_CHECKS: &str = "WITH RECURSIVE slots(n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM slots WHERE n + 1 < ?1)
         INSERT INTO checks (series, due_us, revision, burst_index, slot, agent, outcome, late_us, total_us, body_bytes,
             arrival_ms)
         SELECT (SELECT id FROM series WHERE monitor_id = ?3), (?2 + n) * 30000000, 1, 0, ?2 + n,
@@ -364,11 +364,11 @@ pub async fn fill_with_history(path: &Path, results: i64) -> Result<()> {
     let options = SqliteConnectOptions::new().filename(path).busy_timeout(BUSY_TIMEOUT);
     let mut database = sqlx::SqliteConnection::connect_with(&options).await?;
     let now: i64 = sqlx::query_scalar("SELECT unixepoch()").fetch_one(&mut database).await?;
-    let first = now / 30 - 500 - results;
-    let [older, todays] = [Uuid::from_u128(1), Uuid::from_u128(2)];
-    sqlx::query(SERIES).bind(todays).execute(&mut database).await?;
-    for (sql, monitor) in [(OLDER, older), (TODAYS, todays)] {
-        sqlx::query(sql).bind(results).bind(first).bind(monitor).execute(&mut database).await?;
+    let first_slot = now / 30 - 500 - count;
+    let [legacy_monitor, current_monitor] = [Uuid::from_u128(1), Uuid::from_u128(2)];
+    sqlx::query(INSERT_SERIES).bind(current_monitor).execute(&mut database).await?;
+    for (sql, monitor) in [(INSERT_LEGACY_RESULTS, legacy_monitor), (INSERT_CHECKS, current_monitor)] {
+        sqlx::query(sql).bind(count).bind(first_slot).bind(monitor).execute(&mut database).await?;
     }
     Ok(database.close().await?)
 }

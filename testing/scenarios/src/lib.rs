@@ -32,5 +32,5 @@ pub mod upgrade;
 pub mod vantages;
 mod waits;
 
-pub use bed::{Bed, EMAIL_CHANNEL, Layout, OWNER, RECIPIENT, Setup, WEBHOOK_CHANNEL};
-pub use environment::{python_tool, say, variable};
+pub use bed::{Testbed, EMAIL_CHANNEL, Deployment, OWNER_CREDENTIALS, RECIPIENT, TestbedConfig, WEBHOOK_CHANNEL};
+pub use environment::{python_tool, print_line, required_env};

@@ -4,8 +4,8 @@
 use anyhow::Result;
 use clap::{Parser, Subcommand};
 use hyperverge_cli::fleet::Binaries;
-use hyperverge_e2e::installation::{self, REGIONS, SETTINGS, TARGETS};
-use hyperverge_e2e::{Bed, Layout, Setup, contract, upgrade};
+use hyperverge_e2e::installation::{self, REGIONS, SETTINGS, RECORDED_TARGET_IP};
+use hyperverge_e2e::{Testbed, Deployment, TestbedConfig, contract, upgrade};
 use std::path::{Path, PathBuf};
 
 #[derive(Debug, Parser)]
@@ -47,13 +47,13 @@ async fn main() -> Result<()> {
     match Arguments::parse().command {
         Command::Upgrade { released, format } => upgrade::upgrade(&released, format).await,
         Command::Record { released, folder, postgres, format } => {
-            record(&released, &folder, postgres, format).await
+            record_installation(&released, &folder, postgres, format).await
         }
         Command::Commands { folder } => {
-            Ok(std::fs::write(contract::COMMANDS_PAGE, contract::commands_page(&folder)?)?)
+            Ok(std::fs::write(contract::COMMANDS_PAGE, contract::render_commands_page(&folder)?)?)
         }
         Command::Flags { folder } => {
-            for line in contract::command_lines(&folder)? {
+            for line in contract::describe_cli(&folder)? {
                 println!("{line}");
             }
             Ok(())
@@ -61,29 +61,29 @@ async fn main() -> Result<()> {
     }
 }
 
-async fn record(released: &Path, folder: &Path, postgres: bool, format: u8) -> Result<()> {
-    let setup = Setup {
+async fn record_installation(released_dir: &Path, output_dir: &Path, postgres: bool, format: u8) -> Result<()> {
+    let setup = TestbedConfig {
         regions: REGIONS.to_vec(),
         control_plane_env: SETTINGS.to_vec(),
-        layout: if postgres { Layout::OnPostgres } else { Layout::One },
-        binaries: Some(Binaries::in_dir(released)?),
-        target_ip: Some(TARGETS),
-        ..Setup::default()
+        layout: if postgres { Deployment::Postgres } else { Deployment::Sqlite },
+        binaries: Some(Binaries::in_dir(released_dir)?),
+        target_ip: Some(RECORDED_TARGET_IP),
+        ..TestbedConfig::default()
     };
-    let mut bed = Bed::raise(setup).await?;
+    let mut testbed = Testbed::start(setup).await?;
 
-    installation::furnish(&bed).await?;
+    installation::populate(&testbed).await?;
     let credentials = match format {
         1 => None,
-        _ => Some(installation::furnish_format_2(&bed).await?),
+        _ => Some(installation::populate_format_2(&testbed).await?),
     };
     let enrollment_token =
-        if format >= 4 { Some(installation::furnish_format_4(&mut bed).await?) } else { None };
+        if format >= 4 { Some(installation::populate_format_4(&mut testbed).await?) } else { None };
     // Format 3 comes last, because the control plane must stop before its escalation finishes.
     if format >= 3 {
-        installation::furnish_format_3(&bed).await?;
+        installation::populate_format_3(&testbed).await?;
     }
 
-    installation::pack(&mut bed, credentials, enrollment_token, folder).await?;
-    bed.finish().await
+    installation::pack(&mut testbed, credentials, enrollment_token, output_dir).await?;
+    testbed.finish().await
 }

@@ -1,6 +1,6 @@
 //! Creates a per-test database on the PostgreSQL server at `HYPERVERGE_TEST_POSTGRES_URL`.
 
-use crate::environment::variable;
+use crate::environment::required_env;
 use anyhow::{Context, Result};
 use hyperverge_cli::fleet::FleetConfig;
 use sqlx::postgres::PgConnectOptions;
@@ -15,18 +15,18 @@ pub(crate) struct ScratchDatabase {
 
 impl ScratchDatabase {
     /// Creates a database and configures the control planes in `workspace` to use it.
-    pub(crate) async fn create(place: &mut FleetConfig) -> Result<Self> {
-        let url = variable("HYPERVERGE_TEST_POSTGRES_URL")?;
+    pub(crate) async fn create(workspace: &mut FleetConfig) -> Result<Self> {
+        let url = required_env("HYPERVERGE_TEST_POSTGRES_URL")?;
         let server: PgConnectOptions = url.parse().context("HYPERVERGE_TEST_POSTGRES_URL")?;
         // Derive the name from the temporary directory's name, which is unique enough.
-        let folder = place.dir.file_name().unwrap_or_default().to_string_lossy();
+        let dir_name = workspace.dir.file_name().unwrap_or_default().to_string_lossy();
         let name: String =
-            folder.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect();
+            dir_name.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect();
         let name = name.to_ascii_lowercase();
 
         let scratch = Self { server, name };
         scratch.execute(&format!("CREATE DATABASE {}", scratch.name)).await?;
-        place.control_plane_env.push(("HYPERVERGE_DATABASE__URL".to_owned(), scratch.url()));
+        workspace.control_plane_env.push(("HYPERVERGE_DATABASE__URL".to_owned(), scratch.url()));
         Ok(scratch)
     }
 
@@ -45,10 +45,10 @@ impl ScratchDatabase {
 
     /// Returns the names of the tables in which a row contains `text`.
     pub(crate) async fn tables_containing(&self, text: &str) -> Result<Vec<String>> {
-        const TABLES: &str =
+        const LIST_TABLES_SQL: &str =
             "SELECT quote_ident(tablename) FROM pg_tables WHERE schemaname = 'public'";
         let mut connection = self.connect().await?;
-        let tables: Vec<String> = sqlx::query_scalar(TABLES).fetch_all(&mut connection).await?;
+        let tables: Vec<String> = sqlx::query_scalar(LIST_TABLES_SQL).fetch_all(&mut connection).await?;
 
         let mut found = Vec::new();
         for table in tables {
@@ -68,7 +68,7 @@ impl ScratchDatabase {
     }
 
     /// Drops the database, even if clients are still connected.
-    pub(crate) async fn drop(self) -> Result<()> {
+    pub(crate) async fn drop_database(self) -> Result<()> {
         self.execute(&format!("DROP DATABASE {} WITH (FORCE)", self.name)).await
     }
 

@@ -12,12 +12,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python/receiver.py");
-const LISTENS_WITHIN: Duration = Duration::from_secs(20);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A running process that receives emails and webhooks.
 #[derive(Debug)]
 pub struct Receiver {
-    folder: PathBuf,
+    dir: PathBuf,
     ports: Ports,
     process: Process,
 }
@@ -31,7 +31,7 @@ struct Ports {
 /// A received webhook or email.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(tag = "via", rename_all = "snake_case")]
-pub enum Arrival {
+pub enum ReceivedMessage {
     Webhook(Webhook),
     Email(Email),
 }
@@ -68,7 +68,7 @@ impl Webhook {
     }
 
     /// Returns the ID of the incident that the webhook is about.
-    pub fn incident(&self) -> &str {
+    pub fn incident_id(&self) -> &str {
         self.body["data"]["incident_id"].as_str().unwrap_or_default()
     }
 }
@@ -87,15 +87,15 @@ impl Email {
 
 impl Receiver {
     /// Starts the receivers, which store their files in `dir`.
-    pub async fn start(folder: &Path) -> Result<Self> {
-        std::fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
+    pub async fn start(dir: &Path) -> Result<Self> {
+        std::fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;
         let python = environment::python()?;
-        let folder_text = folder.display().to_string();
-        let log = folder.join("receiver.log");
-        let mut process = Process::start("receiver", &python, &[SCRIPT, &folder_text], &[], &log)?;
+        let dir_arg = dir.display().to_string();
+        let log = dir.join("receiver.log");
+        let mut process = Process::start("receiver", &python, &[SCRIPT, &dir_arg], &[], &log)?;
 
-        let file = folder.join("ports.json");
-        let ports = poll_until("the receivers listen", LISTENS_WITHIN, async || {
+        let file = dir.join("ports.json");
+        let ports = poll_until("the receivers listen", STARTUP_TIMEOUT, async || {
             if let Some(status) = process.try_wait()? {
                 bail!("the receivers ended ({status}); {}", process.log_tail());
             }
@@ -105,11 +105,11 @@ impl Receiver {
             })
         })
         .await?;
-        Ok(Self { folder: folder.to_owned(), ports, process })
+        Ok(Self { dir: dir.to_owned(), ports, process })
     }
 
     /// Returns the SMTP server's address as `host:port`.
-    pub fn smtp(&self) -> String {
+    pub fn smtp_address(&self) -> String {
         format!("127.0.0.1:{}", self.ports.smtp)
     }
 
@@ -120,7 +120,7 @@ impl Receiver {
 
     /// Returns the path to the secret used to verify signatures for the channel `name`.
     pub fn secret_file(&self, name: &str) -> PathBuf {
-        self.folder.join(format!("{name}.secret"))
+        self.dir.join(format!("{name}.secret"))
     }
 
     /// Sets the secret used to verify signatures for the channel `name`.
@@ -131,35 +131,35 @@ impl Receiver {
 
     /// Returns the signing secret of the channel `name`.
     pub fn secret(&self, name: &str) -> Result<String> {
-        std::fs::read_to_string(self.folder.join(format!("{name}.secret")))
+        std::fs::read_to_string(self.dir.join(format!("{name}.secret")))
             .with_context(|| format!("reading the secret of {name}"))
     }
 
     /// Makes the receiver respond to the channel `name` with HTTP 410 Gone.
     pub fn set_gone(&self, name: &str) -> Result<()> {
-        std::fs::write(self.folder.join(format!("{name}.gone")), "")
+        std::fs::write(self.dir.join(format!("{name}.gone")), "")
             .with_context(|| format!("retiring {name}"))
     }
 
     /// Sets the delay between recording a message and responding to it.
     pub fn set_delay(&self, delay: Duration) -> Result<()> {
-        std::fs::write(self.folder.join("delay"), delay.as_secs_f64().to_string())
+        std::fs::write(self.dir.join("delay"), delay.as_secs_f64().to_string())
             .context("writing the receivers' delay")
     }
 
     /// Returns all messages received so far.
-    pub fn arrivals(&self) -> Result<Vec<Arrival>> {
-        let text = std::fs::read_to_string(self.folder.join("arrived.jsonl")).unwrap_or_default();
+    pub fn messages(&self) -> Result<Vec<ReceivedMessage>> {
+        let text = std::fs::read_to_string(self.dir.join("arrived.jsonl")).unwrap_or_default();
         // Ignore an unterminated last line, which is still being written.
-        let whole = text.rfind('\n').map_or("", |end| &text[..end]);
-        whole.lines().map(|line| Ok(serde_json::from_str(line)?)).collect()
+        let complete_lines = text.rfind('\n').map_or("", |end| &text[..end]);
+        complete_lines.lines().map(|line| Ok(serde_json::from_str(line)?)).collect()
     }
 
     /// Returns the webhooks received so far, or an error if any has an invalid signature.
     pub fn webhooks(&self) -> Result<Vec<Webhook>> {
         let mut webhooks = Vec::new();
-        for arrival in self.arrivals()? {
-            let Arrival::Webhook(webhook) = arrival else { continue };
+        for message in self.messages()? {
+            let ReceivedMessage::Webhook(webhook) = message else { continue };
             if !webhook.verified {
                 bail!("a webhook does not verify: {:?}, {webhook:?}", webhook.error);
             }
@@ -170,11 +170,11 @@ impl Receiver {
 
     /// Returns the emails received so far.
     pub fn emails(&self) -> Result<Vec<Email>> {
-        let email = |arrival| match arrival {
-            Arrival::Email(email) => Some(email),
-            Arrival::Webhook(_) => None,
+        let email = |message| match message {
+            ReceivedMessage::Email(email) => Some(email),
+            ReceivedMessage::Webhook(_) => None,
         };
-        Ok(self.arrivals()?.into_iter().filter_map(email).collect())
+        Ok(self.messages()?.into_iter().filter_map(email).collect())
     }
 
     /// Stops the receivers.

@@ -9,19 +9,19 @@ use hyperverge_cli::wait::{PollStatus, poll_until};
 use std::time::Duration;
 use tempfile::TempDir;
 
-const READY_WITHIN: Duration = Duration::from_secs(30);
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The running services, which are killed on drop.
 #[derive(Debug)]
 pub struct Services {
-    place: FleetConfig,
+    workspace: FleetConfig,
     control_plane: Vec<Process>,
     agent: Option<Agent>,
     /// Each service's port, in the same order as [`SERVICES`].
     ports: Vec<ReservedPort>,
-    _link: ReservedPort,
+    _link_port: ReservedPort,
     database: Option<ScratchDatabase>,
-    _folder: TempDir,
+    _dir: TempDir,
 }
 
 /// Each service's roles and the environment variable for its port. The API service also accepts
@@ -37,65 +37,65 @@ impl Services {
     /// Starts the three control plane services.
     pub async fn start() -> Result<Self> {
         rustls::crypto::ring::default_provider().install_default().ok();
-        let folder = tempfile::Builder::new().prefix("hyperverge-services-").tempdir()?;
-        let mut place = FleetConfig::new(environment::binaries()?, folder.path().to_owned());
-        let database = ScratchDatabase::create(&mut place).await?;
+        let dir = tempfile::Builder::new().prefix("hyperverge-services-").tempdir()?;
+        let mut workspace = FleetConfig::new(environment::binaries()?, dir.path().to_owned());
+        let database = ScratchDatabase::create(&mut workspace).await?;
         let ports = SERVICES.iter().map(|_| ReservedPort::reserve()).collect::<Result<Vec<_>>>()?;
         let link = ReservedPort::reserve()?;
 
-        let mut shared = vec![
+        let mut shared_env = vec![
             ("DATABASE_URL".to_owned(), database.url()),
             ("JWT_SECRET".to_owned(), "a secret text of more than 32 characters".to_owned()),
             ("LOG_LEVEL".to_owned(), "info".to_owned()),
         ];
         for ((_, variable), port) in SERVICES.iter().zip(&ports) {
-            shared.push(((*variable).to_owned(), port.number().to_string()));
+            shared_env.push(((*variable).to_owned(), port.number().to_string()));
         }
-        place.agent_env = shared.clone();
+        workspace.agent_env = shared_env.clone();
 
         // These settings have no equivalent in the predecessor.
-        let keys = folder.path().join("keys").display().to_string();
+        let keys = dir.path().join("keys").display().to_string();
         for (name, value) in [
             ("HYPERVERGE_KEYS__DIR", keys),
             ("HYPERVERGE_LINK__LISTEN", link.address()),
             ("HYPERVERGE_LINK__ADVERTISE", link.address()),
         ] {
-            shared.push((name.to_owned(), value));
+            shared_env.push((name.to_owned(), value));
         }
-        place.control_plane_env = shared;
+        workspace.control_plane_env = shared_env;
 
         let (database, control_plane) = (Some(database), Vec::new());
         let mut services = Self {
-            place,
+            workspace,
             control_plane,
             agent: None,
             ports,
-            _link: link,
+            _link_port: link,
             database,
-            _folder: folder,
+            _dir: dir,
         };
 
         // Start the scheduler first, because it generates a new installation's keys.
-        for place in [1, 0, 2] {
-            services.start_one(place, SERVICES[place].0).await?;
+        for index in [1, 0, 2] {
+            services.start_service(index, SERVICES[index].0).await?;
         }
         Ok(services)
     }
 
-    async fn start_one(&mut self, place: usize, roles: &str) -> Result<()> {
-        let log = self.place.dir.join("logs").join(format!("{roles}.log"));
+    async fn start_service(&mut self, index: usize, roles: &str) -> Result<()> {
+        let log = self.workspace.dir.join("logs").join(format!("{roles}.log"));
         let arguments = ["serve", "--roles", roles];
-        let (program, env) = (&self.place.binaries.control_plane, &self.place.control_plane_env);
-        let mut process = Process::start(roles, program, &arguments, env, &log)?;
+        let (binary, env) = (&self.workspace.binaries.control_plane, &self.workspace.control_plane_env);
+        let mut process = Process::start(roles, binary, &arguments, env, &log)?;
 
-        let url = format!("{}/ready", self.url(place));
-        poll_until(&format!("{roles} is ready"), READY_WITHIN, async || {
+        let url = format!("{}/ready", self.url(index));
+        poll_until(&format!("{roles} is ready"), READY_TIMEOUT, async || {
             if let Some(status) = process.try_wait()? {
                 bail!("{roles} ended with {status}; {}", process.log_tail());
             }
             Ok(match reqwest::get(&url).await {
-                Ok(answer) if answer.status().is_success() => PollStatus::Ready(()),
-                Ok(answer) => PollStatus::Pending(format!("{url} answers {}", answer.status())),
+                Ok(response) if response.status().is_success() => PollStatus::Ready(()),
+                Ok(response) => PollStatus::Pending(format!("{url} answers {}", response.status())),
                 Err(error) => PollStatus::Pending(error.to_string()),
             })
         })
@@ -106,7 +106,7 @@ impl Services {
 
     /// Enrols the agent with `token` and starts it.
     pub async fn start_agent(&mut self, token: &str) -> Result<()> {
-        let mut agent = Agent::enrol(&self.place, "default", token).await?;
+        let mut agent = Agent::enrol(&self.workspace, "default", token).await?;
         agent.start()?;
         self.agent = Some(agent);
         Ok(())
@@ -114,8 +114,8 @@ impl Services {
 
     /// Returns the base URL of a service. The indices are in the order API, scheduler, notifier,
     /// agent.
-    pub fn url(&self, place: usize) -> String {
-        format!("http://{}", self.ports[place].address())
+    pub fn url(&self, index: usize) -> String {
+        format!("http://{}", self.ports[index].address())
     }
 
     /// Returns the `host:port` address of every service.
@@ -125,7 +125,7 @@ impl Services {
 
     /// Drops the database, even if the services are still using it.
     pub async fn drop_database(&mut self) -> Result<()> {
-        self.database.take().context("it is gone already")?.drop().await
+        self.database.take().context("it is gone already")?.drop_database().await
     }
 
     /// Shuts down all services gracefully.
@@ -137,7 +137,7 @@ impl Services {
             ensure!(process.terminate().await?, "a service had to be killed");
         }
         match self.database.take() {
-            Some(database) => database.drop().await,
+            Some(database) => database.drop_database().await,
             None => Ok(()),
         }
     }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Starts a TCP server that sends a greeting to every client.
-pub fn greeting(ip: IpAddr) -> Result<SocketAddr> {
+pub fn start_greeting_server(ip: IpAddr) -> Result<SocketAddr> {
     let listener = TcpListener::bind((ip, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
@@ -24,8 +24,8 @@ pub fn greeting(ip: IpAddr) -> Result<SocketAddr> {
 }
 
 /// Starts an HTTP server that returns status 500 and echoes the request, like a debug page.
-pub fn echo(ip: IpAddr) -> Result<SocketAddr> {
-    replying(ip, |request| {
+pub fn start_http_echo(ip: IpAddr) -> Result<SocketAddr> {
+    start_tcp_server(ip, |request| {
         let head = "HTTP/1.1 500 Internal Server Error\r\nConnection: close\r\nContent-Length: ";
         format!("{head}{}\r\n\r\n{request}", request.len())
     })
@@ -33,24 +33,24 @@ pub fn echo(ip: IpAddr) -> Result<SocketAddr> {
 
 /// Starts a TCP server that reads a request, responds with the output of `reply` and closes the
 /// connection.
-pub fn replying(ip: IpAddr, reply: fn(&str) -> String) -> Result<SocketAddr> {
+pub fn start_tcp_server(ip: IpAddr, reply: fn(&str) -> String) -> Result<SocketAddr> {
     let listener = TcpListener::bind((ip, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
         while let Ok((stream, _)) = listener.accept() {
             // Ignore errors, because the client may already have disconnected.
-            std::thread::spawn(move || drop(answer_once(stream, reply)));
+            std::thread::spawn(move || drop(handle_connection(stream, reply)));
         }
     });
     Ok(address)
 }
 
-fn answer_once(mut stream: TcpStream, reply: fn(&str) -> String) -> std::io::Result<()> {
+fn handle_connection(mut stream: TcpStream, reply: fn(&str) -> String) -> std::io::Result<()> {
     /// The request is considered complete once the client has been idle for this long.
-    const PAUSE: Duration = Duration::from_millis(100);
+    const IDLE_TIMEOUT: Duration = Duration::from_millis(100);
     // Wait for the first byte without a timeout, because a busy client may be slow to start.
     stream.peek(&mut [0])?;
-    stream.set_read_timeout(Some(PAUSE))?;
+    stream.set_read_timeout(Some(IDLE_TIMEOUT))?;
     let (mut request, mut buffer) = (Vec::new(), [0; 4_096]);
     while let Ok(length @ 1..) = stream.read(&mut buffer) {
         request.extend(&buffer[..length]);
@@ -59,7 +59,7 @@ fn answer_once(mut stream: TcpStream, reply: fn(&str) -> String) -> std::io::Res
 }
 
 /// Starts a UDP echo server.
-pub fn datagram_echo(ip: IpAddr) -> Result<SocketAddr> {
+pub fn start_udp_echo(ip: IpAddr) -> Result<SocketAddr> {
     let socket = UdpSocket::bind((ip, 0))?;
     let address = socket.local_addr()?;
     std::thread::spawn(move || {
@@ -72,12 +72,12 @@ pub fn datagram_echo(ip: IpAddr) -> Result<SocketAddr> {
 }
 
 /// Starts a DNS server that resolves every name to 192.0.2.7.
-pub fn name_server(ip: IpAddr) -> Result<SocketAddr> {
-    name_server_with(ip, |_| vec![Ipv4Addr::new(192, 0, 2, 7)])
+pub fn start_dns_server(ip: IpAddr) -> Result<SocketAddr> {
+    start_dns_server_with(ip, |_| vec![Ipv4Addr::new(192, 0, 2, 7)])
 }
 
 /// Starts a DNS server that responds with the addresses that `choose` returns for each client.
-pub fn name_server_with(
+pub fn start_dns_server_with(
     ip: IpAddr,
     mut choose: impl FnMut(SocketAddr) -> Vec<Ipv4Addr> + Send + 'static,
 ) -> Result<SocketAddr> {
@@ -86,8 +86,8 @@ pub fn name_server_with(
     std::thread::spawn(move || {
         let mut query = [0; 1232];
         while let Ok((length, from)) = socket.recv_from(&mut query) {
-            let Some(answer) = answer(&query[..length], &choose(from)) else { continue };
-            drop(socket.send_to(&answer, from));
+            let Some(response) = dns_response(&query[..length], &choose(from)) else { continue };
+            drop(socket.send_to(&response, from));
         }
     });
     Ok(address)
@@ -95,53 +95,53 @@ pub fn name_server_with(
 
 /// Builds a DNS response with the query's question and one A record per address (RFC 1035, section
 /// 4).
-fn answer(query: &[u8], addresses: &[Ipv4Addr]) -> Option<Vec<u8>> {
-    const HEAD: usize = 12;
-    let name_length = query.get(HEAD..)?.iter().position(|byte| *byte == 0)? + 1;
-    let question = query.get(HEAD..HEAD + name_length + 4)?;
+fn dns_response(query: &[u8], addresses: &[Ipv4Addr]) -> Option<Vec<u8>> {
+    const HEADER_LEN: usize = 12;
+    let name_length = query.get(HEADER_LEN..)?.iter().position(|byte| *byte == 0)? + 1;
+    let question = query.get(HEADER_LEN..HEADER_LEN + name_length + 4)?;
 
-    let mut answer = query.get(..2)?.to_vec();
+    let mut response = query.get(..2)?.to_vec();
     // Header: authoritative response, recursion desired as in the query, one question.
-    answer.extend([0x84 | (query[2] & 1), 0, 0, 1, 0, addresses.len() as u8, 0, 0, 0, 0]);
-    answer.extend(question);
+    response.extend([0x84 | (query[2] & 1), 0, 0, 1, 0, addresses.len() as u8, 0, 0, 0, 0]);
+    response.extend(question);
     for address in addresses {
         // Answer: pointer to the question's name, type A, class IN, 300-second TTL, length 4.
-        answer.extend([0xc0, HEAD as u8, 0, 1, 0, 1, 0, 0, 1, 44, 0, 4]);
-        answer.extend(address.octets());
+        response.extend([0xc0, HEADER_LEN as u8, 0, 1, 0, 1, 0, 0, 1, 44, 0, 4]);
+        response.extend(address.octets());
     }
-    Some(answer)
+    Some(response)
 }
 
 /// Starts an NTP server that claims to have a reference clock.
-pub fn time_server(ip: IpAddr) -> Result<SocketAddr> {
+pub fn start_ntp_server(ip: IpAddr) -> Result<SocketAddr> {
     /// Seconds between the NTP epoch (1900) and the Unix epoch (1970).
-    const UNIX_EPOCH_S: i64 = 2_208_988_800;
+    const NTP_UNIX_OFFSET_SECS: i64 = 2_208_988_800;
     let socket = UdpSocket::bind((ip, 0))?;
     let address = socket.local_addr()?;
     std::thread::spawn(move || {
-        let mut question = [0; 48];
-        while let Ok((48, from)) = socket.recv_from(&mut question) {
-            let now = clock::wall();
-            let seconds = (now.as_second() + UNIX_EPOCH_S) as u32;
+        let mut request = [0; 48];
+        while let Ok((48, from)) = socket.recv_from(&mut request) {
+            let now = clock::now();
+            let seconds = (now.as_second() + NTP_UNIX_OFFSET_SECS) as u32;
             let fraction = ((i64::from(now.subsec_nanosecond()) << 32) / 1_000_000_000) as u32;
             let time = [seconds.to_be_bytes(), fraction.to_be_bytes()].concat();
             // A version 4, stratum 1 server header, followed by the origin, receive and transmit
             // timestamps.
-            let head = [&[0x24, 1, 0, 0][..], &[0; 8], b"GPS\0", &[0; 8]].concat();
-            let answer = [&head[..], &question[40..], &time, &time].concat();
-            drop(socket.send_to(&answer, from));
+            let header = [&[0x24, 1, 0, 0][..], &[0; 8], b"GPS\0", &[0; 8]].concat();
+            let response = [&header[..], &request[40..], &time, &time].concat();
+            drop(socket.send_to(&response, from));
         }
     });
     Ok(address)
 }
 
 /// Starts a TLS server for `name`. Returns its address and the PEM certificate to trust.
-pub fn tls(ip: IpAddr, name: &str) -> Result<(SocketAddr, String)> {
-    let made = rcgen::generate_simple_self_signed(vec![name.to_owned()])?;
-    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(made.signing_key.serialize_der()));
+pub fn start_tls_server(ip: IpAddr, name: &str) -> Result<(SocketAddr, String)> {
+    let certified = rcgen::generate_simple_self_signed(vec![name.to_owned()])?;
+    let key = PrivateKeyDer::Pkcs8(PrivatePkcs8KeyDer::from(certified.signing_key.serialize_der()));
     let config = ServerConfig::builder()
         .with_no_client_auth()
-        .with_single_cert(vec![made.cert.der().clone()], key)
+        .with_single_cert(vec![certified.cert.der().clone()], key)
         .context("a certificate and its key")?;
     let config = Arc::new(config);
 
@@ -154,5 +154,5 @@ pub fn tls(ip: IpAddr, name: &str) -> Result<(SocketAddr, String)> {
             while connection.is_handshaking() && connection.complete_io(&mut stream).is_ok() {}
         }
     });
-    Ok((address, made.cert.pem()))
+    Ok((address, certified.cert.pem()))
 }

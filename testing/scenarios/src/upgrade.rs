@@ -1,8 +1,8 @@
 //! Tests upgrading a running installation: first the control plane, and then the agents.
 
 use crate::database::Database;
-use crate::installation::{self, API_ONLY, OUTAGE, REGIONS, SETTINGS, TARGETS};
-use crate::{Bed, Setup, account, answers, clock, environment, say};
+use crate::installation::{self, API_ROLE, RECOVERED_MONITOR, REGIONS, SETTINGS, RECORDED_TARGET_IP};
+use crate::{Testbed, TestbedConfig, account, answers, clock, environment, print_line};
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::Incident;
 use hyperverge_cli::demo::target::TargetMode;
@@ -12,131 +12,131 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-const WITHIN: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long agents must keep reporting after each upgrade step.
-const GO_ON: Duration = Duration::from_secs(20);
-const GO_ON_WITHIN: Duration = Duration::from_secs(90);
+const REPORTING_PERIOD: Duration = Duration::from_secs(20);
+const REPORTING_TIMEOUT: Duration = Duration::from_secs(90);
 /// Minimum time that the control plane is unavailable to agents.
-const AWAY: Duration = Duration::from_secs(15);
+const MIN_DOWNTIME: Duration = Duration::from_secs(15);
 
 /// The subject and state of each incident, keyed by incident ID.
-type States = BTreeMap<String, String>;
+type IncidentStates = BTreeMap<String, String>;
 
 /// Creates an installation with the binaries in `released_dir`, which use the storage format
 /// `format`, and upgrades it to the binaries under test.
 ///
 /// Fails if any data is lost or changed, or if the upgrade causes an incident.
-pub async fn upgrade(released: &Path, format: u8) -> Result<()> {
-    let setup = Setup {
+pub async fn upgrade(released_dir: &Path, format: u8) -> Result<()> {
+    let setup = TestbedConfig {
         regions: REGIONS.to_vec(),
         control_plane_env: SETTINGS.to_vec(),
-        binaries: Some(Binaries::in_dir(released)?),
-        target_ip: Some(TARGETS),
-        ..Setup::default()
+        binaries: Some(Binaries::in_dir(released_dir)?),
+        target_ip: Some(RECORDED_TARGET_IP),
+        ..TestbedConfig::default()
     };
-    let mut bed = Bed::raise(setup).await?;
-    say("the released programs run; making an installation");
-    installation::furnish(&bed).await?;
+    let mut testbed = Testbed::start(setup).await?;
+    print_line("the released programs run; making an installation");
+    installation::populate(&testbed).await?;
     if format >= 3 {
-        installation::furnish_format_3(&bed).await?;
+        installation::populate_format_3(&testbed).await?;
     }
 
-    let today = environment::binaries()?;
-    let incidents = replace_control_plane(&mut bed, today.control_plane).await?;
-    let upgraded_at = clock::wall();
-    let database = Database::open(&bed.control_plane.database_path()).await?;
-    check_results(&bed, &database, "released agents on today's control plane").await?;
-    let missed = database.missed().await?;
+    let new_binaries = environment::binaries()?;
+    let incidents = replace_control_plane(&mut testbed, new_binaries.control_plane).await?;
+    let upgraded_at = clock::now();
+    let database = Database::open(&testbed.control_plane.database_path()).await?;
+    check_results(&testbed, &database, "released agents on today's control plane").await?;
+    let missed = database.missed_slots().await?;
     ensure!(missed.is_empty(), "agents ran all the time, but slots were missed: {missed:?}");
-    ensure_same_incidents(&bed, &incidents).await?;
-    live_through_an_outage(&bed).await?;
+    ensure_same_incidents(&testbed, &incidents).await?;
+    check_outage_and_recovery(&testbed).await?;
 
-    let incidents = states(&bed).await?;
+    let incidents = incident_states(&testbed).await?;
     for region in REGIONS {
-        let agent = bed.agent(region)?;
+        let agent = testbed.agent(region)?;
         ensure!(agent.terminate().await?, "the agent in {region} had to be killed");
-        agent.set_binary(today.agent.clone());
+        agent.set_binary(new_binaries.agent.clone());
         agent.start()?;
     }
-    check_results(&bed, &database, "today's agents").await?;
-    ensure_same_incidents(&bed, &incidents).await?;
+    check_results(&testbed, &database, "today's agents").await?;
+    ensure_same_incidents(&testbed, &incidents).await?;
     drop(database);
     if format >= 3 {
-        installation::check_format_3(&bed, upgraded_at).await?;
-        say(
+        installation::check_format_3(&testbed, upgraded_at).await?;
+        print_line(
             "secrets, objectives, reports, the group, the acknowledgement and the escalation go on",
         );
     }
-    bed.finish().await
+    testbed.finish().await
 }
 
 /// Upgrades the control plane and returns the incident states from before the upgrade.
-async fn replace_control_plane(bed: &mut Bed, program: PathBuf) -> Result<States> {
-    bed.control_plane.terminate().await?;
-    let (away, away_since) = (clock::monotonic(), clock::timestamp());
+async fn replace_control_plane(testbed: &mut Testbed, binary: PathBuf) -> Result<IncidentStates> {
+    testbed.control_plane.terminate().await?;
+    let (downtime_start, stopped_at) = (clock::monotonic(), clock::timestamp());
 
     // Run only the API, so that agents and periodic tasks can't change the responses between
     // versions.
-    bed.control_plane.set_roles(Some(API_ONLY));
-    bed.control_plane.start().await?;
-    let recorded = answers::record(&bed.client, &away_since).await?;
-    let incidents = states(bed).await?;
-    bed.control_plane.terminate().await?;
+    testbed.control_plane.set_roles(Some(API_ROLE));
+    testbed.control_plane.start().await?;
+    let recorded = answers::record(&testbed.client, &stopped_at).await?;
+    let incidents = incident_states(testbed).await?;
+    testbed.control_plane.terminate().await?;
 
-    bed.control_plane.set_binary(program);
-    bed.control_plane.start().await?;
-    let different = answers::differences(&bed.client, &recorded).await?;
-    ensure!(different.is_empty(), "today's API answers differ:\n{}", different.join("\n"));
-    say(&format!("today's control plane gives the same {} answers", recorded.len()));
-    bed.control_plane.terminate().await?;
+    testbed.control_plane.set_binary(binary);
+    testbed.control_plane.start().await?;
+    let differences = answers::find_differences(&testbed.client, &recorded).await?;
+    ensure!(differences.is_empty(), "today's API answers differ:\n{}", differences.join("\n"));
+    print_line(&format!("today's control plane gives the same {} answers", recorded.len()));
+    testbed.control_plane.terminate().await?;
 
     // This sleep is the outage itself, so there is no condition to wait for.
-    tokio::time::sleep(AWAY.saturating_sub(away.elapsed())).await;
-    bed.control_plane.set_roles(None);
-    bed.control_plane.start().await?;
-    say(&format!("agents had no control plane for {:.1} s", away.elapsed().as_secs_f64()));
+    tokio::time::sleep(MIN_DOWNTIME.saturating_sub(downtime_start.elapsed())).await;
+    testbed.control_plane.set_roles(None);
+    testbed.control_plane.start().await?;
+    print_line(&format!("agents had no control plane for {:.1} s", downtime_start.elapsed().as_secs_f64()));
     Ok(incidents)
 }
 
 /// Checks that agents keep reporting, no slot is lost, and every acknowledged result is stored
 /// exactly once.
-async fn check_results(bed: &Bed, database: &Database, who: &str) -> Result<()> {
-    let monitor = bed.id_of("monitors", OUTAGE).await?;
-    bed.until_reported_for(&monitor, &REGIONS, GO_ON, GO_ON_WITHIN).await?;
-    let monitors: Value = bed.client.get("monitors").await?;
-    let monitors = monitors["items"].as_array().map_or(0, Vec::len);
-    account::until_no_gaps(database, monitors * REGIONS.len(), WITHIN).await?;
-    let results = account::every_acknowledged_result_is_stored_once(bed, database.slots()).await?;
-    account::counters_agree_with_batches(database).await?;
-    say(&format!("{who}: {results} results acknowledged so far, each stored once"));
+async fn check_results(testbed: &Testbed, database: &Database, label: &str) -> Result<()> {
+    let monitor = testbed.find_id("monitors", RECOVERED_MONITOR).await?;
+    testbed.wait_for_results(&monitor, &REGIONS, REPORTING_PERIOD, REPORTING_TIMEOUT).await?;
+    let monitors: Value = testbed.client.get("monitors").await?;
+    let monitor_count = monitors["items"].as_array().map_or(0, Vec::len);
+    account::wait_for_no_gaps(database, monitor_count * REGIONS.len(), TIMEOUT).await?;
+    let result_count = account::verify_acknowledged_results(testbed, database.slot_counts()).await?;
+    account::verify_lane_counters(database).await?;
+    print_line(&format!("{label}: {result_count} results acknowledged so far, each stored once"));
     Ok(())
 }
 
-async fn live_through_an_outage(bed: &Bed) -> Result<()> {
-    let monitor = bed.id_of("monitors", OUTAGE).await?;
-    bed.target.set_mode(TargetMode::BrokenForAll);
-    let open = |incident: &Incident| incident.verdict == "down" && incident.state == "open";
-    let incident = bed.until_incident(&monitor, "it is down", WITHIN, open).await?;
-    bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
+async fn check_outage_and_recovery(testbed: &Testbed) -> Result<()> {
+    let monitor = testbed.find_id("monitors", RECOVERED_MONITOR).await?;
+    testbed.target.set_mode(TargetMode::BrokenForAll);
+    let is_open = |incident: &Incident| incident.verdict == "down" && incident.state == "open";
+    let incident = testbed.wait_for_incident(&monitor, "it is down", TIMEOUT, is_open).await?;
+    testbed.wait_for_notifications(&incident.id.to_string(), &["opened"], TIMEOUT).await?;
 
-    bed.target.set_mode(TargetMode::Healthy);
-    let resolved = |incident: &Incident| incident.state == "resolved";
-    bed.until_incident(&monitor, "it is resolved", WITHIN, resolved).await?;
+    testbed.target.set_mode(TargetMode::Healthy);
+    let is_resolved = |incident: &Incident| incident.state == "resolved";
+    testbed.wait_for_incident(&monitor, "it is resolved", TIMEOUT, is_resolved).await?;
     // Allow extra time: this may be the sixth email in five minutes, which is held for a minute and
     // sent as a summary.
-    bed.until_told(&incident.id.to_string(), &["opened", "resolved"], 2 * WITHIN).await?;
-    say("an outage after the upgrade: one incident, notified by webhook and by mail");
+    testbed.wait_for_notifications(&incident.id.to_string(), &["opened", "resolved"], 2 * TIMEOUT).await?;
+    print_line("an outage after the upgrade: one incident, notified by webhook and by mail");
     Ok(())
 }
 
-async fn states(bed: &Bed) -> Result<States> {
-    let state = |one: Incident| (one.id.to_string(), format!("{} {}", one.subject.name, one.state));
-    Ok(bed.client.incidents().await?.into_iter().map(state).collect())
+async fn incident_states(testbed: &Testbed) -> Result<IncidentStates> {
+    let to_entry = |incident: Incident| (incident.id.to_string(), format!("{} {}", incident.subject.name, incident.state));
+    Ok(testbed.client.incidents().await?.into_iter().map(to_entry).collect())
 }
 
 /// Checks that no incident has opened, resolved or lost its acknowledgement.
-async fn ensure_same_incidents(bed: &Bed, before: &States) -> Result<()> {
-    let after = states(bed).await?;
+async fn ensure_same_incidents(testbed: &Testbed, before: &IncidentStates) -> Result<()> {
+    let after = incident_states(testbed).await?;
     ensure!(after == *before, "the upgrade changed the incidents from {before:#?} to {after:#?}");
     Ok(())
 }

@@ -16,27 +16,27 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The agents that get a different view of the targets.
 #[derive(Debug, Clone)]
-pub struct Others {
-    processes: Arc<[u32]>,
-    are_apart: Arc<AtomicBool>,
+pub struct DivergentAgents {
+    pids: Arc<[u32]>,
+    is_enabled: Arc<AtomicBool>,
 }
 
-impl Others {
+impl DivergentAgents {
     /// Selects the agents with the given process IDs.
-    pub fn new(processes: Vec<u32>) -> Self {
-        Self { processes: processes.into(), are_apart: Arc::new(AtomicBool::new(true)) }
+    pub fn new(pids: Vec<u32>) -> Self {
+        Self { pids: pids.into(), is_enabled: Arc::new(AtomicBool::new(true)) }
     }
 
     /// Gives all agents the same view from now on.
-    pub fn join(&self) {
-        self.are_apart.store(false, Ordering::SeqCst);
+    pub fn converge(&self) {
+        self.is_enabled.store(false, Ordering::SeqCst);
     }
 
     /// Returns `true` if a divergent agent owns the socket bound to `port`. `protocol` is `tcp` or
     /// `udp`.
-    pub fn have(&self, table: &str, port: u16) -> bool {
+    pub fn owns_port(&self, protocol: &str, port: u16) -> bool {
         let port = format!(":{port:04X}");
-        let sockets = std::fs::read_to_string(format!("/proc/net/{table}")).unwrap_or_default();
+        let sockets = std::fs::read_to_string(format!("/proc/net/{protocol}")).unwrap_or_default();
         // Filter before splitting, because the table can have tens of thousands of lines.
         let inodes = sockets.lines().filter(|line| line.contains(&port)).filter_map(|line| {
             let fields: Vec<&str> = line.split_whitespace().collect();
@@ -44,39 +44,39 @@ impl Others {
             Some(format!("socket:[{}]", fields.get(9)?))
         });
         let inodes: Vec<String> = inodes.collect();
-        self.are_apart.load(Ordering::SeqCst)
-            && self.processes.iter().any(|process| holds(*process, &inodes))
+        self.is_enabled.load(Ordering::SeqCst)
+            && self.pids.iter().any(|pid| owns_any_socket(*pid, &inodes))
     }
 }
 
-fn holds(process: u32, inodes: &[String]) -> bool {
-    let files = std::fs::read_dir(format!("/proc/{process}/fd")).into_iter().flatten().flatten();
+fn owns_any_socket(pid: u32, inodes: &[String]) -> bool {
+    let files = std::fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
     let mut links = files.filter_map(|file| std::fs::read_link(file.path()).ok());
     links.any(|link| inodes.iter().any(|inode| link == Path::new(inode)))
 }
 
 /// Starts a TCP proxy that forwards the `divergent` agents to the second address, and all other
 /// clients to the first.
-pub fn relay(others: Others, [first, second]: [SocketAddr; 2]) -> Result<SocketAddr> {
+pub fn start_split_proxy(divergent: DivergentAgents, [first, second]: [SocketAddr; 2]) -> Result<SocketAddr> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
         while let Ok((client, from)) = listener.accept() {
-            let others = others.clone();
+            let divergent = divergent.clone();
             // Look up the client on its own thread, because a slow lookup would make later
             // connections time out.
             std::thread::spawn(move || {
-                let to = if others.have("tcp", from.port()) { second } else { first };
+                let upstream = if divergent.owns_port("tcp", from.port()) { second } else { first };
                 // Ignore errors, because either side may disconnect at any time.
-                drop(hand_on(client, to));
+                drop(forward(client, upstream));
             });
         }
     });
     Ok(address)
 }
 
-fn hand_on(client: TcpStream, to: SocketAddr) -> std::io::Result<()> {
-    let server = TcpStream::connect(to)?;
+fn forward(client: TcpStream, upstream: SocketAddr) -> std::io::Result<()> {
+    let server = TcpStream::connect(upstream)?;
     let (mut from_client, mut to_server) = (client.try_clone()?, server.try_clone()?);
     std::thread::spawn(move || {
         copy(&mut from_client, &mut to_server).ok();
@@ -95,22 +95,22 @@ pub struct Site {
     /// The addresses of the two servers.
     pub addresses: [SocketAddr; 2],
     /// Both servers' certificates, in PEM format.
-    pub trusted: String,
+    pub certificates_pem: String,
 }
 
 impl Site {
     /// Starts nginx with its files in `dir`.
-    pub fn start(folder: &Path, ip: IpAddr) -> Result<Self> {
-        std::fs::create_dir_all(folder)?;
+    pub fn start(dir: &Path, ip: IpAddr) -> Result<Self> {
+        std::fs::create_dir_all(dir)?;
         let ports = [ReservedPort::reserve()?, ReservedPort::reserve()?];
         let addresses = ports.each_ref().map(|port| SocketAddr::new(ip, port.number()));
 
-        let mut trusted = String::new();
+        let mut certificates_pem = String::new();
         for name in ["new", "old"] {
             let CertifiedKey { cert, signing_key } = generate_simple_self_signed([ip.to_string()])?;
-            std::fs::write(folder.join(format!("{name}.pem")), cert.pem())?;
-            std::fs::write(folder.join(format!("{name}.key")), signing_key.serialize_pem())?;
-            trusted += &cert.pem();
+            std::fs::write(dir.join(format!("{name}.pem")), cert.pem())?;
+            std::fs::write(dir.join(format!("{name}.key")), signing_key.serialize_pem())?;
+            certificates_pem += &cert.pem();
         }
 
         let [new, old] = addresses;
@@ -131,12 +131,12 @@ impl Site {
                 }}
             }}"
         );
-        std::fs::write(folder.join("nginx.conf"), config)?;
+        std::fs::write(dir.join("nginx.conf"), config)?;
 
         let mut nginx = Command::new("nginx");
-        nginx.arg("-p").arg(folder).args(["-c", "nginx.conf", "-e", "stderr"]);
+        nginx.arg("-p").arg(dir).args(["-c", "nginx.conf", "-e", "stderr"]);
         let nginx = nginx.stderr(Stdio::null()).spawn().context("starting nginx")?;
-        Ok(Self { nginx, _ports: ports, addresses, trusted })
+        Ok(Self { nginx, _ports: ports, addresses, certificates_pem })
     }
 }
 

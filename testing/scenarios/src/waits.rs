@@ -1,6 +1,6 @@
 //! Helpers that wait for monitors, incidents and notifications to reach an expected state.
 
-use crate::bed::{Bed, RECIPIENT, WEBHOOK_CHANNEL};
+use crate::bed::{Testbed, RECIPIENT, WEBHOOK_CHANNEL};
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::{Incident, MonitorRegions};
 use hyperverge_cli::wait::{PollStatus, poll_until, poll_api_until};
@@ -8,30 +8,30 @@ use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-impl Bed {
+impl Testbed {
     /// Waits until the monitor's region states satisfy `predicate`.
-    pub async fn until_regions(
+    pub async fn wait_for_regions(
         &self,
         monitor: &str,
-        what: &str,
-        within: Duration,
-        wanted: impl Fn(&MonitorRegions) -> bool,
+        description: &str,
+        timeout: Duration,
+        predicate: impl Fn(&MonitorRegions) -> bool,
     ) -> Result<MonitorRegions> {
-        let ask = async || self.client.monitor_regions(monitor).await;
-        poll_api_until(what, within, ask, |regions| {
-            let seen = format!("{regions:?}");
-            Ok(if wanted(&regions) { PollStatus::Ready(regions) } else { PollStatus::Pending(seen) })
+        let fetch = async || self.client.monitor_regions(monitor).await;
+        poll_api_until(description, timeout, fetch, |regions| {
+            let snapshot = format!("{regions:?}");
+            Ok(if predicate(&regions) { PollStatus::Ready(regions) } else { PollStatus::Pending(snapshot) })
         })
         .await
     }
 
     /// Waits until the monitor's verdict is up, and it is up in all `region_count` regions.
-    pub async fn until_up(&self, monitor: &str, regions: usize, within: Duration) -> Result<()> {
-        self.until_regions(monitor, "every region is up", within, |seen| {
-            let up = |item: &hyperverge_cli::client::RegionState| {
+    pub async fn wait_until_up(&self, monitor: &str, region_count: usize, timeout: Duration) -> Result<()> {
+        self.wait_for_regions(monitor, "every region is up", timeout, |state| {
+            let is_up = |item: &hyperverge_cli::client::RegionState| {
                 item.state == "up" && item.last_result_at.is_some()
             };
-            seen.verdict == "up" && seen.items.len() == regions && seen.items.iter().all(up)
+            state.verdict == "up" && state.items.len() == region_count && state.items.iter().all(is_up)
         })
         .await
         .map(drop)
@@ -39,28 +39,28 @@ impl Bed {
 
     /// Waits until each of `regions` has reported for a further `duration`, measured by the start
     /// time of its latest result.
-    pub async fn until_reported_for(
+    pub async fn wait_for_results(
         &self,
         monitor: &str,
         regions: &[&str],
-        span: Duration,
-        within: Duration,
+        duration: Duration,
+        timeout: Duration,
     ) -> Result<()> {
-        let mut first: BTreeMap<String, Timestamp> = BTreeMap::new();
-        let what = format!("{regions:?} have gone on reporting for {} s", span.as_secs());
-        let ask = async || self.client.monitor_regions(monitor).await;
-        poll_api_until(&what, within, ask, |seen| {
+        let mut initial: BTreeMap<String, Timestamp> = BTreeMap::new();
+        let description = format!("{regions:?} have gone on reporting for {} s", duration.as_secs());
+        let fetch = async || self.client.monitor_regions(monitor).await;
+        poll_api_until(&description, timeout, fetch, |state| {
             let mut reported = BTreeMap::new();
-            for item in seen.items {
-                let Some(newest) = item.last_result_at else { continue };
-                let newest: Timestamp = newest.to_string().parse()?;
-                let first = *first.entry(item.region.clone()).or_insert(newest);
-                let so_far = Duration::try_from(newest.duration_since(first)).unwrap_or_default();
-                reported.insert(item.region, so_far);
+            for item in state.items {
+                let Some(latest) = item.last_result_at else { continue };
+                let latest: Timestamp = latest.to_string().parse()?;
+                let start = *initial.entry(item.region.clone()).or_insert(latest);
+                let elapsed = Duration::try_from(latest.duration_since(start)).unwrap_or_default();
+                reported.insert(item.region, elapsed);
             }
-            let enough =
-                |region: &&str| reported.get(*region).is_some_and(|so_far| *so_far >= span);
-            Ok(if regions.iter().all(enough) {
+            let is_done =
+                |region: &&str| reported.get(*region).is_some_and(|elapsed| *elapsed >= duration);
+            Ok(if regions.iter().all(is_done) {
                 PollStatus::Ready(())
             } else {
                 PollStatus::Pending(format!("{reported:?}"))
@@ -70,24 +70,24 @@ impl Bed {
     }
 
     /// Returns all incidents for `monitor`, latest first.
-    pub async fn incidents_of(&self, monitor: &str) -> Result<Vec<Incident>> {
+    pub async fn monitor_incidents(&self, monitor: &str) -> Result<Vec<Incident>> {
         let incidents = self.client.incidents().await?;
         Ok(incidents.into_iter().filter(|incident| incident.subject.id == monitor).collect())
     }
 
     /// Waits until the monitor's latest incident satisfies `predicate`.
-    pub async fn until_incident(
+    pub async fn wait_for_incident(
         &self,
         monitor: &str,
-        what: &str,
-        within: Duration,
-        wanted: impl Fn(&Incident) -> bool,
+        description: &str,
+        timeout: Duration,
+        predicate: impl Fn(&Incident) -> bool,
     ) -> Result<Incident> {
-        let ask = async || self.client.incidents().await;
-        poll_api_until(what, within, ask, |incidents| {
-            let newest = incidents.into_iter().find(|incident| incident.subject.id == monitor);
-            Ok(match newest {
-                Some(incident) if wanted(&incident) => PollStatus::Ready(incident),
+        let fetch = async || self.client.incidents().await;
+        poll_api_until(description, timeout, fetch, |incidents| {
+            let latest = incidents.into_iter().find(|incident| incident.subject.id == monitor);
+            Ok(match latest {
+                Some(incident) if predicate(&incident) => PollStatus::Ready(incident),
                 other => PollStatus::Pending(format!("{other:?}")),
             })
         })
@@ -96,30 +96,30 @@ impl Bed {
 
     /// Waits until the webhook and email channels have each received exactly `kinds` for
     /// `incident`, in order. Fails immediately on any other notification.
-    pub async fn until_told(&self, incident: &str, kinds: &[&str], within: Duration) -> Result<()> {
-        let what = format!("webhook and mail have told {kinds:?}");
-        poll_until(&what, within, async || {
-            let told = self.told(incident)?;
-            for channel in &told {
-                let so_far = channel.iter().zip(kinds).all(|(told, kind)| told == kind);
+    pub async fn wait_for_notifications(&self, incident: &str, kinds: &[&str], timeout: Duration) -> Result<()> {
+        let description = format!("webhook and mail have told {kinds:?}");
+        poll_until(&description, timeout, async || {
+            let received = self.notification_kinds(incident)?;
+            for channel in &received {
+                let is_prefix = channel.iter().zip(kinds).all(|(actual, kind)| actual == kind);
                 ensure!(
-                    so_far && channel.len() <= kinds.len(),
-                    "expected {kinds:?} on each channel, but was told {told:?}"
+                    is_prefix && channel.len() <= kinds.len(),
+                    "expected {kinds:?} on each channel, but was told {received:?}"
                 );
             }
-            let all = told.iter().all(|channel| channel.len() == kinds.len());
-            Ok(if all { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{told:?}")) })
+            let is_complete = received.iter().all(|channel| channel.len() == kinds.len());
+            Ok(if is_complete { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{received:?}")) })
         })
         .await
     }
 
     /// Returns the kinds of notification received for `incident`: first by webhook, and then by
     /// email to [`RECIPIENT`].
-    pub fn told(&self, incident: &str) -> Result<[Vec<String>; 2]> {
+    pub fn notification_kinds(&self, incident: &str) -> Result<[Vec<String>; 2]> {
         let webhooks = self.receiver()?.webhooks()?;
         let webhooks = webhooks
             .iter()
-            .filter(|webhook| webhook.channel == WEBHOOK_CHANNEL && webhook.incident() == incident);
+            .filter(|webhook| webhook.channel == WEBHOOK_CHANNEL && webhook.incident_id() == incident);
         let emails = self.receiver()?.emails()?;
         let emails = emails.iter().filter(|email| {
             email.text.contains(incident) && email.envelope_to.iter().any(|to| to == RECIPIENT)

@@ -15,7 +15,7 @@ mod ssh;
 mod talks;
 mod tls;
 
-use cpu::{runtime, thread_time};
+use cpu::{current_thread_runtime, thread_cpu_time};
 use futures_util::future::{BoxFuture, join_all};
 use hyperverge_agent::probe::{CheckId, PreparedMonitor, ProbeContext, ProbeSettings};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -26,36 +26,36 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Number of concurrent checks, chosen to resemble a busy agent.
-const IN_FLIGHT: usize = 32;
+const CONCURRENCY: usize = 32;
 /// Number of loopback addresses to rotate through, to avoid exhausting ephemeral ports.
-const ADDRESSES: u8 = 16;
+const ADDRESS_COUNT: u8 = 16;
 const ROUNDS: usize = 15;
-const CHECKS: usize = 1_000;
+const CHECKS_PER_ROUND: usize = 1_000;
 
 /// A check kind with its server and baseline client.
 pub(crate) struct Case {
     kind: &'static str,
     port: u16,
     /// Monitor fields other than `kind` and `target`.
-    more: Value,
-    bare: Arc<dyn Fn(SocketAddr) -> BoxFuture<'static, ()>>,
+    extra_fields: Value,
+    baseline_client: Arc<dyn Fn(SocketAddr) -> BoxFuture<'static, ()>>,
     /// Number of loopback addresses on which the server is reachable.
-    addresses: u8,
+    address_count: u8,
 }
 
 impl Case {
     pub(crate) fn new<F: Future<Output = ()> + Send + 'static>(
         kind: &'static str,
         port: u16,
-        more: Value,
-        bare: impl Fn(SocketAddr) -> F + 'static,
+        extra_fields: Value,
+        baseline_client: impl Fn(SocketAddr) -> F + 'static,
     ) -> Self {
         Self {
             kind,
             port,
-            more,
-            bare: Arc::new(move |to| Box::pin(bare(to))),
-            addresses: ADDRESSES,
+            extra_fields,
+            baseline_client: Arc::new(move |addr| Box::pin(baseline_client(addr))),
+            address_count: ADDRESS_COUNT,
         }
     }
 
@@ -63,7 +63,7 @@ impl Case {
         let scheme = if self.kind == "websocket" { "ws://" } else { "" };
         let mut spec =
             json!({ "name": "bench", "kind": self.kind, "target": format!("{scheme}{address}") });
-        for (name, value) in self.more.as_object().into_iter().flatten() {
+        for (name, value) in self.extra_fields.as_object().into_iter().flatten() {
             // Replace the `ADDRESS` placeholder with the server's address.
             spec[name] = match value {
                 Value::String(text) => json!(text.replace("ADDRESS", &address.to_string())),
@@ -87,53 +87,53 @@ pub(crate) fn listen() -> (TcpListener, u16) {
 
 /// Returns the CPU time per request of the baseline client and of the agent's check.
 fn measure(case: &Case) -> [Duration; 2] {
-    let runtime = runtime();
+    let runtime = current_thread_runtime();
     let mut settings = ProbeSettings::default();
     settings.egress.allow = vec!["127.0.0.0/8".parse().expect("a network")];
     let context = ProbeContext::new(settings).expect("a context");
 
     let addresses =
-        (1..=case.addresses).map(|last| SocketAddr::from(([127, 0, 0, last], case.port)));
+        (1..=case.address_count).map(|octet| SocketAddr::from(([127, 0, 0, octet], case.port)));
     let addresses: Vec<SocketAddr> = addresses.collect();
-    let prepared = addresses.iter().map(|to| PreparedMonitor::new(&context, &case.monitor(*to)));
+    let prepared = addresses.iter().map(|addr| PreparedMonitor::new(&context, &case.monitor(*addr)));
     let prepared: Vec<PreparedMonitor> = prepared.collect();
     let check = CheckId { monitor_name: "bench", region: "here", slot: 1, trace: None };
 
-    let lanes = |is_bare: bool| {
+    let workers = |use_baseline: bool| {
         let (addresses, prepared, context, check) = (&addresses, &prepared, &context, &check);
-        (0..IN_FLIGHT).map(move |lane| async move {
-            for turn in 0..CHECKS / IN_FLIGHT {
-                let index = (lane + turn) % addresses.len();
-                if is_bare {
-                    (case.bare)(addresses[index]).await;
+        (0..CONCURRENCY).map(move |worker| async move {
+            for iteration in 0..CHECKS_PER_ROUND / CONCURRENCY {
+                let index = (worker + iteration) % addresses.len();
+                if use_baseline {
+                    (case.baseline_client)(addresses[index]).await;
                 } else {
-                    let seen = prepared[index].run(context, check).await;
-                    assert_eq!(seen.outcome, Outcome::Ok, "{}: {seen:?}", case.kind);
+                    let observation = prepared[index].run(context, check).await;
+                    assert_eq!(observation.outcome, Outcome::Ok, "{}: {observation:?}", case.kind);
                 }
             }
         })
     };
 
-    let mut took = [Vec::new(), Vec::new()];
+    let mut samples = [Vec::new(), Vec::new()];
     for _ in 0..ROUNDS {
-        for (way, took) in took.iter_mut().enumerate() {
-            let began = thread_time();
-            runtime.block_on(join_all(lanes(way == 0)));
-            took.push(thread_time().saturating_sub(began));
+        for (variant, durations) in samples.iter_mut().enumerate() {
+            let start = thread_cpu_time();
+            runtime.block_on(join_all(workers(variant == 0)));
+            durations.push(thread_cpu_time().saturating_sub(start));
         }
     }
 
-    took.map(|mut took| {
-        took.sort_unstable();
-        took[ROUNDS / 2] / u32::try_from(CHECKS / IN_FLIGHT * IN_FLIGHT).expect("a few")
+    samples.map(|mut durations| {
+        durations.sort_unstable();
+        durations[ROUNDS / 2] / u32::try_from(CHECKS_PER_ROUND / CONCURRENCY * CONCURRENCY).expect("a few")
     })
 }
 
 #[expect(clippy::print_stdout, reason = "a benchmark's figures are its output")]
 fn main() {
     rustls::crypto::ring::default_provider().install_default().ok();
-    let wanted: Vec<String> =
-        std::env::args().skip(1).filter(|word| !word.starts_with('-')).collect();
+    let filters: Vec<String> =
+        std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
     let cases = talks::cases().into_iter().chain(datagrams::cases()).chain([
         tls::case(),
         grpc::case(),
@@ -142,9 +142,9 @@ fn main() {
 
     println!("| kind | bare client, µs | check, µs | ratio |\n|---|---|---|---|");
     for case in
-        cases.filter(|case| wanted.is_empty() || wanted.iter().any(|kind| kind == case.kind))
+        cases.filter(|case| filters.is_empty() || filters.iter().any(|kind| kind == case.kind))
     {
-        let [bare, check] = measure(&case).map(|took| took.as_secs_f64() * 1e6);
-        println!("| {} | {bare:.0} | {check:.0} | {:.2} |", case.kind, check / bare);
+        let [baseline, check] = measure(&case).map(|duration| duration.as_secs_f64() * 1e6);
+        println!("| {} | {baseline:.0} | {check:.0} | {:.2} |", case.kind, check / baseline);
     }
 }

@@ -1,8 +1,8 @@
 //! Compares HyperVerge's delivery latency with Alertmanager's, using the same events and receiver.
 
-use crate::receiver::{MARK, good};
+use crate::receiver::{EVENT_MARKER, start_healthy_receiver};
 use crate::stage::{Stage, opened, wait_for};
-use crate::{Load, Measured, number};
+use crate::{LoadGenerator, LatencyStats, env_or};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
@@ -19,28 +19,28 @@ use tokio::process::Command;
 
 /// Runs the comparison and returns a description of the missed goal, if any.
 pub(crate) async fn run() -> Option<String> {
-    let load = Load::new(number("RATE", 1_000));
-    let theirs = alertmanager(&load).await;
-    theirs.print("Alertmanager, in memory");
-    let ours = ours(&load).await;
-    ours.print("HyperVerge, on disk");
-    (ours.p99 > theirs.p99).then(|| format!("p99 {:?}, Alertmanager {:?}", ours.p99, theirs.p99))
+    let load = LoadGenerator::new(env_or("RATE", 1_000));
+    let baseline = measure_alertmanager(&load).await;
+    baseline.print("Alertmanager, in memory");
+    let hyperverge = measure_hyperverge(&load).await;
+    hyperverge.print("HyperVerge, on disk");
+    (hyperverge.p99 > baseline.p99).then(|| format!("p99 {:?}, Alertmanager {:?}", hyperverge.p99, baseline.p99))
 }
 
-pub(crate) fn event(number: usize) -> Notice {
+pub(crate) fn numbered_notice(number: usize) -> Notice {
     let mut notice = opened(clock::new_id());
-    notice.target = Some(format!("{MARK}{number}"));
+    notice.target = Some(format!("{EVENT_MARKER}{number}"));
     notice
 }
 
 /// Commits the events as the correlator does, and wakes the notifier.
-pub(crate) async fn commit(stage: &Stage, channels: &[ChannelId], events: Vec<usize>) {
-    let mut tx = stage.shared.store.begin().await.unwrap();
+pub(crate) async fn commit_events(fixture: &Stage, channels: &[ChannelId], events: Vec<usize>) {
+    let mut tx = fixture.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
-    let notices: Vec<Notice> = events.into_iter().map(event).collect();
-    let to_all = |notice| {
+    let notices: Vec<Notice> = events.into_iter().map(numbered_notice).collect();
+    let fan_out = |notice| {
         channels.iter().map(move |channel_id| NewDelivery {
-            organisation_id: stage.organisation,
+            organisation_id: fixture.organisation,
             id: clock::new_id(),
             channel_id: *channel_id,
             recipient: "",
@@ -49,23 +49,23 @@ pub(crate) async fn commit(stage: &Stage, channels: &[ChannelId], events: Vec<us
         })
     };
 
-    let new: Vec<NewDelivery<'_>> = notices.iter().flat_map(to_all).collect();
-    assert_eq!(deliveries::insert_all(&mut tx, &new).await.unwrap(), new.len() as u64);
+    let rows: Vec<NewDelivery<'_>> = notices.iter().flat_map(fan_out).collect();
+    assert_eq!(deliveries::insert_all(&mut tx, &rows).await.unwrap(), rows.len() as u64);
     tx.commit().await.unwrap();
-    stage.shared.wake.delivery.notify_one();
+    fixture.shared.wake.delivery.notify_one();
 }
 
-async fn ours(load: &Load) -> Measured {
-    let stage = Stage::new().await;
-    let _running = stage.run(DeliveryTimings::default());
-    let (url, arrivals) = good(load.events).await;
-    let (channel, _) = stage.webhook(&url).await;
-    let starts = load.run(async |events| commit(&stage, &[channel], events).await).await;
-    Measured::of(&starts, &arrivals.all().await)
+async fn measure_hyperverge(load: &LoadGenerator) -> LatencyStats {
+    let fixture = Stage::new().await;
+    let _running = fixture.run(DeliveryTimings::default());
+    let (url, arrivals) = start_healthy_receiver(load.event_count).await;
+    let (channel, _) = fixture.webhook(&url).await;
+    let start_times = load.run(async |events| commit_events(&fixture, &[channel], events).await).await;
+    LatencyStats::new(&start_times, &arrivals.wait_for_all().await)
 }
 
-async fn alertmanager(load: &Load) -> Measured {
-    let (url, arrivals) = good(load.events).await;
+async fn measure_alertmanager(load: &LoadGenerator) -> LatencyStats {
+    let (url, arrivals) = start_healthy_receiver(load.event_count).await;
     let dir = tempfile::tempdir().unwrap();
     let config = json!({
         "route": { "receiver": "hook", "group_by": ["..."], "group_wait": "0s" },
@@ -88,19 +88,19 @@ async fn alertmanager(load: &Load) -> Measured {
     let stream = wait_for(async || TcpStream::connect(address).await.ok()).await;
     let (mut sender, connection) = handshake(TokioIo::new(stream)).await.unwrap();
     tokio::spawn(connection);
-    let starts = load.run(async |events| post(&mut sender, events).await).await;
-    Measured::of(&starts, &arrivals.all().await)
+    let start_times = load.run(async |events| post_alerts(&mut sender, events).await).await;
+    LatencyStats::new(&start_times, &arrivals.wait_for_all().await)
 }
 
-async fn post(sender: &mut SendRequest<Full<Bytes>>, events: Vec<usize>) {
-    let alert = |number| json!({ "labels": { "alertname": format!("{MARK}{number}") } });
+async fn post_alerts(sender: &mut SendRequest<Full<Bytes>>, events: Vec<usize>) {
+    let alert = |number| json!({ "labels": { "alertname": format!("{EVENT_MARKER}{number}") } });
     let alerts: Value = events.into_iter().map(alert).collect();
     let request = http::Request::post("/api/v2/alerts")
         .header("host", "alertmanager")
         .header("content-type", "application/json")
         .body(Full::new(Bytes::from(alerts.to_string())));
     sender.ready().await.unwrap();
-    let answer = sender.send_request(request.unwrap()).await.unwrap();
-    assert!(answer.status().is_success());
-    answer.into_body().collect().await.unwrap();
+    let response = sender.send_request(request.unwrap()).await.unwrap();
+    assert!(response.status().is_success());
+    response.into_body().collect().await.unwrap();
 }

@@ -24,79 +24,79 @@ use hyperverge_control_base::clock;
 use std::time::{Duration, Instant};
 
 /// Interval between batches of events. The batch size depends on the rate.
-const TICK: Duration = Duration::from_millis(10);
+const TICK_INTERVAL: Duration = Duration::from_millis(10);
 
-fn number(name: &str, usual: usize) -> usize {
-    std::env::var(name).map_or(usual, |text| text.parse().unwrap())
+fn env_or(name: &str, default: usize) -> usize {
+    std::env::var(name).map_or(default, |text| text.parse().unwrap())
 }
 
 /// Generates a fixed number of events at a constant rate.
-struct Load {
+struct LoadGenerator {
     rate: usize,
-    events: usize,
+    event_count: usize,
 }
 
-impl Load {
+impl LoadGenerator {
     fn new(rate: usize) -> Self {
-        Self { rate, events: rate * number("SECONDS_EACH", 20) }
+        Self { rate, event_count: rate * env_or("SECONDS_EACH", 20) }
     }
 
     /// Calls `send` with the event numbers due in each tick. Returns each event's start time.
     async fn run(&self, mut send: impl AsyncFnMut(Vec<usize>)) -> Vec<Instant> {
-        let mut ticks = tokio::time::interval(TICK);
-        let (began, mut starts) = (clock::monotonic(), Vec::with_capacity(self.events));
-        while starts.len() < self.events {
+        let mut ticks = tokio::time::interval(TICK_INTERVAL);
+        let (start, mut start_times) = (clock::monotonic(), Vec::with_capacity(self.event_count));
+        while start_times.len() < self.event_count {
             ticks.tick().await;
-            let due = (began.elapsed().as_secs_f64() * self.rate as f64) as usize + 1;
-            let some: Vec<usize> = (starts.len()..due.min(self.events)).collect();
-            starts.resize(starts.len() + some.len(), clock::monotonic());
-            if !some.is_empty() {
-                send(some).await;
+            let due = (start.elapsed().as_secs_f64() * self.rate as f64) as usize + 1;
+            let batch: Vec<usize> = (start_times.len()..due.min(self.event_count)).collect();
+            start_times.resize(start_times.len() + batch.len(), clock::monotonic());
+            if !batch.is_empty() {
+                send(batch).await;
             }
         }
-        starts
+        start_times
     }
 }
 
 /// Throughput and latency of a run in which all events were delivered.
 #[derive(Debug, Clone, Copy)]
-struct Measured {
+struct LatencyStats {
     rate: f64,
     p50: Duration,
     p99: Duration,
-    most: Duration,
+    max: Duration,
 }
 
-impl Measured {
-    fn of(starts: &[Instant], arrived: &[Instant]) -> Self {
-        let mut took: Vec<Duration> =
-            starts.iter().zip(arrived).map(|(start, end)| *end - *start).collect();
-        took.sort_unstable();
-        let at = |share: f64| took[((took.len() - 1) as f64 * share) as usize];
-        let whole = *arrived.iter().max().unwrap() - starts[0];
-        let rate = starts.len() as f64 / whole.as_secs_f64();
-        Self { rate, p50: at(0.5), p99: at(0.99), most: at(1.0) }
+impl LatencyStats {
+    fn new(start_times: &[Instant], arrival_times: &[Instant]) -> Self {
+        let mut latencies: Vec<Duration> =
+            start_times.iter().zip(arrival_times).map(|(start, end)| *end - *start).collect();
+        latencies.sort_unstable();
+        let quantile = |fraction: f64| latencies[((latencies.len() - 1) as f64 * fraction) as usize];
+        let elapsed = *arrival_times.iter().max().unwrap() - start_times[0];
+        let rate = start_times.len() as f64 / elapsed.as_secs_f64();
+        Self { rate, p50: quantile(0.5), p99: quantile(0.99), max: quantile(1.0) }
     }
 
     fn print(self, name: &str) {
         let ms = |time: Duration| time.as_secs_f64() * 1_000.0;
-        let Self { rate, p50, p99, most } = self;
-        println!("| {name} | {rate:.0} | {:.1} | {:.1} | {:.1} |", ms(p50), ms(p99), ms(most));
+        let Self { rate, p50, p99, max } = self;
+        println!("| {name} | {rate:.0} | {:.1} | {:.1} | {:.1} |", ms(p50), ms(p99), ms(max));
     }
 }
 
 fn main() {
-    let wanted: Vec<String> =
+    let filters: Vec<String> =
         std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
-    let is_wanted = |name: &str| wanted.is_empty() || wanted.iter().any(|one| one == name);
+    let is_selected = |name: &str| filters.is_empty() || filters.iter().any(|filter| filter == name);
     let runtime = tokio::runtime::Runtime::new().unwrap();
     println!("| | accepted/s | median, ms | p99, ms | slowest, ms |\n|---|---|---|---|---|");
-    let mut missed = Vec::new();
-    if is_wanted("beside") {
-        missed.extend(runtime.block_on(beside::run()));
+    let mut missed_goals = Vec::new();
+    if is_selected("beside") {
+        missed_goals.extend(runtime.block_on(beside::run()));
     }
-    if is_wanted("neighbours") {
-        missed.extend(runtime.block_on(neighbours::run()));
+    if is_selected("neighbours") {
+        missed_goals.extend(runtime.block_on(neighbours::run()));
     }
-    assert!(missed.is_empty(), "{missed:?}");
+    assert!(missed_goals.is_empty(), "{missed_goals:?}");
 }

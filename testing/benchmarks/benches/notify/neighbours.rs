@@ -1,36 +1,36 @@
 //! Measures delivery latency to healthy receivers while other receivers misbehave.
 
-use crate::beside::commit;
-use crate::receiver::{bad, good};
+use crate::beside::commit_events;
+use crate::receiver::{start_faulty_receivers, start_healthy_receiver};
 use crate::stage::Stage;
-use crate::{Load, Measured};
+use crate::{LoadGenerator, LatencyStats};
 use hyperverge_control_services::notify::DeliveryTimings;
 use std::time::Duration;
 
-const RATE: usize = 50;
-const GOAL: Duration = Duration::from_secs(1);
+const EVENTS_PER_SECOND: usize = 50;
+const MAX_P99_LATENCY: Duration = Duration::from_secs(1);
 
 /// Runs the benchmark and returns a description of the missed goal, if any.
 pub(crate) async fn run() -> Option<String> {
-    let load = Load::new(RATE);
-    let stage = Stage::new().await;
-    let _running = stage.run(DeliveryTimings::default());
+    let load = LoadGenerator::new(EVENTS_PER_SECOND);
+    let fixture = Stage::new().await;
+    let _running = fixture.run(DeliveryTimings::default());
     let (mut channels, mut receivers) = (Vec::new(), Vec::new());
     for _ in 0..2 {
-        let (url, arrivals) = good(load.events).await;
-        channels.push(stage.webhook(&url).await.0);
+        let (url, arrivals) = start_healthy_receiver(load.event_count).await;
+        channels.push(fixture.webhook(&url).await.0);
         receivers.push(arrivals);
     }
-    for url in bad().await {
-        channels.push(stage.webhook(&url).await.0);
+    for url in start_faulty_receivers().await {
+        channels.push(fixture.webhook(&url).await.0);
     }
 
-    let starts = load.run(async |events| commit(&stage, &channels, events).await).await;
-    let mut worst = Duration::ZERO;
+    let start_times = load.run(async |events| commit_events(&fixture, &channels, events).await).await;
+    let mut worst_p99 = Duration::ZERO;
     for arrivals in receivers {
-        let measured = Measured::of(&starts, &arrivals.all().await);
-        measured.print("beside four bad receivers");
-        worst = worst.max(measured.p99);
+        let stats = LatencyStats::new(&start_times, &arrivals.wait_for_all().await);
+        stats.print("beside four bad receivers");
+        worst_p99 = worst_p99.max(stats.p99);
     }
-    (worst > GOAL).then(|| format!("p99 {worst:?} beside bad receivers"))
+    (worst_p99 > MAX_P99_LATENCY).then(|| format!("p99 {worst_p99:?} beside bad receivers"))
 }

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 /// The prefix that identifies an event number in a request body.
-pub(crate) const MARK: &str = "eventnumber";
+pub(crate) const EVENT_MARKER: &str = "eventnumber";
 
 /// The time at which each event first arrived, indexed by event number.
 pub(crate) struct Arrivals {
@@ -19,17 +19,17 @@ pub(crate) struct Arrivals {
 }
 
 impl Arrivals {
-    fn note(&self, body: &str) {
+    fn record(&self, body: &str) {
         let now = clock::monotonic();
         let mut times = self.times.lock().unwrap();
-        for after in body.split(MARK).skip(1) {
-            let end = after.find(|c: char| !c.is_ascii_digit()).unwrap();
-            times[after[..end].parse::<usize>().unwrap()].get_or_insert(now);
+        for suffix in body.split(EVENT_MARKER).skip(1) {
+            let end = suffix.find(|c: char| !c.is_ascii_digit()).unwrap();
+            times[suffix[..end].parse::<usize>().unwrap()].get_or_insert(now);
         }
     }
 
     /// Waits until all events have arrived and returns their arrival times.
-    pub(crate) async fn all(&self) -> Vec<Instant> {
+    pub(crate) async fn wait_for_all(&self) -> Vec<Instant> {
         loop {
             let arrived: Option<Vec<Instant>> =
                 self.times.lock().unwrap().iter().copied().collect();
@@ -49,29 +49,29 @@ async fn serve(router: Router) -> String {
     url
 }
 
-pub(crate) async fn good(events: usize) -> (String, Arc<Arrivals>) {
-    let arrivals = Arc::new(Arrivals { times: Mutex::new(vec![None; events]) });
-    let take = async |State(arrivals): State<Arc<Arrivals>>, body: String| arrivals.note(&body);
-    (serve(Router::new().route("/", post(take)).with_state(arrivals.clone())).await, arrivals)
+pub(crate) async fn start_healthy_receiver(event_count: usize) -> (String, Arc<Arrivals>) {
+    let arrivals = Arc::new(Arrivals { times: Mutex::new(vec![None; event_count]) });
+    let handler = async |State(arrivals): State<Arc<Arrivals>>, body: String| arrivals.record(&body);
+    (serve(Router::new().route("/", post(handler)).with_state(arrivals.clone())).await, arrivals)
 }
 
 /// Starts receivers that hang, respond very slowly, return 10 MB and rate limit, and returns their
 /// URLs.
-pub(crate) async fn bad() -> [String; 4] {
-    let refusal = |status: u16| Response::builder().status(status);
+pub(crate) async fn start_faulty_receivers() -> [String; 4] {
+    let error_response = |status: u16| Response::builder().status(status);
     let trickle = async move || {
         let body = stream::unfold((), async |()| {
             tokio::time::sleep(Duration::from_millis(500)).await;
             Some((Ok::<_, std::io::Error>(Bytes::from_static(b"x")), ()))
         });
-        refusal(500).body(Body::from_stream(body)).unwrap()
+        error_response(500).body(Body::from_stream(body)).unwrap()
     };
-    let large = async move || refusal(500).body(Body::from(vec![b'x'; 10_000_000])).unwrap();
-    let wait = async move || refusal(429).header("retry-after", "2").body(Body::empty()).unwrap();
+    let large = async move || error_response(500).body(Body::from(vec![b'x'; 10_000_000])).unwrap();
+    let rate_limited = async move || error_response(429).header("retry-after", "2").body(Body::empty()).unwrap();
     [
         serve(Router::new().route("/", post(std::future::pending::<()>))).await,
         serve(Router::new().route("/", post(trickle))).await,
         serve(Router::new().route("/", post(large))).await,
-        serve(Router::new().route("/", post(wait))).await,
+        serve(Router::new().route("/", post(rate_limited))).await,
     ]
 }

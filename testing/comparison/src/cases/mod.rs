@@ -10,7 +10,7 @@ mod truth;
 
 use crate::agent::Agent;
 use crate::nginx::Nginx;
-use crate::say;
+use crate::print_line;
 use crate::table::{self, Table};
 use anyhow::Context;
 use std::path::PathBuf;
@@ -40,64 +40,64 @@ pub(crate) struct Arguments {
 
 /// The processes and settings shared by all cases.
 #[derive(Debug)]
-struct Bench {
+struct Fixture {
     agent: Agent,
     nginx: Nginx,
     dir: PathBuf,
-    rounds: u32,
-    seconds: u64,
+    round_count: u32,
+    window_secs: u64,
 }
 
 pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
-        let dir = crate::beside()?.join("peers");
+        let dir = crate::exe_dir()?.join("peers");
         std::fs::create_dir_all(&dir)?;
-        let program = arguments.agent.canonicalize()?;
-        let bench = Bench {
-            agent: Agent { program, dir: dir.clone() },
+        let binary = arguments.agent.canonicalize()?;
+        let fixture = Fixture {
+            agent: Agent { binary, dir: dir.clone() },
             nginx: Nginx::start(&dir.join("nginx")).await?,
-            rounds: arguments.rounds,
-            seconds: arguments.seconds,
+            round_count: arguments.rounds,
+            window_secs: arguments.seconds,
             dir,
         };
 
         // Handle Ctrl-C so that changes to the host are undone on interruption.
-        let done = tokio::select! {
-            done = bench.cases(arguments) => done,
+        let result = tokio::select! {
+            result = fixture.run_cases(arguments) => result,
             _ = tokio::signal::ctrl_c() => Err(anyhow::anyhow!("interrupted")),
         };
-        bench.nginx.stop().await?;
-        done
+        fixture.nginx.stop().await?;
+        result
     })
 }
 
-impl Bench {
+impl Fixture {
     /// Runs all selected cases, and then returns an error if any goal was missed.
-    async fn cases(&self, arguments: &Arguments) -> anyhow::Result<()> {
+    async fn run_cases(&self, arguments: &Arguments) -> anyhow::Result<()> {
         let mut text = String::new();
         let mut goals = Vec::new();
         for name in &arguments.cases {
-            say(&format!("==> {name}"));
-            let mut table = self.case(name).await.with_context(|| format!("case {name}"))?;
+            print_line(&format!("==> {name}"));
+            let mut table = self.run_case(name).await.with_context(|| format!("case {name}"))?;
             goals.append(&mut table.goals);
-            say(&table.text());
-            text.push_str(&table.text());
+            print_line(&table.to_markdown());
+            text.push_str(&table.to_markdown());
             text.push('\n');
             std::fs::write(&arguments.out, &text)?;
         }
 
-        let table = table::goals(&goals);
-        say(&table);
+        let table = table::render_goals(&goals);
+        print_line(&table);
         text.push_str(&table);
         std::fs::write(&arguments.out, &text)?;
 
-        let open = goals.iter().filter(|goal| !goal.met).count();
-        anyhow::ensure!(open == 0, "{open} of {} goals are not met", goals.len());
+        let missed = goals.iter().filter(|goal| !goal.met).count();
+        anyhow::ensure!(missed == 0, "{missed} of {} goals are not met", goals.len());
         Ok(())
     }
 
-    async fn case(&self, name: &str) -> anyhow::Result<Table> {
+    async fn run_case(&self, name: &str) -> anyhow::Result<Table> {
         match name {
             "http" => requests::http(self).await,
             "https" => requests::https(self).await,

@@ -4,21 +4,21 @@
 //! The probers are interleaved so that background load affects them equally. CPU time per check
 //! falls as the rate rises, so the baseline is measured both at the agent's rate and unthrottled.
 
-use super::Bench;
-use crate::agent::Run;
-use crate::blackbox::{self, Blackbox, Measured, Probe};
+use super::Fixture;
+use crate::agent::AgentRun;
+use crate::blackbox::{self, Blackbox, ExporterRun, Probe};
 use crate::floor::{self, Mode};
 use crate::measure::Window;
 use crate::monitors::{Workload, address};
 use crate::nginx;
 use crate::plugin;
-use crate::table::{Table, figure, median, spread};
-use crate::tally::{CheckRow, Tally, quantile};
+use crate::table::{Table, format_decimal, median, format_spread};
+use crate::tally::{CheckRow, AgentResults, quantile};
 use hyperverge_protocol::wire::Outcome;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-const WARM: Duration = Duration::from_secs(2);
+const WARM_UP: Duration = Duration::from_secs(2);
 
 /// The parameters of the comparison for one protocol.
 struct Comparison {
@@ -27,123 +27,123 @@ struct Comparison {
     spec: fn(u32) -> Value,
     /// Number of checks per second.
     rate: u32,
-    peer: Probe,
+    exporter_probe: Probe,
     /// Calculates the CPU time per check from the target's request or connection count.
-    count: fn(&Window) -> f64,
+    cost_per_check: fn(&Window) -> f64,
     /// The protocol used by the monitoring plugin.
-    plugin: Mode,
+    plugin_mode: Mode,
     /// Maximum ratio of the agent's CPU time per check to the baseline's.
-    goal: f64,
+    max_cost_ratio: f64,
     /// Whether sustaining `rate` is also a goal.
-    reaches_rate: bool,
+    must_sustain_rate: bool,
 }
 
 /// Each prober's measurements, with one entry per round.
 #[derive(Default)]
-struct Turns {
-    ours: Vec<Run>,
-    paced: Vec<Window>,
-    closed: Vec<Window>,
-    peer: Vec<Window>,
+struct Measurements {
+    agent: Vec<AgentRun>,
+    paced_baseline: Vec<Window>,
+    unthrottled_baseline: Vec<Window>,
+    exporter: Vec<Window>,
     plugin: Vec<Window>,
     notes: Vec<String>,
 }
 
 pub(super) fn http_spec(index: u32) -> Value {
-    json!({ "target": format!("http://{}:{}/m{index}", address(index), nginx::HTTP) })
+    json!({ "target": format!("http://{}:{}/m{index}", address(index), nginx::HTTP_PORT) })
 }
 
-pub(super) async fn http(bench: &Bench) -> anyhow::Result<Table> {
+pub(super) async fn http(fixture: &Fixture) -> anyhow::Result<Table> {
     compare(
-        bench,
+        fixture,
         &Comparison {
             title: "http, a new connection each",
             mode: Mode::Http,
             spec: http_spec,
             rate: 10_000,
-            peer: blackbox::HTTP,
-            count: |window| window.us_per_request(),
-            plugin: Mode::Http,
-            goal: 2.0,
-            reaches_rate: true,
+            exporter_probe: blackbox::HTTP,
+            cost_per_check: |window| window.cpu_us_per_request(),
+            plugin_mode: Mode::Http,
+            max_cost_ratio: 2.0,
+            must_sustain_rate: true,
         },
     )
     .await
 }
 
-pub(super) async fn https(bench: &Bench) -> anyhow::Result<Table> {
-    compare(bench, &Comparison {
+pub(super) async fn https(fixture: &Fixture) -> anyhow::Result<Table> {
+    compare(fixture, &Comparison {
         title: "https, a full verified handshake each",
         mode: Mode::Https,
         spec: |index| {
-            json!({ "target": format!("https://{}:{}/m{index}", address(index), nginx::HTTPS) })
+            json!({ "target": format!("https://{}:{}/m{index}", address(index), nginx::HTTPS_PORT) })
         },
         rate: 2_400,
-        peer: blackbox::HTTPS,
-        count: |window| window.us_per_request(),
-        plugin: Mode::Https,
-        goal: 1.35,
-        reaches_rate: false,
+        exporter_probe: blackbox::HTTPS,
+        cost_per_check: |window| window.cpu_us_per_request(),
+        plugin_mode: Mode::Https,
+        max_cost_ratio: 1.35,
+        must_sustain_rate: false,
     })
     .await
 }
 
-pub(super) async fn tcp(bench: &Bench) -> anyhow::Result<Table> {
-    compare(bench, &Comparison {
+pub(super) async fn tcp(fixture: &Fixture) -> anyhow::Result<Table> {
+    compare(fixture, &Comparison {
         title: "tcp, connect and close (the floor beside it is the one of http)",
         mode: Mode::Http,
         spec: |index| {
-            json!({ "kind": "tcp", "target": format!("{}:{}", address(index), nginx::HTTP) })
+            json!({ "kind": "tcp", "target": format!("{}:{}", address(index), nginx::HTTP_PORT) })
         },
         rate: 10_000,
-        peer: blackbox::TCP,
-        count: |window| window.us_per_connection(),
-        plugin: Mode::Tcp,
-        goal: 1.5,
-        reaches_rate: false,
+        exporter_probe: blackbox::TCP,
+        cost_per_check: |window| window.cpu_us_per_connection(),
+        plugin_mode: Mode::Tcp,
+        max_cost_ratio: 1.5,
+        must_sustain_rate: false,
     })
     .await
 }
 
 /// Measures each prober once per round.
-async fn take_turns(bench: &Bench, what: &Comparison) -> anyhow::Result<Turns> {
-    let mut turns = Turns::default();
-    for _ in 0..bench.rounds {
-        let workload = Workload::new(what.rate, 1_000, what.spec);
-        turns.ours.push(bench.agent.run(workload, &bench.nginx, WARM, bench.seconds).await?);
-        let rate = Some(f64::from(what.rate));
-        turns.paced.push(floor::measure(&bench.nginx, what.mode, rate, bench.seconds).await?);
-        turns.closed.push(floor::measure(&bench.nginx, what.mode, None, bench.seconds).await?);
+async fn measure_rounds(fixture: &Fixture, comparison: &Comparison) -> anyhow::Result<Measurements> {
+    let mut measurements = Measurements::default();
+    for _ in 0..fixture.round_count {
+        let workload = Workload::new(comparison.rate, 1_000, comparison.spec);
+        measurements.agent.push(fixture.agent.run(workload, &fixture.nginx, WARM_UP, fixture.window_secs).await?);
+        let rate = Some(f64::from(comparison.rate));
+        measurements.paced_baseline.push(floor::measure(&fixture.nginx, comparison.mode, rate, fixture.window_secs).await?);
+        measurements.unthrottled_baseline.push(floor::measure(&fixture.nginx, comparison.mode, None, fixture.window_secs).await?);
 
-        let blackbox = Blackbox::start(&bench.dir, &bench.nginx).await?;
-        let measured = blackbox.measure(&bench.nginx, what.peer, 8, bench.seconds).await?;
+        let blackbox = Blackbox::start(&fixture.dir, &fixture.nginx).await?;
+        let exporter_run = blackbox.measure(&fixture.nginx, comparison.exporter_probe, 8, fixture.window_secs).await?;
         blackbox.stop().await?;
-        turns.take(measured);
-        turns.plugin.push(plugin::measure(&bench.nginx, what.plugin, bench.seconds).await?);
+        measurements.add_exporter_run(exporter_run);
+        measurements.plugin.push(plugin::measure(&fixture.nginx, comparison.plugin_mode, fixture.window_secs).await?);
     }
-    Ok(turns)
+    Ok(measurements)
 }
 
-impl Turns {
+impl Measurements {
     /// Records an exporter run, unless so many probes failed that its cost is meaningless.
-    fn take(&mut self, theirs: Measured) {
-        if theirs.failed > 0 {
-            let (failed, probes) = (theirs.failed, theirs.probes);
-            let verdict = if theirs.is_sound() { "counted" } else { "left out" };
+    fn add_exporter_run(&mut self, run: ExporterRun) {
+        if run.failed > 0 {
+            let (failed, probes) = (run.failed, run.probes);
+            let treatment = if run.is_valid() { "counted" } else { "left out" };
             self.notes.push(format!(
-                "blackbox_exporter: {failed} of {probes} probes failed in one turn, which is {verdict}."
+                "blackbox_exporter: {failed} of {probes} probes failed in one turn, which is {treatment}."
             ));
         }
-        if theirs.is_sound() {
-            self.peer.push(theirs.window);
+        if run.is_valid() {
+            self.exporter.push(run.window);
         }
     }
 }
 
-async fn compare(bench: &Bench, what: &Comparison) -> anyhow::Result<Table> {
-    let turns = take_turns(bench, what).await?;
+async fn compare(fixture: &Fixture, comparison: &Comparison) -> anyhow::Result<Table> {
+    let measurements = measure_rounds(fixture, comparison).await?;
     let mut table = Table::new(
-        what.title,
+        comparison.title,
         &[
             "",
             "checks/s",
@@ -154,84 +154,84 @@ async fn compare(bench: &Bench, what: &Comparison) -> anyhow::Result<Table> {
         ],
     );
 
-    let windows: Vec<Window> = turns.ours.iter().map(|run| run.window).collect();
-    let plugin = format!("{}, a process each", plugin::name(what.plugin));
-    let lines = [
-        ("floor, same rate", &turns.paced),
-        ("floor, as fast as it goes", &turns.closed),
+    let windows: Vec<Window> = measurements.agent.iter().map(|run| run.window).collect();
+    let plugin = format!("{}, a process each", plugin::command_line(comparison.plugin_mode));
+    let rows = [
+        ("floor, same rate", &measurements.paced_baseline),
+        ("floor, as fast as it goes", &measurements.unthrottled_baseline),
         ("hyperverge-agent, all of it", &windows),
-        ("blackbox_exporter, 8 at once", &turns.peer),
-        (plugin.as_str(), &turns.plugin),
+        ("blackbox_exporter, 8 at once", &measurements.exporter),
+        (plugin.as_str(), &measurements.plugin),
     ];
 
     // The baselines always send requests, even when the other probers only connect.
-    for (index, (name, windows)) in lines.into_iter().enumerate() {
-        let count = if index < 2 { |window: &Window| window.us_per_request() } else { what.count };
-        let cost: Vec<f64> = windows.iter().map(count).collect();
+    for (index, (name, windows)) in rows.into_iter().enumerate() {
+        let cost_per_check = if index < 2 { |window: &Window| window.cpu_us_per_request() } else { comparison.cost_per_check };
+        let cost: Vec<f64> = windows.iter().map(cost_per_check).collect();
         let rates: Vec<f64> =
-            windows.iter().map(|w| w.cpu_s * 1e6 / count(w) / w.seconds).collect();
-        let cores: Vec<f64> = windows.iter().map(Window::core).collect();
-        table.row([
+            windows.iter().map(|window| window.cpu_secs * 1e6 / cost_per_check(window) / window.seconds).collect();
+        let cpu_usage: Vec<f64> = windows.iter().map(Window::cpu_percent).collect();
+        table.add_row([
             name.to_owned(),
-            figure(median(&rates), 0),
-            spread(&cost, 1),
-            spread(&over(&cost, &turns.paced), 2),
-            spread(&over(&cost, &turns.closed), 2),
-            figure(median(&cores), 0),
+            format_decimal(median(&rates), 0),
+            format_spread(&cost, 1),
+            format_spread(&ratios_to_baseline(&cost, &measurements.paced_baseline), 2),
+            format_spread(&ratios_to_baseline(&cost, &measurements.unthrottled_baseline), 2),
+            format_decimal(median(&cpu_usage), 0),
         ]);
     }
 
-    hold(&mut table, what, &turns);
-    turns.ours.iter().for_each(|run| table.note(summary(run)));
-    turns.notes.into_iter().for_each(|note| table.note(note));
+    add_goals(&mut table, comparison, &measurements);
+    measurements.agent.iter().for_each(|run| table.add_note(summarise_run(run)));
+    measurements.notes.into_iter().for_each(|note| table.add_note(note));
     Ok(table)
 }
 
 /// Divides each round's cost by the baseline's cost in the same round.
-fn over(cost: &[f64], floor: &[Window]) -> Vec<f64> {
-    cost.iter().zip(floor).map(|(cost, floor)| cost / floor.us_per_request()).collect()
+fn ratios_to_baseline(cost: &[f64], baseline: &[Window]) -> Vec<f64> {
+    cost.iter().zip(baseline).map(|(cost, window)| cost / window.cpu_us_per_request()).collect()
 }
 
 /// Compares the agent's measurements with its goals and records the outcomes in `table`.
-fn hold(table: &mut Table, what: &Comparison, turns: &Turns) {
-    let kind = what.title.split(',').next().unwrap_or_default();
-    let cost: Vec<f64> = turns.ours.iter().map(|run| (what.count)(&run.window)).collect();
-    let wanted = format!("at most {}", what.goal);
-    for (floor, name) in [(&turns.paced, "at the same rate"), (&turns.closed, "at its limit")] {
-        let times = over(&cost, floor);
-        let of = format!("{kind}: CPU for a check, times the floor's {name}");
-        table.goal(of, &wanted, spread(&times, 2), median(&times) <= what.goal);
+fn add_goals(table: &mut Table, comparison: &Comparison, measurements: &Measurements) {
+    let kind = comparison.title.split(',').next().unwrap_or_default();
+    let cost: Vec<f64> = measurements.agent.iter().map(|run| (comparison.cost_per_check)(&run.window)).collect();
+    let expected = format!("at most {}", comparison.max_cost_ratio);
+    for (baseline, name) in [(&measurements.paced_baseline, "at the same rate"), (&measurements.unthrottled_baseline, "at its limit")] {
+        let ratios = ratios_to_baseline(&cost, baseline);
+        let goal_name = format!("{kind}: CPU for a check, times the floor's {name}");
+        table.add_goal(goal_name, &expected, format_spread(&ratios, 2), median(&ratios) <= comparison.max_cost_ratio);
     }
-    if !what.reaches_rate {
+    if !comparison.must_sustain_rate {
         return;
     }
 
-    let theirs: Vec<f64> = turns.peer.iter().map(what.count).collect();
-    let times = median(&theirs) / median(&cost);
-    let of = format!("{kind}: blackbox_exporter's CPU for a check, times ours");
-    table.goal(of, "at least 6", figure(times, 2), times >= 6.0);
+    let exporter_cost: Vec<f64> = measurements.exporter.iter().map(comparison.cost_per_check).collect();
+    let ratio = median(&exporter_cost) / median(&cost);
+    let goal_name = format!("{kind}: blackbox_exporter's CPU for a check, times ours");
+    table.add_goal(goal_name, "at least 6", format_decimal(ratio, 2), ratio >= 6.0);
 
-    let ok = |run: &Run| {
-        let made = run.rows().iter().filter(|row| row.outcome == Outcome::Ok).count();
-        made as f64 / run.window.seconds
+    let success_rate = |run: &AgentRun| {
+        let successes = run.rows().iter().filter(|row| row.outcome == Outcome::Ok).count();
+        successes as f64 / run.window.seconds
     };
-    let least = turns.ours.iter().map(ok).fold(f64::INFINITY, f64::min);
-    let missed: u64 = turns.ours.iter().map(Run::missed_slots).sum();
-    table.goal(
+    let min_rate = measurements.agent.iter().map(success_rate).fold(f64::INFINITY, f64::min);
+    let missed: u64 = measurements.agent.iter().map(AgentRun::missed_slots).sum();
+    table.add_goal(
         format!("{kind}: good checks/s on one core, in the worst turn"),
-        &format!("{}, none missed", what.rate),
-        format!("{least:.0}, {missed} missed"),
-        missed == 0 && least >= f64::from(what.rate) * 0.995,
+        &format!("{}, none missed", comparison.rate),
+        format!("{min_rate:.0}, {missed} missed"),
+        missed == 0 && min_rate >= f64::from(comparison.rate) * 0.995,
     );
 }
 
 /// Summarises the results that the agent reported in one run.
-pub(super) fn summary(run: &Run) -> String {
+pub(super) fn summarise_run(run: &AgentRun) -> String {
     let rows = run.rows();
-    let late = |share| quantile(rows.iter().map(|row| row.late_ms()), share);
-    let took = |share| quantile(rows.iter().map(|row| row.took_ms()), share);
-    let phase = |of: fn(&CheckRow) -> u64| {
-        let values = || rows.iter().map(|row| of(row) as f64 / 1_000.0);
+    let start_delay = |fraction| quantile(rows.iter().map(|row| row.start_delay_ms()), fraction);
+    let duration = |fraction| quantile(rows.iter().map(|row| row.duration_ms()), fraction);
+    let phase = |select: fn(&CheckRow) -> u64| {
+        let values = || rows.iter().map(|row| select(row) as f64 / 1_000.0);
         format!("{:.2}/{:.2}", quantile(values(), 0.5), quantile(values(), 0.99))
     };
 
@@ -240,13 +240,13 @@ pub(super) fn summary(run: &Run) -> String {
          a check took p50 {:.2}, p99 {:.2} ms (resolve {}, connect {}, tls {}, processing {}, \
          transfer {}); \
          {:.0} MB resident, at most {:.0}; {} batches.",
-        run.offered,
-        Tally::outcomes(&rows),
+        run.offered_rate,
+        AgentResults::count_outcomes(&rows),
         run.missed_by_reason(),
-        late(0.5),
-        late(0.99),
-        took(0.5),
-        took(0.99),
+        start_delay(0.5),
+        start_delay(0.99),
+        duration(0.5),
+        duration(0.99),
         phase(|row| row.resolve_us),
         phase(|row| row.connect_us),
         phase(|row| row.tls_us),
@@ -254,10 +254,10 @@ pub(super) fn summary(run: &Run) -> String {
         phase(|row| row.transfer_us),
         run.memory_mb.0,
         run.memory_mb.1,
-        run.tally.batches,
+        run.results.batches,
     );
-    for (reason, sentence) in &run.tally.sentences {
-        text.push_str(&format!(" {reason}: \"{sentence}\"."));
+    for (reason, message) in &run.results.error_messages {
+        text.push_str(&format!(" {reason}: \"{message}\"."));
     }
     text
 }

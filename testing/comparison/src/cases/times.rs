@@ -4,68 +4,68 @@
 //! The capacity and accuracy runs use the same mix. Of every 40 checks, 37 generate load against
 //! nginx, two reach the delay server through a delayed DNS lookup, and one reaches it over TLS.
 
-use super::Bench;
-use super::requests::{http_spec, summary};
-use super::truth::{self, Error, errors, key};
-use crate::known::{self, Known, Truth};
+use super::Fixture;
+use super::requests::{http_spec, summarise_run};
+use super::truth::{self, AccuracyStats, accuracy_stats, check_key};
+use crate::known::{self, DelayServer, ServerTimings};
 use crate::monitors::{Workload, address};
-use crate::table::{Table, figure};
+use crate::table::{Table, format_decimal};
 use crate::tally::CheckRow;
 use hyperverge_protocol::wire::Outcome;
 use serde_json::{Value, json};
 use std::time::Duration;
 
 /// A check rate higher than any single core can sustain.
-const TOO_MUCH: u32 = 30_000;
-const SHARE: f64 = 0.8;
+const SATURATING_RATE: u32 = 30_000;
+const LOAD_FACTOR: f64 = 0.8;
 /// The target's delay before its first byte, in microseconds.
 const PROCESSING_US: u64 = 20_000;
 /// The target's delay before the rest of the response, in microseconds.
 const TRANSFER_US: u64 = 40_000;
 /// Maximum difference between the agent's and the target's timestamps.
-const NEAR_US: i64 = 5_000;
+const MAX_CLOCK_SKEW_US: i64 = 5_000;
 
 /// The role of a monitor in the workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Sort {
-    Load,
-    Named,
+enum MonitorRole {
+    BackgroundLoad,
+    Dns,
     Tls,
 }
 
-fn sort(index: u32) -> Sort {
+fn monitor_role(index: u32) -> MonitorRole {
     match index % 40 {
-        0 | 20 => Sort::Named,
-        10 => Sort::Tls,
-        _ => Sort::Load,
+        0 | 20 => MonitorRole::Dns,
+        10 => MonitorRole::Tls,
+        _ => MonitorRole::BackgroundLoad,
     }
 }
 
 fn spec(index: u32) -> Value {
     let path = format!("/after/{PROCESSING_US}/{TRANSFER_US}/m{index}");
-    match sort(index) {
-        Sort::Load => http_spec(index),
-        Sort::Named => json!({
-            "target": format!("http://{}:{}{path}", named(index), known::PORT),
+    match monitor_role(index) {
+        MonitorRole::BackgroundLoad => http_spec(index),
+        MonitorRole::Dns => json!({
+            "target": format!("http://{}:{}{path}", host_name(index), known::PORT),
             "network": { "family": "ipv4" },
         }),
-        Sort::Tls => json!({
+        MonitorRole::Tls => json!({
             "target": format!("https://{}:{}{path}", address(index), known::TLS_PORT),
         }),
     }
 }
 
-fn named(index: u32) -> String {
+fn host_name(index: u32) -> String {
     format!("m{index}.{}", known::DOMAIN)
 }
 
-pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
-    let (limit, _) = measure(bench, TOO_MUCH).await?;
-    let capacity = limit.rows().len() as f64 / limit.window.seconds;
-    let (run, truth) = measure(bench, (capacity * SHARE) as u32).await?;
+pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
+    let (saturated, _) = measure(fixture, SATURATING_RATE).await?;
+    let capacity = saturated.rows().len() as f64 / saturated.window.seconds;
+    let (run, server_timings) = measure(fixture, (capacity * LOAD_FACTOR) as u32).await?;
     let rows = run.rows();
     let rate = rows.len() as f64 / run.window.seconds;
-    let good = rows.iter().filter(|row| row.outcome == Outcome::Ok).copied().collect::<Vec<_>>();
+    let successes = rows.iter().filter(|row| row.outcome == Outcome::Ok).copied().collect::<Vec<_>>();
 
     let mut table = Table::new(
         format!("true times at {rate:.0} checks/s, of at most {capacity:.0}"),
@@ -80,62 +80,62 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
             "within 1 ms or 2 %",
         ],
     );
-    for (phase, pairs) in phases(&good, &truth) {
-        let error = errors(&pairs);
-        line(&mut table, phase, &error);
-        let of = format!("true times at 80 % of the highest rate: {phase} within 1 ms or 2 %");
-        table.goal(of, truth::WANTED, error.words(), error.is_small());
+    for (phase, pairs) in phase_samples(&successes, &server_timings) {
+        let stats = accuracy_stats(&pairs);
+        add_phase_row(&mut table, phase, &stats);
+        let goal_name = format!("true times at 80 % of the highest rate: {phase} within 1 ms or 2 %");
+        table.add_goal(goal_name, truth::ACCURACY_GOAL, stats.describe(), stats.meets_goal());
     }
-    table.note(format!("At the highest rate: {}", summary(&limit)));
-    table.note(format!("Core {:.0} % busy. {}", run.window.core(), summary(&run)));
+    table.add_note(format!("At the highest rate: {}", summarise_run(&saturated)));
+    table.add_note(format!("Core {:.0} % busy. {}", run.window.cpu_percent(), summarise_run(&run)));
     Ok(table)
 }
 
-async fn measure(bench: &Bench, rate: u32) -> anyhow::Result<(crate::agent::Run, Truth)> {
-    let known = Known::start(&bench.dir, &bench.nginx).await?;
-    let workload = Workload::new(rate, 1_000, spec).with_known_names();
-    let warm = Duration::from_secs(4);
-    let run = bench.agent.run(workload, &bench.nginx, warm, bench.seconds * 2).await?;
-    Ok((run, known.stop().await?))
+async fn measure(fixture: &Fixture, rate: u32) -> anyhow::Result<(crate::agent::AgentRun, ServerTimings)> {
+    let server = DelayServer::start(&fixture.dir, &fixture.nginx).await?;
+    let workload = Workload::new(rate, 1_000, spec).with_mock_dns();
+    let warm_up = Duration::from_secs(4);
+    let run = fixture.agent.run(workload, &fixture.nginx, warm_up, fixture.window_secs * 2).await?;
+    Ok((run, server.stop().await?))
 }
 
 /// Returns `(reported, actual)` durations in milliseconds for each phase.
-fn phases(rows: &[CheckRow], truth: &Truth) -> Vec<(&'static str, Vec<(f64, f64)>)> {
+fn phase_samples(rows: &[CheckRow], server_timings: &ServerTimings) -> Vec<(&'static str, Vec<(f64, f64)>)> {
     let ms = |micros: u64| micros as f64 / 1_000.0;
-    let known = |row: &&CheckRow| sort(row.monitor) != Sort::Load;
-    let with = |what: fn(Sort) -> bool| rows.iter().filter(move |row| what(sort(row.monitor)));
-    let times = |row: &CheckRow| truth.requests.get(&key(row));
-    let tls = |row: &CheckRow| Some((ms(row.tls_us), times(row)?.tls));
-    let processing = |row: &CheckRow| Some((ms(row.processing_us), times(row)?.processing));
-    let transfer = |row: &CheckRow| Some((ms(row.transfer_us), times(row)?.transfer));
-    let resolve = |row: &CheckRow| Some((ms(row.resolve_us), looked_up(row, truth)?));
+    let uses_delay_server = |row: &&CheckRow| monitor_role(row.monitor) != MonitorRole::BackgroundLoad;
+    let rows_with_role = |predicate: fn(MonitorRole) -> bool| rows.iter().filter(move |row| predicate(monitor_role(row.monitor)));
+    let actual = |row: &CheckRow| server_timings.requests.get(&check_key(row));
+    let tls = |row: &CheckRow| Some((ms(row.tls_us), actual(row)?.tls));
+    let processing = |row: &CheckRow| Some((ms(row.processing_us), actual(row)?.processing));
+    let transfer = |row: &CheckRow| Some((ms(row.transfer_us), actual(row)?.transfer));
+    let resolve = |row: &CheckRow| Some((ms(row.resolve_us), actual_resolve_ms(row, server_timings)?));
 
     vec![
-        ("resolve", with(|sort| sort == Sort::Named).filter_map(resolve).collect()),
+        ("resolve", rows_with_role(|role| role == MonitorRole::Dns).filter_map(resolve).collect()),
         // The true connect time is zero, because the kernel accepts connections immediately.
-        ("connect", rows.iter().filter(known).map(|row| (ms(row.connect_us), 0.0)).collect()),
-        ("tls", with(|sort| sort == Sort::Tls).filter_map(tls).collect()),
-        ("processing", rows.iter().filter(known).filter_map(processing).collect()),
-        ("transfer", rows.iter().filter(known).filter_map(transfer).collect()),
+        ("connect", rows.iter().filter(uses_delay_server).map(|row| (ms(row.connect_us), 0.0)).collect()),
+        ("tls", rows_with_role(|role| role == MonitorRole::Tls).filter_map(tls).collect()),
+        ("processing", rows.iter().filter(uses_delay_server).filter_map(processing).collect()),
+        ("transfer", rows.iter().filter(uses_delay_server).filter_map(transfer).collect()),
     ]
 }
 
 /// Returns how long the DNS server took to answer the check's query.
-fn looked_up(row: &CheckRow, truth: &Truth) -> Option<f64> {
-    let during = row.started_us - NEAR_US..row.ended_us + NEAR_US;
-    let asked = truth.questions.get(&named(row.monitor))?;
-    Some(asked.iter().find(|question| during.contains(&question.at_us))?.took_ms)
+fn actual_resolve_ms(row: &CheckRow, server_timings: &ServerTimings) -> Option<f64> {
+    let check_period = row.started_us - MAX_CLOCK_SKEW_US..row.ended_us + MAX_CLOCK_SKEW_US;
+    let queries = server_timings.queries.get(&host_name(row.monitor))?;
+    Some(queries.iter().find(|query| check_period.contains(&query.received_at_us))?.duration_ms)
 }
 
-fn line(table: &mut Table, phase: &str, error: &Error) {
-    table.row([
+fn add_phase_row(table: &mut Table, phase: &str, stats: &AccuracyStats) {
+    table.add_row([
         phase.to_owned(),
-        error.checks.to_string(),
-        figure(error.truth_ms, 2),
-        figure(error.reported_ms, 2),
-        figure(error.p50_ms, 3),
-        figure(error.p99_ms, 3),
-        figure(error.worst_ms, 2),
-        format!("{:.2} %", error.within),
+        stats.checks.to_string(),
+        format_decimal(stats.actual_ms, 2),
+        format_decimal(stats.reported_ms, 2),
+        format_decimal(stats.p50_ms, 3),
+        format_decimal(stats.p99_ms, 3),
+        format_decimal(stats.worst_ms, 2),
+        format!("{:.2} %", stats.accurate_percent),
     ]);
 }

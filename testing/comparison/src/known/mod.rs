@@ -15,7 +15,7 @@ mod stamped;
 
 use crate::monitors;
 use crate::nginx::Nginx;
-use crate::process::{Program, TARGET_CORE, on};
+use crate::process::{ChildProcess, TARGET_CORE, pinned_command};
 use rustls::ServerConfig;
 use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -36,9 +36,9 @@ pub(crate) const NAME_SERVER: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 18);
 /// monitor 7.
 pub(crate) const DOMAIN: &str = "known.test";
 /// Delay between the TLS `ClientHello` and `ServerHello`.
-pub(crate) const TLS: Duration = Duration::from_millis(30);
+pub(crate) const TLS_DELAY: Duration = Duration::from_millis(30);
 /// Delay between a DNS query and its response.
-pub(crate) const RESOLVE: Duration = Duration::from_millis(25);
+pub(crate) const DNS_DELAY: Duration = Duration::from_millis(25);
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
@@ -52,14 +52,14 @@ pub(crate) struct Arguments {
 
 /// A handle to the delay server's process.
 #[derive(Debug)]
-pub(crate) struct Known {
-    program: Program,
+pub(crate) struct DelayServer {
+    process: ChildProcess,
     log: PathBuf,
 }
 
 /// The server's timings for one request, in milliseconds.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Times {
+pub(crate) struct RequestTimings {
     pub(crate) tls: f64,
     pub(crate) processing: f64,
     pub(crate) transfer: f64,
@@ -67,31 +67,31 @@ pub(crate) struct Times {
 
 /// The server's timing for one DNS query.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Question {
+pub(crate) struct QueryTiming {
     /// When the query arrived, in microseconds since the Unix epoch.
-    pub(crate) at_us: i64,
-    pub(crate) took_ms: f64,
+    pub(crate) received_at_us: i64,
+    pub(crate) duration_ms: f64,
 }
 
 /// All timings recorded by the delay server.
 #[derive(Debug, Default)]
-pub(crate) struct Truth {
+pub(crate) struct ServerTimings {
     /// Request timings keyed by check ID, or by path for requests without a check ID.
-    pub(crate) requests: BTreeMap<String, Times>,
+    pub(crate) requests: BTreeMap<String, RequestTimings>,
     /// DNS query timings, keyed by the queried name.
-    pub(crate) questions: BTreeMap<String, Vec<Question>>,
+    pub(crate) queries: BTreeMap<String, Vec<QueryTiming>>,
 }
 
-impl Known {
+impl DelayServer {
     pub(crate) async fn start(dir: &Path, nginx: &Nginx) -> anyhow::Result<Self> {
         let log = dir.join("known.log");
         let (certificate, key) = nginx.identity();
-        let mut command = on(TARGET_CORE, "nice");
+        let mut command = pinned_command(TARGET_CORE, "nice");
         command.args(["-n", "-15"]).arg(std::env::current_exe()?).arg("known").arg(&log);
-        let known = Self { program: Program::start(command.arg(certificate).arg(key))?, log };
+        let server = Self { process: ChildProcess::start(command.arg(certificate).arg(key))?, log };
         for _ in 0..100 {
             if TcpStream::connect(SocketAddr::from((monitors::address(0), PORT))).await.is_ok() {
-                return Ok(known);
+                return Ok(server);
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -99,28 +99,28 @@ impl Known {
     }
 
     /// Stops the server and returns its recorded timings.
-    pub(crate) async fn stop(self) -> anyhow::Result<Truth> {
-        self.program.terminate().await?;
-        let mut truth = Truth::default();
+    pub(crate) async fn stop(self) -> anyhow::Result<ServerTimings> {
+        self.process.terminate().await?;
+        let mut timings = ServerTimings::default();
         for line in std::fs::read_to_string(self.log)?.lines() {
-            truth.read(line);
+            timings.parse_line(line);
         }
-        Ok(truth)
+        Ok(timings)
     }
 }
 
-impl Truth {
+impl ServerTimings {
     /// Parses a line written by [`TimingLog`] and records it.
-    fn read(&mut self, line: &str) -> Option<()> {
-        let mut words = line.split(' ');
-        let (what, key) = (words.next()?, words.next()?.to_owned());
-        let mut ms = || Some(words.next()?.parse::<f64>().ok()? / 1_000.0);
-        if what == "request" {
-            let times = Times { tls: ms()?, processing: ms()?, transfer: ms()? };
-            self.requests.insert(key, times);
+    fn parse_line(&mut self, line: &str) -> Option<()> {
+        let mut fields = line.split(' ');
+        let (kind, key) = (fields.next()?, fields.next()?.to_owned());
+        let mut next_ms = || Some(fields.next()?.parse::<f64>().ok()? / 1_000.0);
+        if kind == "request" {
+            let timings = RequestTimings { tls: next_ms()?, processing: next_ms()?, transfer: next_ms()? };
+            self.requests.insert(key, timings);
         } else {
-            let question = Question { at_us: (ms()? * 1_000.0) as i64, took_ms: ms()? };
-            self.questions.entry(key).or_default().push(question);
+            let query = QueryTiming { received_at_us: (next_ms()? * 1_000.0) as i64, duration_ms: next_ms()? };
+            self.queries.entry(key).or_default().push(query);
         }
         Some(())
     }
@@ -129,17 +129,17 @@ impl Truth {
 /// An in-memory log with lines of the form `request <key> <tls> <processing> <transfer>` or
 /// `question <name> <received at> <duration>`. Times are in microseconds.
 #[derive(Debug, Clone, Default)]
-struct Log(Arc<Mutex<String>>);
+struct TimingLog(Arc<Mutex<String>>);
 
-impl Log {
-    fn line(&self, what: &str, key: &str, figures: &[Duration]) {
+impl TimingLog {
+    fn append(&self, kind: &str, key: &str, durations: &[Duration]) {
         let mut log = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        log.push_str(what);
-        for word in std::iter::once(key.to_owned())
-            .chain(figures.iter().map(|figure| figure.as_micros().to_string()))
+        log.push_str(kind);
+        for field in std::iter::once(key.to_owned())
+            .chain(durations.iter().map(|duration| duration.as_micros().to_string()))
         {
             log.push(' ');
-            log.push_str(&word);
+            log.push_str(&field);
         }
         log.push('\n');
     }
@@ -148,8 +148,8 @@ impl Log {
 /// Serves requests until the process is terminated.
 pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let log = Log::default();
-    let tls = config(arguments)?;
+    let log = TimingLog::default();
+    let tls = tls_config(arguments)?;
     runtime.block_on(async {
         for index in 0..16 {
             let address = monitors::address(index);
@@ -157,12 +157,12 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
             serve(listen((address, TLS_PORT).into())?, Some(Arc::clone(&tls)), log.clone());
         }
 
-        let names = UdpSocket::bind((NAME_SERVER, 53)).await?;
-        stamped::ask(&names)?;
-        tokio::spawn(names::answer(Arc::new(names), log.clone()));
+        let dns_socket = UdpSocket::bind((NAME_SERVER, 53)).await?;
+        stamped::enable(&dns_socket)?;
+        tokio::spawn(names::serve(Arc::new(dns_socket), log.clone()));
 
-        let mut end = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
-        end.recv().await;
+        let mut sigterm = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate())?;
+        sigterm.recv().await;
         anyhow::Ok(())
     })?;
 
@@ -175,18 +175,18 @@ fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
     socket.set_reuseaddr(true)?;
     // Accepted sockets inherit `TCP_NODELAY` and timestamping from the listener.
     socket.set_nodelay(true)?;
-    stamped::ask(&socket)?;
+    stamped::enable(&socket)?;
     socket.bind(address)?;
     Ok(socket.listen(4_096)?)
 }
 
-fn serve(listener: TcpListener, tls: Option<Arc<ServerConfig>>, log: Log) {
+fn serve(listener: TcpListener, tls: Option<Arc<ServerConfig>>, log: TimingLog) {
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             let (tls, log) = (tls.clone(), log.clone());
             tokio::spawn(async move {
                 // Errors are ignored, because a prober may disconnect at any time.
-                let _gone = answer::answer(stream, tls, &log).await;
+                let _result = answer::handle_connection(stream, tls, &log).await;
             });
         }
     });
@@ -194,7 +194,7 @@ fn serve(listener: TcpListener, tls: Option<Arc<ServerConfig>>, log: Log) {
 
 /// Configures TLS 1.3 without session tickets, so that no messages follow the two handshake
 /// flights.
-fn config(arguments: &Arguments) -> anyhow::Result<Arc<ServerConfig>> {
+fn tls_config(arguments: &Arguments) -> anyhow::Result<Arc<ServerConfig>> {
     let chain = CertificateDer::pem_file_iter(&arguments.certificate)?.collect::<Result<_, _>>()?;
     let key = PrivateKeyDer::from_pem_file(&arguments.key)?;
     let mut config = ServerConfig::builder_with_protocol_versions(&[&rustls::version::TLS13])

@@ -3,7 +3,7 @@
 //! This implements just enough of RFC 1035 for a stub resolver: one question per query, and at most
 //! one address per response.
 
-use super::{DOMAIN, Log, RESOLVE, stamped};
+use super::{DOMAIN, TimingLog, DNS_DELAY, stamped};
 use crate::{clock, monitors};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -14,19 +14,19 @@ const HEADER_BYTES: usize = 12;
 const TYPE_A: u16 = 1;
 
 /// Responds to queries until reading from `socket` fails.
-pub(super) async fn answer(socket: Arc<UdpSocket>, log: Log) {
+pub(super) async fn serve(socket: Arc<UdpSocket>, log: TimingLog) {
     let mut buffer = [0; 512];
     loop {
         let receive = || stamped::receive(&*socket, &mut buffer);
-        let Ok(came) = socket.async_io(Interest::READABLE, receive).await else { return };
-        let asked = came.from.zip(Question::read(&buffer[..came.bytes]));
-        let Some((from, question)) = asked else { continue };
+        let Ok(meta) = socket.async_io(Interest::READABLE, receive).await else { return };
+        let parsed = meta.from.zip(Query::parse(&buffer[..meta.len]));
+        let Some((from, query)) = parsed else { continue };
         let (socket, log) = (Arc::clone(&socket), log.clone());
         tokio::spawn(async move {
-            tokio::time::sleep(RESOLVE).await;
-            let now = clock::wall();
-            if socket.send_to(&question.answer(), from).await.is_ok() {
-                log.line("question", &question.name, &[came.at, now.saturating_sub(came.at)]);
+            tokio::time::sleep(DNS_DELAY).await;
+            let now = clock::unix_time();
+            if socket.send_to(&query.build_response(), from).await.is_ok() {
+                log.append("question", &query.name, &[meta.timestamp, now.saturating_sub(meta.timestamp)]);
             }
         });
     }
@@ -34,21 +34,21 @@ pub(super) async fn answer(socket: Arc<UdpSocket>, log: Log) {
 
 /// A parsed DNS query.
 #[derive(Debug)]
-struct Question {
+struct Query {
     /// The raw header and question section.
     bytes: Vec<u8>,
     name: String,
-    kind: u16,
+    record_type: u16,
 }
 
-impl Question {
-    fn read(message: &[u8]) -> Option<Self> {
+impl Query {
+    fn parse(message: &[u8]) -> Option<Self> {
         let mut rest = message.get(HEADER_BYTES..)?;
         let mut labels = Vec::new();
         loop {
-            let (length, behind) = rest.split_first()?;
-            let (label, behind) = behind.split_at_checked((*length).into())?;
-            rest = behind;
+            let (length, tail) = rest.split_first()?;
+            let (label, tail) = tail.split_at_checked((*length).into())?;
+            rest = tail;
             if label.is_empty() {
                 break;
             }
@@ -58,29 +58,29 @@ impl Question {
         let (kind, rest) = rest.split_first_chunk()?;
         let length = message.len() - rest.get(2..)?.len();
         let (bytes, name) = (message[..length].to_vec(), labels.join("."));
-        Some(Self { bytes, name, kind: u16::from_be_bytes(*kind) })
+        Some(Self { bytes, name, record_type: u16::from_be_bytes(*kind) })
     }
 
     fn address(&self) -> Option<Ipv4Addr> {
         let host = self.name.strip_suffix(DOMAIN)?.strip_suffix('.')?;
         let index = host.strip_prefix('m')?.parse().ok()?;
-        (self.kind == TYPE_A).then(|| monitors::address(index))
+        (self.record_type == TYPE_A).then(|| monitors::address(index))
     }
 
-    fn answer(&self) -> Vec<u8> {
+    fn build_response(&self) -> Vec<u8> {
         let address = self.address();
-        let mut answer = self.bytes.clone();
+        let mut response = self.bytes.clone();
         // Flags: authoritative response, recursion desired as in the query, recursion available.
-        answer[2] = 0x84 | (self.bytes[2] & 1);
-        answer[3] = 0x80;
+        response[2] = 0x84 | (self.bytes[2] & 1);
+        response[3] = 0x80;
         // Section counts: one question, zero or one answer, and no other records.
-        answer[4..HEADER_BYTES].copy_from_slice(&[0, 1, 0, address.is_some().into(), 0, 0, 0, 0]);
+        response[4..HEADER_BYTES].copy_from_slice(&[0, 1, 0, address.is_some().into(), 0, 0, 0, 0]);
         if let Some(address) = address {
             // Answer: pointer to the question's name, type A, class IN, one-second TTL, length 4.
-            answer.extend([0xc0, HEADER_BYTES as u8, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4]);
-            answer.extend(address.octets());
+            response.extend([0xc0, HEADER_BYTES as u8, 0, 1, 0, 1, 0, 0, 0, 1, 0, 4]);
+            response.extend(address.octets());
         }
-        answer
+        response
     }
 }
 
@@ -88,7 +88,7 @@ impl Question {
 mod tests {
     use super::*;
 
-    fn asking(name: &str, kind: u8) -> Vec<u8> {
+    fn build_query(name: &str, kind: u8) -> Vec<u8> {
         let mut message = vec![7, 7, 1, 0, 0, 1, 0, 0, 0, 0, 0, 1];
         for label in name.split('.') {
             message.push(u8::try_from(label.len()).expect("short"));
@@ -101,20 +101,20 @@ mod tests {
     }
 
     #[test]
-    fn the_name_of_a_monitor_is_its_address() {
-        let question = Question::read(&asking("M17.known.test", 1)).expect("a question");
-        assert_eq!(question.name, "m17.known.test");
-        let answer = question.answer();
-        assert_eq!(answer[..12], [7, 7, 0x85, 0x80, 0, 1, 0, 1, 0, 0, 0, 0]);
-        assert!(answer.ends_with(&monitors::address(17).octets()));
+    fn monitor_name_resolves_to_its_address() {
+        let query = Query::parse(&build_query("M17.known.test", 1)).expect("a question");
+        assert_eq!(query.name, "m17.known.test");
+        let response = query.build_response();
+        assert_eq!(response[..12], [7, 7, 0x85, 0x80, 0, 1, 0, 1, 0, 0, 0, 0]);
+        assert!(response.ends_with(&monitors::address(17).octets()));
     }
 
     #[test]
-    fn other_questions_have_no_answer() {
+    fn unknown_name_or_type_returns_no_records() {
         for (name, kind) in [("m17.known.test", 28), ("known.test", 1), ("mx.known.test", 1)] {
-            let question = Question::read(&asking(name, kind)).expect("a question");
-            assert_eq!(question.answer()[6..8], [0, 0], "{name} {kind}");
+            let query = Query::parse(&build_query(name, kind)).expect("a question");
+            assert_eq!(query.build_response()[6..8], [0, 0], "{name} {kind}");
         }
-        assert!(Question::read(&asking("a.test", 1)[..14]).is_none());
+        assert!(Query::parse(&build_query("a.test", 1)[..14]).is_none());
     }
 }

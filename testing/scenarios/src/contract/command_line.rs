@@ -5,46 +5,46 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-const PROGRAMS: [&str; 3] = ["hyperverge", "hyperverge-agent", "hyperverge-control-plane"];
+const BINARIES: [&str; 3] = ["hyperverge", "hyperverge-agent", "hyperverge-control-plane"];
 
 /// Returns one line for each subcommand, argument and flag of the binaries in `dir`.
-pub fn command_lines(folder: &Path) -> Result<BTreeSet<String>> {
+pub fn describe_cli(dir: &Path) -> Result<BTreeSet<String>> {
     let mut lines = BTreeSet::new();
-    for program in PROGRAMS {
-        describe(&folder.join(program), program, &[], &mut lines)?;
+    for binary in BINARIES {
+        describe_command(&dir.join(binary), binary, &[], &mut lines)?;
     }
     Ok(lines)
 }
 
-fn describe(
-    program: &Path,
-    words: &str,
+fn describe_command(
+    binary: &Path,
+    command_path: &str,
     subcommand: &[String],
     lines: &mut BTreeSet<String>,
 ) -> Result<()> {
-    let ran = Command::new(program).args(subcommand).arg("--help").output();
-    let ran = ran.with_context(|| format!("starting {}", program.display()))?;
-    ensure!(ran.status.success(), "{words} --help ended with {}", ran.status);
-    lines.insert(words.to_owned());
+    let output = Command::new(binary).args(subcommand).arg("--help").output();
+    let output = output.with_context(|| format!("starting {}", binary.display()))?;
+    ensure!(output.status.success(), "{command_path} --help ended with {}", output.status);
+    lines.insert(command_path.to_owned());
 
-    let help = String::from_utf8(ran.stdout)?;
-    for (section, name) in entries(&help) {
+    let help = String::from_utf8(output.stdout)?;
+    for (section, name) in parse_help(&help) {
         if name == "help" {
             continue;
         }
         if section != "Commands:" {
-            lines.insert(format!("{words} {name}"));
+            lines.insert(format!("{command_path} {name}"));
             continue;
         }
-        let deeper: Vec<_> = subcommand.iter().cloned().chain([name.clone()]).collect();
-        describe(program, &format!("{words} {name}"), &deeper, lines)?;
+        let nested: Vec<_> = subcommand.iter().cloned().chain([name.clone()]).collect();
+        describe_command(binary, &format!("{command_path} {name}"), &nested, lines)?;
     }
     Ok(())
 }
 
 /// Parses help text into `(section, name)` pairs.
-fn entries(help: &str) -> Vec<(&str, String)> {
-    let (mut section, mut arguments) = ("", 0);
+fn parse_help(help: &str) -> Vec<(&str, String)> {
+    let (mut section, mut argument_count) = ("", 0);
     let mut entries = Vec::new();
     for line in help.lines() {
         if line.ends_with(':') && !line.starts_with(' ') {
@@ -62,10 +62,10 @@ fn entries(help: &str) -> Vec<(&str, String)> {
         if section == "Commands:" {
             entries.push((section, name.to_owned()));
         } else if name.starts_with('-') {
-            entries.push((section, flag(name)));
+            entries.push((section, normalise_flag(name)));
         } else if name.starts_with(['<', '[']) {
-            arguments += 1;
-            entries.push((section, format!("argument {arguments}")));
+            argument_count += 1;
+            entries.push((section, format!("argument {argument_count}")));
         }
     }
     entries
@@ -73,7 +73,7 @@ fn entries(help: &str) -> Vec<(&str, String)> {
 
 /// Reduces a flag to its long form and whether it takes a value, since the value's placeholder may
 /// change.
-fn flag(name: &str) -> String {
+fn normalise_flag(name: &str) -> String {
     let long = name.split_once(", ").map_or(name, |(_short, long)| long);
     match long.split_once(' ') {
         Some((flag, _placeholder)) => format!("{flag} VALUE"),
@@ -86,10 +86,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_told_from_descriptions() {
+    fn parses_names_and_ignores_descriptions() {
         let help = "Runs it\n\nUsage: program [OPTIONS] <TOKEN>\n\nCommands:\n  serve  Run it\n\n\
                     Arguments:\n  <TOKEN>  \n\nOptions:\n      --config <FILE>  A file\n  -V, --version  Print\n";
-        let names: Vec<_> = entries(help).into_iter().map(|(_, name)| name).collect();
+        let names: Vec<_> = parse_help(help).into_iter().map(|(_, name)| name).collect();
         assert_eq!(names, ["serve", "argument 1", "--config VALUE", "--version"]);
     }
 }

@@ -5,6 +5,6 @@ mod command_list;
 mod openapi;
 mod schema;
 
-pub use command_line::command_lines;
-pub use command_list::{COMMANDS_PAGE, commands_page};
-pub use openapi::removals;
+pub use command_line::describe_cli;
+pub use command_list::{COMMANDS_PAGE, render_commands_page};
+pub use openapi::breaking_changes;

@@ -1,9 +1,9 @@
 //! Creates the data that is new in format 2: users, API tokens, a status page, a heartbeat monitor
 //! and a flow.
 
-use super::{OUTAGE, REGIONS};
-use crate::Bed;
-use crate::bed::OWNER;
+use super::{RECOVERED_MONITOR, REGIONS};
+use crate::Testbed;
+use crate::bed::OWNER_CREDENTIALS;
 use anyhow::{Context, Result};
 use hyperverge_cli::client::Client;
 use hyperverge_cli::wait::{PollStatus, poll_until};
@@ -12,121 +12,123 @@ use serde_json::{Value, json};
 use std::time::Duration;
 
 /// An admin whose account remains active.
-pub const ADMIN: &str = "admin@example.com";
+pub const ADMIN_EMAIL: &str = "admin@example.com";
 /// An admin who is removed during the recording.
-const FORMER_ADMIN: &str = "former@example.com";
-const SUBSCRIBER: &str = "customer@example.com";
-const WITHIN: Duration = Duration::from_secs(60);
+const FORMER_ADMIN_EMAIL: &str = "former@example.com";
+const SUBSCRIBER_EMAIL: &str = "customer@example.com";
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Credentials issued before an upgrade, which clients present again afterwards.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Credentials {
     /// An API token created with another token that belongs to [`ADMIN_EMAIL`].
-    pub token_of_token: String,
+    #[serde(rename = "token_of_token")]
+pub derived_token: String,
     /// An API token created with another token that belonged to the removed admin.
-    pub token_of_former_admin: String,
+    #[serde(rename = "token_of_former_admin")]
+pub former_admin_token: String,
     /// The path of the heartbeat monitor's ping URL.
     pub ping_path: String,
 }
 
 /// Adds format 2 data to the installation created by [`super::populate()`].
-pub async fn furnish_format_2(bed: &Bed) -> Result<Credentials> {
-    make_status_page(bed).await?;
-    subscribe(bed).await?;
-    make_flow(bed).await?;
-    let (_, token_of_token) = make_admin(bed, ADMIN).await?;
-    let (former, token_of_former_admin) = make_admin(bed, FORMER_ADMIN).await?;
-    bed.client.delete(&format!("people/{former}")).await?;
-    Ok(Credentials { token_of_token, token_of_former_admin, ping_path: make_job(bed).await? })
+pub async fn populate_format_2(testbed: &Testbed) -> Result<Credentials> {
+    create_status_page(testbed).await?;
+    subscribe(testbed).await?;
+    create_flow(testbed).await?;
+    let (_, derived_token) = create_admin(testbed, ADMIN_EMAIL).await?;
+    let (former_admin_id, former_admin_token) = create_admin(testbed, FORMER_ADMIN_EMAIL).await?;
+    testbed.client.delete(&format!("people/{former_admin_id}")).await?;
+    Ok(Credentials { derived_token, former_admin_token, ping_path: create_heartbeat_monitor(testbed).await? })
 }
 
-async fn make_status_page(bed: &Bed) -> Result<()> {
-    let part = json!({ "name": "Checkout", "monitors": [OUTAGE] });
+async fn create_status_page(testbed: &Testbed) -> Result<()> {
+    let part = json!({ "name": "Checkout", "monitors": [RECOVERED_MONITOR] });
     let page = json!({
         "name": "acme", "title": "Acme", "published": true, "host": "status.example.com",
         "groups": [{ "name": "Shop", "parts": [part] }],
     });
-    bed.client.post::<Value>("status-pages", &page).await?;
+    testbed.client.post::<Value>("status-pages", &page).await?;
 
     let update = json!({ "state": "looking", "text": "We are looking into it." });
     let post = json!({
         "page": "acme", "kind": "incident", "title": "Payments fail", "parts": ["Checkout"], "updates": [update],
     });
-    bed.client.post::<Value>("status-posts", &post).await?;
+    testbed.client.post::<Value>("status-posts", &post).await?;
     Ok(())
 }
 
-async fn subscribe(bed: &Bed) -> Result<()> {
-    post_form(bed, "/status/acme/subscribe", &format!("address={SUBSCRIBER}")).await?;
-    let path = poll_until("the subscriber is asked to confirm", WITHIN, async || {
-        let mails = bed.receiver()?.emails()?;
-        let mut words = mails.iter().flat_map(|mail| mail.text.split_whitespace());
-        let link = words.find(|word| word.contains("/confirm/")).map(path_of).transpose()?;
-        Ok(link.map_or(PollStatus::Pending(format!("{} mails", mails.len())), PollStatus::Ready))
+async fn subscribe(testbed: &Testbed) -> Result<()> {
+    post_form(testbed, "/status/acme/subscribe", &format!("address={SUBSCRIBER_EMAIL}")).await?;
+    let path = poll_until("the subscriber is asked to confirm", TIMEOUT, async || {
+        let emails = testbed.receiver()?.emails()?;
+        let mut words = emails.iter().flat_map(|email| email.text.split_whitespace());
+        let link = words.find(|word| word.contains("/confirm/")).map(url_path).transpose()?;
+        Ok(link.map_or(PollStatus::Pending(format!("{} mails", emails.len())), PollStatus::Ready))
     })
     .await?;
     // The link uses the page's custom domain, so its path lacks the `/status` prefix.
-    post_form(bed, &format!("/status{path}"), "").await
+    post_form(testbed, &format!("/status{path}"), "").await
 }
 
-async fn make_flow(bed: &Bed) -> Result<()> {
+async fn create_flow(testbed: &Testbed) -> Result<()> {
     let steps = json!([
         { "name": "first", "path": "/", "headers": { "authorization": "Bearer a-token" } },
         { "name": "second", "path": "/" },
     ]);
     let flow = json!({ "kind": "flow", "regions": REGIONS, "flow": { "steps": steps } });
-    let monitor = bed.make_monitor("journey", "2s", flow).await?;
-    bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
+    let monitor = testbed.create_monitor("journey", "2s", flow).await?;
+    testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
     Ok(())
 }
 
 /// Creates a heartbeat monitor, pings it once and returns its ping path.
-async fn make_job(bed: &Bed) -> Result<String> {
-    let job = json!({ "name": "backup", "kind": "heartbeat", "target": "backup" });
-    let job = bed.client.create_monitor(&job).await?;
-    let path = ping_path(bed, &job).await?;
-    post_form(bed, &path, "12 files").await?;
+async fn create_heartbeat_monitor(testbed: &Testbed) -> Result<String> {
+    let spec = json!({ "name": "backup", "kind": "heartbeat", "target": "backup" });
+    let monitor_id = testbed.client.create_monitor(&spec).await?;
+    let path = ping_path(testbed, &monitor_id).await?;
+    post_form(testbed, &path, "12 files").await?;
     Ok(path)
 }
 
 /// Returns the path of a heartbeat monitor's ping URL.
-pub(super) async fn ping_path(bed: &Bed, monitor_id: &str) -> Result<String> {
-    let heartbeat: Value = bed.client.get(&format!("monitors/{monitor_id}/heartbeat")).await?;
-    path_of(&text(&heartbeat, "url")?)
+pub(super) async fn ping_path(testbed: &Testbed, monitor_id: &str) -> Result<String> {
+    let heartbeat: Value = testbed.client.get(&format!("monitors/{monitor_id}/heartbeat")).await?;
+    url_path(&string_field(&heartbeat, "url")?)
 }
 
 /// Invites an admin and uses their API token to create a second token. Returns the admin's ID and
 /// the second token.
-async fn make_admin(bed: &Bed, email: &str) -> Result<(String, String)> {
-    let invited = bed.client.post("people", &json!({ "email": email, "role": "admin" })).await?;
-    let link = text(&invited, "invitation")?;
+async fn create_admin(testbed: &Testbed, email: &str) -> Result<(String, String)> {
+    let invited = testbed.client.post("people", &json!({ "email": email, "role": "admin" })).await?;
+    let link = string_field(&invited, "invitation")?;
     let (_, token) = link.split_once('#').context("a link without a token")?;
-    let joining = json!({ "token": token, "password": OWNER.1 });
-    let session = bed.client.post("auth/join", &joining).await?;
+    let join_request = json!({ "token": token, "password": OWNER_CREDENTIALS.1 });
+    let session = testbed.client.post("auth/join", &join_request).await?;
 
-    let bearer = |token| anyhow::Ok(Client::with_token(&bed.control_plane.url(), token)?);
-    let mut token = text(&session, "access_token")?;
-    let id = text(&bearer(token.clone())?.get("me").await?, "id")?;
+    let client_with = |token| anyhow::Ok(Client::with_token(&testbed.control_plane.url(), token)?);
+    let mut token = string_field(&session, "access_token")?;
+    let id = string_field(&client_with(token.clone())?.get("me").await?, "id")?;
     for name in ["laptop", "pipeline"] {
-        let wanted = json!({ "name": format!("{name} of {email}"), "role": "admin" });
-        token = text(&bearer(token)?.post("api-tokens", &wanted).await?, "token")?;
+        let request = json!({ "name": format!("{name} of {email}"), "role": "admin" });
+        token = string_field(&client_with(token)?.post("api-tokens", &request).await?, "token")?;
     }
     Ok((id, token))
 }
 
 /// Posts a form to a path outside the API, as a browser or cron job would.
-pub async fn post_form(bed: &Bed, path: &str, form: &str) -> Result<()> {
+pub async fn post_form(testbed: &Testbed, path: &str, form: &str) -> Result<()> {
     let client = reqwest::Client::builder().no_proxy().build()?;
-    let request = client.post(format!("{}{path}", bed.control_plane.url())).body(form.to_owned());
+    let request = client.post(format!("{}{path}", testbed.control_plane.url())).body(form.to_owned());
     let request = request.header("content-type", "application/x-www-form-urlencoded");
     request.send().await?.error_for_status()?;
     Ok(())
 }
 
-fn path_of(url: &str) -> Result<String> {
+fn url_path(url: &str) -> Result<String> {
     Ok(reqwest::Url::parse(url)?.path().to_owned())
 }
 
-pub(super) fn text(answer: &Value, field: &str) -> Result<String> {
-    answer[field].as_str().map(str::to_owned).with_context(|| format!("no {field} in {answer}"))
+pub(super) fn string_field(response: &Value, field: &str) -> Result<String> {
+    response[field].as_str().map(str::to_owned).with_context(|| format!("no {field} in {response}"))
 }

@@ -1,7 +1,7 @@
 //! Creates one of each kind of object that format 1 stores.
 
-use super::{REGIONS, TARGETS};
-use crate::{Bed, EMAIL_CHANNEL, WEBHOOK_CHANNEL, clock, targets};
+use super::{REGIONS, RECORDED_TARGET_IP};
+use crate::{Testbed, EMAIL_CHANNEL, WEBHOOK_CHANNEL, clock, targets};
 use anyhow::{Context, Result};
 use hyperverge_cli::client::Incident;
 use hyperverge_cli::demo::target::TargetMode;
@@ -10,55 +10,55 @@ use serde_json::{Value, json};
 use std::time::Duration;
 
 /// The monitor whose incident resolves during the recording.
-pub const OUTAGE: &str = "checkout";
+pub const RECOVERED_MONITOR: &str = "checkout";
 /// The monitor whose incident stays open.
-const LASTING: &str = "ledger";
+const FAILING_MONITOR: &str = "ledger";
 /// A channel whose receiver returns HTTP 410, so that its notifications become dead letters.
 const RETIRED_CHANNEL: &str = "retired";
 /// An address with no listener. It is in a separate network so that its incident isn't grouped with
 /// others.
-const UNSERVED: &str = "127.84.0.1:1";
-const WITHIN: Duration = Duration::from_secs(60);
+const UNREACHABLE_TARGET: &str = "127.84.0.1:1";
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Creates channels, routes, a silence, a maintenance window, monitors of every kind, a resolved
 /// incident and an open incident.
-pub async fn furnish(bed: &Bed) -> Result<()> {
-    bed.make_channels().await?;
-    make_retired_channel(bed).await?;
-    make_routes(bed).await?;
-    let outage = make_monitors(bed).await?;
-    live_through_an_outage(bed, &outage).await?;
-    leave_an_incident_open(bed).await
+pub async fn populate(testbed: &Testbed) -> Result<()> {
+    testbed.create_channels().await?;
+    create_retired_channel(testbed).await?;
+    create_routes(testbed).await?;
+    let monitor_id = create_monitors(testbed).await?;
+    create_resolved_incident(testbed, &monitor_id).await?;
+    create_open_incident(testbed).await
 }
 
-async fn make_retired_channel(bed: &Bed) -> Result<()> {
-    let receiver = bed.receiver()?;
+async fn create_retired_channel(testbed: &Testbed) -> Result<()> {
+    let receiver = testbed.receiver()?;
     let config = json!({ "url": receiver.webhook_url(RETIRED_CHANNEL) });
     let channel = json!({
         "name": RETIRED_CHANNEL, "kind": "webhook", "config": config, "default": false,
     });
-    let made = bed.client.create_channel(&channel).await?;
-    receiver.set_secret(RETIRED_CHANNEL, made["secret"].as_str().context("no secret")?)?;
+    let created = testbed.client.create_channel(&channel).await?;
+    receiver.set_secret(RETIRED_CHANNEL, created["secret"].as_str().context("no secret")?)?;
     receiver.set_gone(RETIRED_CHANNEL)
 }
 
-async fn make_routes(bed: &Bed) -> Result<()> {
+async fn create_routes(testbed: &Testbed) -> Result<()> {
     let payments = json!({ "labels": { "team": "payments" }, "severity": ["critical"] });
     let fleet = json!({ "subject": ["agent", "region"] });
     for (name, matches, channel) in
         [("payments", payments, WEBHOOK_CHANNEL), ("fleet", fleet, EMAIL_CHANNEL)]
     {
         let route = json!({ "name": name, "match": matches, "channels": [channel] });
-        bed.client.post::<Value>("routes", &route).await?;
+        testbed.client.post::<Value>("routes", &route).await?;
     }
     Ok(())
 }
 
 /// Creates a monitor of each kind, with many options set. Returns the ID of [`RECOVERED_MONITOR`].
-async fn make_monitors(bed: &Bed) -> Result<String> {
-    let (certificate, authority) = targets::tls(TARGETS, "mail.example.com")?;
-    let greeting = targets::greeting(TARGETS)?;
-    let name_server = targets::name_server(TARGETS)?;
+async fn create_monitors(testbed: &Testbed) -> Result<String> {
+    let (tls_addr, ca_pem) = targets::start_tls_server(RECORDED_TARGET_IP, "mail.example.com")?;
+    let tcp_addr = targets::start_greeting_server(RECORDED_TARGET_IP)?;
+    let name_server = targets::start_dns_server(RECORDED_TARGET_IP)?;
     let channels = [WEBHOOK_CHANNEL, EMAIL_CHANNEL, RETIRED_CHANNEL];
 
     let http = json!({
@@ -76,16 +76,16 @@ async fn make_monitors(bed: &Bed) -> Result<String> {
         },
     });
     let tcp = json!({
-        "kind": "tcp", "target": greeting.to_string(),
+        "kind": "tcp", "target": tcp_addr.to_string(),
         "tcp": { "steps": [{ "expect": "hello" }, { "send": "a client\r\n" }] },
     });
     let tls = json!({
-        "kind": "tls", "target": certificate.to_string(),
-        "tls": { "ca": authority, "server_name": "mail.example.com", "min_version": "1.3" },
+        "kind": "tls", "target": tls_addr.to_string(),
+        "tls": { "ca": ca_pem, "server_name": "mail.example.com", "min_version": "1.3" },
         "expect": { "certificate_days": 7 }, "warn": { "certificate_days": 21 },
     });
     let icmp = json!({
-        "kind": "icmp", "target": TARGETS.to_string(), "icmp": { "packets": 2, "spacing": "50ms" },
+        "kind": "icmp", "target": RECORDED_TARGET_IP.to_string(), "icmp": { "packets": 2, "spacing": "50ms" },
         "expect": { "loss": 50 }, "warn": { "jitter": "500ms" },
     });
     let dns = json!({
@@ -94,64 +94,64 @@ async fn make_monitors(bed: &Bed) -> Result<String> {
         "expect": { "answers": ["192.0.2.7"], "answers_only": true, "ttl": "1m" },
     });
 
-    let outage = bed.make_monitor(OUTAGE, "1s", http).await?;
-    let mut monitors = vec![outage.clone()];
-    for (name, more) in [("greeting", tcp), ("certificate", tls), ("router", icmp), ("zone", dns)] {
-        monitors.push(bed.make_monitor(name, "2s", more).await?);
+    let http_monitor_id = testbed.create_monitor(RECOVERED_MONITOR, "1s", http).await?;
+    let mut monitors = vec![http_monitor_id.clone()];
+    for (name, overrides) in [("greeting", tcp), ("certificate", tls), ("router", icmp), ("zone", dns)] {
+        monitors.push(testbed.create_monitor(name, "2s", overrides).await?);
     }
     for monitor in &monitors {
-        bed.until_up(monitor, REGIONS.len(), WITHIN).await?;
+        testbed.wait_until_up(monitor, REGIONS.len(), TIMEOUT).await?;
     }
-    Ok(outage)
+    Ok(http_monitor_id)
 }
 
 /// Causes an outage in all regions, acknowledges and comments on the incident, and lets it resolve.
-async fn live_through_an_outage(bed: &Bed, monitor: &str) -> Result<()> {
-    bed.target.set_mode(TargetMode::BrokenForAll);
-    let down = |incident: &Incident| incident.verdict == "down";
-    let incident = bed.until_incident(monitor, "it is down", WITHIN, down).await?;
-    bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
+async fn create_resolved_incident(testbed: &Testbed, monitor: &str) -> Result<()> {
+    testbed.target.set_mode(TargetMode::BrokenForAll);
+    let is_down = |incident: &Incident| incident.verdict == "down";
+    let incident = testbed.wait_for_incident(monitor, "it is down", TIMEOUT, is_down).await?;
+    testbed.wait_for_notifications(&incident.id.to_string(), &["opened"], TIMEOUT).await?;
 
     let path = format!("incidents/{}", incident.id);
-    bed.client.post::<Value>(&format!("{path}/acknowledge"), &json!({})).await?;
+    testbed.client.post::<Value>(&format!("{path}/acknowledge"), &json!({})).await?;
     let comment = json!({ "text": "The database is full." });
-    bed.client.post::<Value>(&format!("{path}/comments"), &comment).await?;
+    testbed.client.post::<Value>(&format!("{path}/comments"), &comment).await?;
 
-    bed.target.set_mode(TargetMode::Healthy);
-    let resolved = |incident: &Incident| incident.state == "resolved";
-    bed.until_incident(monitor, "it is resolved", WITHIN, resolved).await?;
-    bed.until_told(&incident.id.to_string(), &["opened", "resolved"], WITHIN).await?;
-    until_dead_letter(bed).await
+    testbed.target.set_mode(TargetMode::Healthy);
+    let is_resolved = |incident: &Incident| incident.state == "resolved";
+    testbed.wait_for_incident(monitor, "it is resolved", TIMEOUT, is_resolved).await?;
+    testbed.wait_for_notifications(&incident.id.to_string(), &["opened", "resolved"], TIMEOUT).await?;
+    wait_for_dead_letter(testbed).await
 }
 
-async fn until_dead_letter(bed: &Bed) -> Result<()> {
-    poll_until("a notification of the retired channel is a dead letter", WITHIN, async || {
-        let letters: Value = bed.client.get("dead-letters").await?;
-        let some = letters["items"].as_array().is_some_and(|letters| !letters.is_empty());
-        Ok(if some { PollStatus::Ready(()) } else { PollStatus::Pending(letters.to_string()) })
+async fn wait_for_dead_letter(testbed: &Testbed) -> Result<()> {
+    poll_until("a notification of the retired channel is a dead letter", TIMEOUT, async || {
+        let dead_letters: Value = testbed.client.get("dead-letters").await?;
+        let has_any = dead_letters["items"].as_array().is_some_and(|items| !items.is_empty());
+        Ok(if has_any { PollStatus::Ready(()) } else { PollStatus::Pending(dead_letters.to_string()) })
     })
     .await
 }
 
 /// Opens an incident for an unreachable target. A silence and a maintenance window delay its alert
 /// until they are deleted.
-async fn leave_an_incident_open(bed: &Bed) -> Result<()> {
-    let soon = clock::wall() + jiff::SignedDuration::from_hours(1);
-    let hold = |text: &str| {
-        let matchers = json!({ "monitors": [LASTING] });
-        json!({ text: "The ledger moves.", "matchers": matchers, "ends_at": soon.to_string() })
+async fn create_open_incident(testbed: &Testbed) -> Result<()> {
+    let ends_at = clock::now() + jiff::SignedDuration::from_hours(1);
+    let suppression = |text_field: &str| {
+        let matchers = json!({ "monitors": [FAILING_MONITOR] });
+        json!({ text_field: "The ledger moves.", "matchers": matchers, "ends_at": ends_at.to_string() })
     };
-    let silence: Value = bed.client.post("silences", &hold("comment")).await?;
-    let window: Value = bed.client.post("maintenance-windows", &hold("name")).await?;
+    let silence: Value = testbed.client.post("silences", &suppression("comment")).await?;
+    let window: Value = testbed.client.post("maintenance-windows", &suppression("name")).await?;
 
-    let tcp = json!({ "kind": "tcp", "target": UNSERVED, "regions": REGIONS });
-    let monitor = bed.make_monitor(LASTING, "2s", tcp).await?;
-    let down = |incident: &Incident| incident.verdict == "down";
-    let incident = bed.until_incident(&monitor, "it is down", WITHIN, down).await?;
+    let tcp = json!({ "kind": "tcp", "target": UNREACHABLE_TARGET, "regions": REGIONS });
+    let monitor = testbed.create_monitor(FAILING_MONITOR, "2s", tcp).await?;
+    let is_down = |incident: &Incident| incident.verdict == "down";
+    let incident = testbed.wait_for_incident(&monitor, "it is down", TIMEOUT, is_down).await?;
 
-    for (list, item) in [("silences", silence), ("maintenance-windows", window)] {
+    for (collection, item) in [("silences", silence), ("maintenance-windows", window)] {
         let id = item["id"].as_str().context("no id")?;
-        bed.client.delete(&format!("{list}/{id}")).await?;
+        testbed.client.delete(&format!("{collection}/{id}")).await?;
     }
-    bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await
+    testbed.wait_for_notifications(&incident.id.to_string(), &["opened"], TIMEOUT).await
 }

@@ -12,11 +12,11 @@ mod open;
 mod pack;
 mod releases;
 
-pub use format_2::{ADMIN, Credentials, furnish_format_2, post_form};
-pub use format_3::{check_format_3, furnish_format_3};
-pub use format_4::{RecordedToken, check_format_4, furnish_format_4};
-pub use furnish::{OUTAGE, furnish};
-pub use open::{open, read_record};
+pub use format_2::{ADMIN_EMAIL, Credentials, populate_format_2, post_form};
+pub use format_3::{check_format_3, populate_format_3};
+pub use format_4::{RecordedToken, check_format_4, populate_format_4};
+pub use furnish::{RECOVERED_MONITOR, populate};
+pub use open::{open, read_recording};
 pub use pack::pack;
 pub use releases::Release;
 
@@ -26,9 +26,9 @@ use std::net::{IpAddr, Ipv4Addr};
 
 /// The address of a recorded installation's targets. Upgraded agents aren't allowed to check it, so
 /// a test never reaches an unrelated process that reuses an old target's port.
-pub const TARGETS: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 83, 0, 1));
+pub const RECORDED_TARGET_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 83, 0, 1));
 /// The address of the targets after the upgrade.
-const NEW_TARGETS: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+const UPGRADED_TARGET_IP: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 /// The installation's regions, which have one agent each.
 pub const REGIONS: [&str; 2] = ["eu-west", "us-east"];
 /// Settings that keep API responses identical, regardless of when and on which port the
@@ -39,25 +39,28 @@ pub const SETTINGS: [(&str, &str); 2] = [
 ];
 
 /// The role that serves the API without making any background changes.
-pub const API_ONLY: &str = "api";
+pub const API_ROLE: &str = "api";
 
-const RECORD_FILE: &str = "recorded.json";
+const RECORDING_FILE: &str = "recorded.json";
 const DUMP_FILE: &str = "postgres.sql";
 
 /// Metadata saved alongside a packed installation's files.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Recorded {
+pub struct Recording {
     /// The webhook channel's signing secret.
     pub webhook_secret: String,
     /// When the control plane stopped, in RFC 3339 format. Later results are still in the agents'
     /// spools.
-    pub away_since: String,
+    #[serde(rename = "away_since")]
+pub control_plane_stopped_at: String,
     /// When the agents stopped, in RFC 3339 format.
-    pub away_until: String,
+    #[serde(rename = "away_until")]
+pub agents_stopped_at: String,
     /// Recorded credentials, for format 2 and later.
     pub credentials: Option<Credentials>,
     /// A recorded enrolment token, for format 4 and later.
     pub enrollment_token: Option<RecordedToken>,
     /// The recorded API responses, keyed by path.
-    pub answers: Map<String, Value>,
+    #[serde(rename = "answers")]
+pub responses: Map<String, Value>,
 }

@@ -1,7 +1,7 @@
 //! Saves an installation and its API responses to a directory.
 
-use super::{API_ONLY, Credentials, DUMP_FILE, RECORD_FILE, Recorded, RecordedToken};
-use crate::{Bed, WEBHOOK_CHANNEL, answers, clock};
+use super::{API_ROLE, Credentials, DUMP_FILE, RECORDING_FILE, Recording, RecordedToken};
+use crate::{Testbed, WEBHOOK_CHANNEL, answers, clock};
 use anyhow::{Context, Result, ensure};
 use std::path::Path;
 use std::process::Command;
@@ -9,49 +9,49 @@ use std::time::Duration;
 
 /// How long agents keep running after the control plane stops, so that their spools contain
 /// results.
-const AWAY: Duration = Duration::from_secs(6);
+const OFFLINE_DURATION: Duration = Duration::from_secs(6);
 
 /// Stops the installation, records its API responses, and copies the control plane's files, keys
 /// and database and the agents' state to `dir`.
 pub async fn pack(
-    bed: &mut Bed,
+    testbed: &mut Testbed,
     credentials: Option<Credentials>,
     enrollment_token: Option<RecordedToken>,
-    folder: &Path,
-) -> Result<Recorded> {
-    bed.control_plane.terminate().await?;
-    let away_since = clock::timestamp();
+    dir: &Path,
+) -> Result<Recording> {
+    testbed.control_plane.terminate().await?;
+    let control_plane_stopped_at = clock::timestamp();
     // This sleep is the outage itself, so there is no condition to wait for.
-    tokio::time::sleep(AWAY).await;
-    let away_until = clock::timestamp();
-    for agent in &mut bed.agents {
+    tokio::time::sleep(OFFLINE_DURATION).await;
+    let agents_stopped_at = clock::timestamp();
+    for agent in &mut testbed.agents {
         agent.terminate().await?;
     }
 
-    bed.control_plane.set_roles(Some(API_ONLY));
-    bed.control_plane.start().await?;
-    let answers = answers::record(&bed.client, &away_since).await?;
-    bed.control_plane.terminate().await?;
+    testbed.control_plane.set_roles(Some(API_ROLE));
+    testbed.control_plane.start().await?;
+    let responses = answers::record(&testbed.client, &control_plane_stopped_at).await?;
+    testbed.control_plane.terminate().await?;
 
-    let webhook_secret = bed.receiver()?.secret(WEBHOOK_CHANNEL)?;
-    let recorded =
-        Recorded { webhook_secret, away_since, away_until, credentials, enrollment_token, answers };
-    std::fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
-    copy_files(bed, folder)?;
-    let text = serde_json::to_vec_pretty(&recorded)?;
-    std::fs::write(folder.join(RECORD_FILE), text).context(RECORD_FILE)?;
-    Ok(recorded)
+    let webhook_secret = testbed.receiver()?.secret(WEBHOOK_CHANNEL)?;
+    let recording =
+        Recording { webhook_secret, control_plane_stopped_at, agents_stopped_at, credentials, enrollment_token, responses };
+    std::fs::create_dir_all(dir).with_context(|| format!("making {}", dir.display()))?;
+    copy_files(testbed, dir)?;
+    let text = serde_json::to_vec_pretty(&recording)?;
+    std::fs::write(dir.join(RECORDING_FILE), text).context(RECORDING_FILE)?;
+    Ok(recording)
 }
 
-fn copy_files(bed: &Bed, folder: &Path) -> Result<()> {
-    let from = bed.folder.as_ref().context("the installation has no folder")?.path();
-    let names = bed.agents.iter().map(|agent| format!("agent-{}", agent.region()));
+fn copy_files(testbed: &Testbed, dir: &Path) -> Result<()> {
+    let source_dir = testbed.dir.as_ref().context("the installation has no folder")?.path();
+    let names = testbed.agents.iter().map(|agent| format!("agent-{}", agent.region()));
     for name in names.chain(["control-plane".to_owned()]) {
-        run(Command::new("cp").args(["--archive", &name]).arg(folder).current_dir(from))?;
+        run(Command::new("cp").args(["--archive", &name]).arg(dir).current_dir(source_dir))?;
     }
 
-    if let Some(database) = &bed.postgres {
-        let dump = folder.join(DUMP_FILE);
+    if let Some(database) = &testbed.postgres {
+        let dump = dir.join(DUMP_FILE);
         // Use plain `INSERT` statements so that any client can load the dump.
         let options = ["--inserts", "--rows-per-insert=100", "--no-owner", "--no-privileges"];
         // Strip the query parameters added by sqlx, which `pg_dump` doesn't recognise.

@@ -3,8 +3,8 @@
 use anyhow::{Context, Result, bail};
 use std::path::{Path, PathBuf};
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released");
-const TABLE: &str = include_str!("../../released/releases.txt");
+const RELEASES_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released");
+const RELEASES_TABLE: &str = include_str!("../../released/releases.txt");
 
 /// A released version of HyperVerge.
 #[derive(Debug, Clone)]
@@ -12,17 +12,17 @@ pub struct Release {
     /// The storage format version that the release uses.
     pub format: u8,
     /// The directory that contains the release's recorded files.
-    pub folder: PathBuf,
+    pub dir: PathBuf,
 }
 
 impl Release {
     /// Returns all releases, oldest first.
     pub fn all() -> Result<Vec<Self>> {
-        TABLE.lines().filter(|line| !line.starts_with('#')).map(Self::parse).collect()
+        RELEASES_TABLE.lines().filter(|line| !line.starts_with('#')).map(Self::parse).collect()
     }
 
     /// Returns the release that uses the given storage format.
-    pub fn of_format(format: u8) -> Result<Self> {
+    pub fn for_format(format: u8) -> Result<Self> {
         let found = Self::all()?.into_iter().find(|release| release.format == format);
         found.with_context(|| format!("no release has format {format}"))
     }
@@ -31,6 +31,6 @@ impl Release {
         let [format, _commit, _version, folder] = *Vec::from_iter(line.split_whitespace()) else {
             bail!("a release needs a format, a commit, a version and a folder: {line}");
         };
-        Ok(Self { format: format.parse()?, folder: Path::new(FOLDER).join(folder) })
+        Ok(Self { format: format.parse()?, dir: Path::new(RELEASES_DIR).join(folder) })
     }
 }

@@ -5,63 +5,63 @@ use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::ReservedPort;
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::Database;
-use hyperverge_e2e::{Bed, OWNER, Setup};
+use hyperverge_e2e::{Testbed, OWNER_CREDENTIALS, TestbedConfig};
 use std::path::Path;
 use std::time::Duration;
 use tokio::process::Command;
 
-const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/console");
+const SCRIPTS_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/console");
 /// The Node project whose packages include the browser driver.
-const MODULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../control-plane/console");
+const CONSOLE_PACKAGE_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../control-plane/console");
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_person_gets_from_nothing_to_an_alert_and_every_page_is_in_order() -> Result<()> {
+async fn new_user_sets_up_alert_and_all_pages_render() -> Result<()> {
     let regions = vec!["eu-west", "us-east"];
     let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
-    let bed = Bed::raise(Setup { regions, control_plane_env: env, ..Setup::default() }).await?;
-    let mut walk = script("walk.mjs", &bed);
-    walk.env("TARGET", bed.target.url())
-        .env("WEBHOOK", bed.receiver()?.webhook_url("on-call"))
-        .env("SECRET_FILE", bed.receiver()?.secret_file("on-call"));
-    succeed(walk).await?;
-    bed.finish().await
+    let testbed = Testbed::start(TestbedConfig { regions, control_plane_env: env, ..TestbedConfig::default() }).await?;
+    let mut command = browser_script("walk.mjs", &testbed);
+    command.env("TARGET", testbed.target.url())
+        .env("WEBHOOK", testbed.receiver()?.webhook_url("on-call"))
+        .env("SECRET_FILE", testbed.receiver()?.secret_file("on-call"));
+    ensure_success(command).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn three_taps_on_a_phone_acknowledge_and_silence_an_incident() -> Result<()> {
+async fn mobile_user_acknowledges_and_silences_in_three_taps() -> Result<()> {
     let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
-    let setup = Setup { regions: vec!["eu-west"], control_plane_env: env, ..Setup::default() };
-    let bed = Bed::raise(setup).await?;
-    succeed(script("on-call.mjs", &bed)).await?;
-    bed.finish().await
+    let setup = TestbedConfig { regions: vec!["eu-west"], control_plane_env: env, ..TestbedConfig::default() };
+    let testbed = Testbed::start(setup).await?;
+    ensure_success(browser_script("on-call.mjs", &testbed)).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn guided_start_leads_to_an_alert_within_twelve_clicks() -> Result<()> {
+async fn guided_setup_reaches_alert_within_twelve_clicks() -> Result<()> {
     let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
-    let setup = Setup { without_owner: true, control_plane_env: env, ..Setup::default() };
-    let mut bed = Bed::raise(setup).await?;
+    let setup = TestbedConfig { without_owner: true, control_plane_env: env, ..TestbedConfig::default() };
+    let mut testbed = Testbed::start(setup).await?;
 
     // Restart with the package's configuration: single-host mode, with private addresses
     // disallowed.
-    bed.control_plane.terminate().await?;
-    let data = bed.control_plane.database_path().with_file_name("");
-    let config = data.join("control-plane.toml");
+    testbed.control_plane.terminate().await?;
+    let data_dir = testbed.control_plane.database_path().with_file_name("");
+    let config = data_dir.join("control-plane.toml");
     std::fs::write(&config, std::fs::read_to_string(&config)?.replace("[\"127.0.0.0/8\"]", "[]"))?;
-    std::fs::create_dir(data.join("one-host"))?;
-    std::fs::write(data.join("hyperverge-agent_0.3.0-1_amd64.deb"), "nobody installs it")?;
-    bed.control_plane.set_env("HYPERVERGE_SERVER__AGENT_PACKAGES", &data.to_string_lossy());
-    bed.control_plane.start().await?;
+    std::fs::create_dir(data_dir.join("one-host"))?;
+    std::fs::write(data_dir.join("hyperverge-agent_0.3.0-1_amd64.deb"), "nobody installs it")?;
+    testbed.control_plane.set_env("HYPERVERGE_SERVER__AGENT_PACKAGES", &data_dir.to_string_lossy());
+    testbed.control_plane.start().await?;
 
-    let pid = bed.control_plane.process().and_then(|process| process.id()).context("no process")?;
-    let mut walk = script("start.mjs", &bed);
-    walk.env("DATA_DIR", data).env("CONTROL_PLANE_PID", pid.to_string());
-    succeed(walk).await?;
-    bed.finish().await
+    let pid = testbed.control_plane.process().and_then(|process| process.id()).context("no process")?;
+    let mut command = browser_script("start.mjs", &testbed);
+    command.env("DATA_DIR", data_dir).env("CONTROL_PLANE_PID", pid.to_string());
+    ensure_success(command).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn people_sign_in_with_the_account_of_their_company_and_the_role_of_their_group() -> Result<()>
+async fn sso_sign_in_assigns_role_from_group() -> Result<()>
 {
     let port = ReservedPort::reserve()?;
     let issuer = format!("http://127.0.0.1:{}", port.number());
@@ -70,143 +70,143 @@ async fn people_sign_in_with_the_account_of_their_company_and_the_role_of_their_
         ("HYPERVERGE_OIDC__CLIENT_SECRET", "a client's secret of many letters"),
         ("HYPERVERGE_OIDC__GROUPS", "developers=editor"),
     ];
-    let bed = Bed::raise(Setup { control_plane_env: env, ..Setup::default() }).await?;
-    let mut walk = script("provider.mjs", &bed);
-    walk.env("ISSUER", issuer);
-    succeed(walk).await?;
-    bed.finish().await
+    let testbed = Testbed::start(TestbedConfig { control_plane_env: env, ..TestbedConfig::default() }).await?;
+    let mut command = browser_script("provider.mjs", &testbed);
+    command.env("ISSUER", issuer);
+    ensure_success(command).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn windows_status_pages_and_posts_are_created_changed_and_removed() -> Result<()> {
-    let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
-    succeed(script("status-pages.mjs", &bed)).await?;
-    bed.finish().await
+async fn manages_maintenance_windows_status_pages_and_posts() -> Result<()> {
+    let testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    ensure_success(browser_script("status-pages.mjs", &testbed)).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn first_user_registers_and_imports() -> Result<()> {
-    let bed = Bed::raise(Setup { without_owner: true, ..Setup::default() }).await?;
-    let mut walk = script("arrival.mjs", &bed);
-    walk.env("TARGET", bed.target.url());
-    succeed(walk).await?;
-    bed.finish().await
+    let testbed = Testbed::start(TestbedConfig { without_owner: true, ..TestbedConfig::default() }).await?;
+    let mut command = browser_script("arrival.mjs", &testbed);
+    command.env("TARGET", testbed.target.url());
+    ensure_success(command).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn routes_channels_and_regions_are_edited() -> Result<()> {
-    let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
-    let mut walk = script("team.mjs", &bed);
-    walk.env("TARGET", bed.target.url());
-    succeed(walk).await?;
-    bed.finish().await
+async fn edits_routes_channels_and_regions() -> Result<()> {
+    let testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    let mut command = browser_script("team.mjs", &testbed);
+    command.env("TARGET", testbed.target.url());
+    ensure_success(command).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn shared_parts_do_not_mislead() -> Result<()> {
+async fn shared_components_show_accurate_state() -> Result<()> {
     // Use a separate installation, because another monitor in the only region would delay alerts by
     // up to 30 seconds.
-    let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
-    succeed(script("parts.mjs", &bed)).await?;
-    bed.finish().await
+    let testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    ensure_success(browser_script("parts.mjs", &testbed)).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn secrets_are_created_used_and_rotated() -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    let allowed = format!("file:{}/", folder.path().display());
+    let dir = tempfile::tempdir()?;
+    let allowed = format!("file:{}/", dir.path().display());
     let env = vec![
         ("HYPERVERGE_SECRETS__ALLOW", allowed.leak() as &str),
         ("HYPERVERGE_SECRETS__REFRESH", "1s"),
     ];
-    let bed =
-        Bed::raise(Setup { regions: vec!["eu-west"], control_plane_env: env, ..Setup::default() })
+    let testbed =
+        Testbed::start(TestbedConfig { regions: vec!["eu-west"], control_plane_env: env, ..TestbedConfig::default() })
             .await?;
-    let mut walk = script("secrets.mjs", &bed);
-    walk.env("SECRETS_DIR", folder.path());
-    succeed(walk).await?;
-    bed.finish().await
+    let mut command = browser_script("secrets.mjs", &testbed);
+    command.env("SECRETS_DIR", dir.path());
+    ensure_success(command).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn form_keeps_every_field_and_its_examples_are_accepted() -> Result<()> {
+async fn monitor_form_preserves_fields_and_accepts_examples() -> Result<()> {
     // Run without agents, so that the example targets are never contacted.
-    let bed = Bed::raise(Setup { regions: Vec::new(), ..Setup::default() }).await?;
-    succeed(script("fields.mjs", &bed)).await?;
-    bed.finish().await
+    let testbed = Testbed::start(TestbedConfig { regions: Vec::new(), ..TestbedConfig::default() }).await?;
+    ensure_success(browser_script("fields.mjs", &testbed)).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn flow_is_typed_and_previews_hide_secrets_and_are_not_kept() -> Result<()> {
-    let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
-    succeed(script("flow.mjs", &bed)).await?;
-    succeed(script("previews.mjs", &bed)).await?;
-    let database = Database::open(&bed.control_plane.database_path()).await?;
+async fn flow_editor_previews_are_redacted_and_discarded() -> Result<()> {
+    let testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    ensure_success(browser_script("flow.mjs", &testbed)).await?;
+    ensure_success(browser_script("previews.mjs", &testbed)).await?;
+    let database = Database::open(&testbed.control_plane.database_path()).await?;
     poll_until("no preview is kept", Duration::from_secs(10), async || {
-        let kept = database.kept_previews().await?;
-        Ok(if kept == 0 { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{kept} are kept")) })
+        let stored = database.count_stored_previews().await?;
+        Ok(if stored == 0 { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{stored} are kept")) })
     })
     .await?;
     database.close().await;
-    bed.finish().await
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn form_takes_curl_oauth_and_measurements() -> Result<()> {
-    let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
-    succeed(script("apis.mjs", &bed)).await?;
-    bed.finish().await
+async fn monitor_form_supports_curl_oauth_and_measurements() -> Result<()> {
+    let testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    ensure_success(browser_script("apis.mjs", &testbed)).await?;
+    testbed.finish().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn find_leads_to_each_resource_and_the_manual_opens_below_a_base_path() -> Result<()> {
-    let mut bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
-    let base = format!("{}/monitoring", bed.control_plane.url());
-    bed.control_plane.terminate().await?;
-    bed.control_plane.set_env("HYPERVERGE_SERVER__PUBLIC_URL", &base);
-    bed.control_plane.start().await?;
+async fn search_and_docs_work_under_base_path() -> Result<()> {
+    let mut testbed = Testbed::start(TestbedConfig { regions: vec!["eu-west"], ..TestbedConfig::default() }).await?;
+    let base = format!("{}/monitoring", testbed.control_plane.url());
+    testbed.control_plane.terminate().await?;
+    testbed.control_plane.set_env("HYPERVERGE_SERVER__PUBLIC_URL", &base);
+    testbed.control_plane.start().await?;
     for name in ["find.mjs", "manual.mjs"] {
-        let mut walk = script(name, &bed);
-        walk.env("BASE", &base);
-        succeed(walk).await?;
+        let mut command = browser_script(name, &testbed);
+        command.env("BASE", &base);
+        ensure_success(command).await?;
     }
-    bed.finish().await
+    testbed.finish().await
 }
 
 /// Covers one regional fault. `make campaign NAME=region-faults` runs all six.
 #[test]
-fn start_page_names_slow_tls() -> Result<()> {
-    crate::timeline::run_module(&["harness.fleet", "region_faults"])
+fn dashboard_reports_slow_tls() -> Result<()> {
+    crate::timeline::run_python_module(&["harness.fleet", "region_faults"])
 }
 
 #[test]
-fn start_page_names_what_is_wrong_and_sorts() -> Result<()> {
-    crate::timeline::run_module(&["harness.fleet", "start_page"])
+fn dashboard_describes_and_sorts_problems() -> Result<()> {
+    crate::timeline::run_python_module(&["harness.fleet", "start_page"])
 }
 
 #[test]
-fn lists_name_the_trouble_and_follow_the_zoom() -> Result<()> {
-    crate::timeline::run_module(&["harness.fleet", "lists"])
+fn lists_describe_failures_and_follow_chart_zoom() -> Result<()> {
+    crate::timeline::run_python_module(&["harness.fleet", "lists"])
 }
 
 #[test]
-fn an_added_outage_reaches_objective_and_report() -> Result<()> {
-    crate::timeline::run_module(&["harness.fleet", "report_pages"])
+fn manual_outage_updates_slo_and_report() -> Result<()> {
+    crate::timeline::run_python_module(&["harness.fleet", "report_pages"])
 }
 
 /// Returns a command that runs a script in `console/` with the owner's credentials.
-fn script(name: &str, bed: &Bed) -> Command {
+fn browser_script(name: &str, testbed: &Testbed) -> Command {
     let mut node = Command::new("node");
-    node.arg(Path::new(SCRIPTS).join(name))
-        .env("BASE", bed.control_plane.url())
-        .env("EMAIL", OWNER.0)
-        .env("PASSWORD", OWNER.1)
-        .env("MODULES", MODULES);
+    node.arg(Path::new(SCRIPTS_DIR).join(name))
+        .env("BASE", testbed.control_plane.url())
+        .env("EMAIL", OWNER_CREDENTIALS.0)
+        .env("PASSWORD", OWNER_CREDENTIALS.1)
+        .env("MODULES", CONSOLE_PACKAGE_DIR);
     node
 }
 
-async fn succeed(mut command: Command) -> Result<()> {
-    let ended = command.kill_on_drop(true).output().await?;
-    ensure!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
+async fn ensure_success(mut command: Command) -> Result<()> {
+    let output = command.kill_on_drop(true).output().await?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Ok(())
 }

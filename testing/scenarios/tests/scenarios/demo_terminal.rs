@@ -1,38 +1,38 @@
 //! Tests the interactive `hyperverge demo` in a terminal, including its menu and web console.
 
 use anyhow::{Context, Result, bail, ensure};
-use hyperverge_e2e::variable;
+use hyperverge_e2e::required_env;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
-const SCENARIOS: &str = env!("CARGO_MANIFEST_DIR");
-const WITHIN: Duration = Duration::from_secs(120);
+const MANIFEST_DIR: &str = env!("CARGO_MANIFEST_DIR");
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// A Python script that runs a command in a pseudo-terminal. Killing the script sends the command
 /// `SIGHUP`.
-const AT_TERMINAL: &str =
+const PTY_WRAPPER: &str =
     "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_page_is_empty() -> Result<()> {
+async fn demo_populates_every_console_page() -> Result<()> {
     let demo = Terminal::start().await?;
-    let mut walk = Command::new("node");
-    walk.arg(format!("{SCENARIOS}/console/demo-pages.mjs"))
-        .env("MODULES", format!("{SCENARIOS}/../../control-plane/console"))
-        .env("BASE", demo.value("Console")?.trim_end_matches('/'))
-        .env("EMAIL", demo.value("Login")?)
-        .env("PASSWORD", demo.value("Password")?)
-        .env("REPORT", demo.value("Report")?)
-        .env("STATUS", demo.value("Status")?);
-    let ended = walk.kill_on_drop(true).output().await?;
-    ensure!(ended.status.success(), "{}", String::from_utf8_lossy(&ended.stderr));
+    let mut command = Command::new("node");
+    command.arg(format!("{MANIFEST_DIR}/console/demo-pages.mjs"))
+        .env("MODULES", format!("{MANIFEST_DIR}/../../control-plane/console"))
+        .env("BASE", demo.labelled_value("Console")?.trim_end_matches('/'))
+        .env("EMAIL", demo.labelled_value("Login")?)
+        .env("PASSWORD", demo.labelled_value("Password")?)
+        .env("REPORT", demo.labelled_value("Report")?)
+        .env("STATUS", demo.labelled_value("Status")?);
+    let output = command.kill_on_drop(true).output().await?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     demo.quit().await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn slow_region_reaches_the_chat_and_flapping_is_explained() -> Result<()> {
+async fn demo_alerts_on_slow_region_and_explains_flapping() -> Result<()> {
     let mut demo = Terminal::start().await?;
     demo.press("4").await?;
     demo.expect(&[">> chat", "ap-south"]).await?;
@@ -50,7 +50,7 @@ async fn slow_region_reaches_the_chat_and_flapping_is_explained() -> Result<()> 
 
 struct Terminal {
     process: Child,
-    keys: ChildStdin,
+    stdin: ChildStdin,
     lines: Lines<BufReader<ChildStdout>>,
     screen: String,
 }
@@ -58,47 +58,47 @@ struct Terminal {
 impl Terminal {
     /// Starts the demo, and waits for its menu.
     async fn start() -> Result<Self> {
-        let program = Path::new(&variable("HYPERVERGE_TEST_BIN_DIR")?).join("hyperverge");
+        let binary = Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?).join("hyperverge");
         let mut command = Command::new("python3");
-        command.args(["-c", AT_TERMINAL]).arg(program).arg("demo").kill_on_drop(true);
+        command.args(["-c", PTY_WRAPPER]).arg(binary).arg("demo").kill_on_drop(true);
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let (keys, output) = process.stdin.take().zip(process.stdout.take()).context("no pipes")?;
+        let (stdin, output) = process.stdin.take().zip(process.stdout.take()).context("no pipes")?;
         let lines = BufReader::new(output).lines();
-        let mut terminal = Self { process, keys, lines, screen: String::new() };
+        let mut terminal = Self { process, stdin, lines, screen: String::new() };
         terminal.expect(&["q quit"]).await?;
         Ok(terminal)
     }
 
     /// Reads output until a line contains all of `patterns`.
-    async fn expect(&mut self, words: &[&str]) -> Result<()> {
+    async fn expect(&mut self, patterns: &[&str]) -> Result<()> {
         let reading = async {
             while let Ok(Some(line)) = self.lines.next_line().await {
                 self.screen += &format!("{line}\n");
-                if words.iter().all(|word| line.contains(word)) {
+                if patterns.iter().all(|pattern| line.contains(pattern)) {
                     return true;
                 }
             }
             false
         };
-        if tokio::time::timeout(WITHIN, reading).await != Ok(true) {
-            bail!("no further line has {words:?}:\n{}", self.screen);
+        if tokio::time::timeout(TIMEOUT, reading).await != Ok(true) {
+            bail!("no further line has {patterns:?}:\n{}", self.screen);
         }
         Ok(())
     }
 
     /// Returns the value that the demo printed after the label `name`.
-    fn value(&self, name: &str) -> Result<&str> {
+    fn labelled_value(&self, name: &str) -> Result<&str> {
         let rest = self.screen.lines().find_map(|line| line.strip_prefix(&format!("  {name} ")));
         rest.map(str::trim).with_context(|| format!("{name} is missing:\n{}", self.screen))
     }
 
     async fn press(&mut self, key: &str) -> Result<()> {
-        Ok(self.keys.write_all(format!("{key}\n").as_bytes()).await?)
+        Ok(self.stdin.write_all(format!("{key}\n").as_bytes()).await?)
     }
 
     async fn quit(mut self) -> Result<()> {
         self.press("q").await?;
-        let status = tokio::time::timeout(WITHIN, self.process.wait()).await??;
+        let status = tokio::time::timeout(TIMEOUT, self.process.wait()).await??;
         ensure!(status.success(), "{status}:\n{}", self.screen);
         Ok(())
     }

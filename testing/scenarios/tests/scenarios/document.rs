@@ -1,45 +1,45 @@
 //! Tests the OpenAPI document with a third-party validator and client generator.
 
 use anyhow::{Result, ensure};
-use hyperverge_e2e::installation::{self, API_ONLY};
-use hyperverge_e2e::{OWNER, python_tool, variable};
+use hyperverge_e2e::installation::{self, API_ROLE};
+use hyperverge_e2e::{OWNER_CREDENTIALS, python_tool, required_env};
 use std::path::Path;
 use tokio::process::Command;
 
-const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
-const PYTHON: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python");
-const INSTALLATION: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released/sqlite.tar.gz");
+const OPENAPI_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
+const PYTHON_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/python");
+const INSTALLATION_ARCHIVE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released/sqlite.tar.gz");
 
-async fn succeeds(command: &mut Command) -> Result<()> {
-    let ran = command.kill_on_drop(true).output().await?;
-    let said = [ran.stdout, ran.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
-    ensure!(ran.status.success(), "{command:?} ended with {}:\n{}", ran.status, said.join("\n"));
+async fn ensure_success(command: &mut Command) -> Result<()> {
+    let output = command.kill_on_drop(true).output().await?;
+    let streams = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
+    ensure!(output.status.success(), "{command:?} ended with {}:\n{}", output.status, streams.join("\n"));
     Ok(())
 }
 
 #[tokio::test]
-async fn the_document_is_valid() -> Result<()> {
-    succeeds(Command::new(python_tool("openapi-spec-validator")?).arg(DOCUMENT)).await
+async fn openapi_document_is_valid() -> Result<()> {
+    ensure_success(Command::new(python_tool("openapi-spec-validator")?).arg(OPENAPI_FILE)).await
 }
 
 /// Generates the Python package `hyperverge_client` in `dir`.
-async fn generate_client(folder: &Path) -> Result<()> {
+async fn generate_client(dir: &Path) -> Result<()> {
     let mut generator = Command::new(python_tool("openapi-python-client")?);
-    generator.args(["generate", "--path", DOCUMENT, "--meta", "none", "--fail-on-warning"]);
-    generator.args(["--config", &format!("{PYTHON}/generated_client.json"), "--output-path"]);
-    succeeds(generator.arg(folder.join("hyperverge_client"))).await
+    generator.args(["generate", "--path", OPENAPI_FILE, "--meta", "none", "--fail-on-warning"]);
+    generator.args(["--config", &format!("{PYTHON_DIR}/generated_client.json"), "--output-path"]);
+    ensure_success(generator.arg(dir.join("hyperverge_client"))).await
 }
 
 #[tokio::test]
-async fn a_generated_client_sends_back_what_it_reads() -> Result<()> {
-    let folder = tempfile::tempdir()?;
-    generate_client(folder.path()).await?;
-    let (mut bed, _) = installation::open(Path::new(INSTALLATION)).await?;
-    bed.control_plane.set_roles(Some(API_ONLY));
-    bed.control_plane.start().await?;
-    let mut program = Command::new(variable("HYPERVERGE_TEST_PYTHON")?);
-    program.arg(format!("{PYTHON}/generated_client.py")).env("PYTHONPATH", folder.path());
-    program.arg(bed.control_plane.url()).args([OWNER.0, OWNER.1]);
-    succeeds(&mut program).await?;
-    bed.finish().await
+async fn generated_client_round_trips_resources() -> Result<()> {
+    let dir = tempfile::tempdir()?;
+    generate_client(dir.path()).await?;
+    let (mut testbed, _) = installation::open(Path::new(INSTALLATION_ARCHIVE)).await?;
+    testbed.control_plane.set_roles(Some(API_ROLE));
+    testbed.control_plane.start().await?;
+    let mut command = Command::new(required_env("HYPERVERGE_TEST_PYTHON")?);
+    command.arg(format!("{PYTHON_DIR}/generated_client.py")).env("PYTHONPATH", dir.path());
+    command.arg(testbed.control_plane.url()).args([OWNER_CREDENTIALS.0, OWNER_CREDENTIALS.1]);
+    ensure_success(&mut command).await?;
+    testbed.finish().await
 }

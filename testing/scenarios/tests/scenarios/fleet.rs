@@ -1,90 +1,90 @@
 //! Tests changes to networks, replicas and agents. The cases are in `testing/harness/fleet/`, and
 //! `make campaign NAME=fleet` runs them all.
 
-use crate::timeline::run_module;
+use crate::timeline::run_python_module;
 use anyhow::Result;
 
 #[test]
-fn link_works_without_udp() -> Result<()> {
-    run_module(&["harness.fleet", "networks"])
+fn agent_connects_when_udp_is_blocked() -> Result<()> {
+    run_python_module(&["harness.fleet", "networks"])
 }
 
 #[test]
-fn one_host_gets_its_agent_and_a_line_for_more() -> Result<()> {
-    run_module(&["harness.fleet", "one_host"])
+fn single_host_setup_enrols_agent_and_offers_install_command() -> Result<()> {
+    run_python_module(&["harness.fleet", "one_host"])
 }
 
 #[test]
-fn traces_name_the_last_router() -> Result<()> {
-    run_module(&["harness.fleet", "paths"])
+fn traceroute_identifies_last_reachable_router() -> Result<()> {
+    run_python_module(&["harness.fleet", "paths"])
 }
 
 #[test]
-fn agent_leaves_a_replica_that_fails() -> Result<()> {
-    run_module(&["harness.fleet", "replicas"])
+fn agent_fails_over_to_healthy_replica() -> Result<()> {
+    run_python_module(&["harness.fleet", "replicas"])
 }
 
 #[test]
-fn monitors_move_between_the_agents_of_a_region() -> Result<()> {
-    run_module(&["harness.fleet", "regions"])
+fn monitors_are_reassigned_within_region() -> Result<()> {
+    run_python_module(&["harness.fleet", "regions"])
 }
 
 #[test]
-fn agents_name_their_trouble_and_recover() -> Result<()> {
-    run_module(&["harness.fleet", "agents"])
+fn agents_report_local_faults_and_recover() -> Result<()> {
+    run_python_module(&["harness.fleet", "agents"])
 }
 
 #[test]
-fn control_plane_works_below_a_path_and_streams_its_backup() -> Result<()> {
-    run_module(&["harness.fleet", "hosting"])
+fn control_plane_supports_base_path_and_streamed_backup() -> Result<()> {
+    run_python_module(&["harness.fleet", "hosting"])
 }
 
 #[test]
-fn keys_rotate_while_running_and_lost_ones_are_replaced() -> Result<()> {
-    run_module(&["harness.fleet", "keys"])
+fn rotates_keys_online_and_replaces_lost_keys() -> Result<()> {
+    run_python_module(&["harness.fleet", "keys"])
 }
 
 #[test]
-fn gate_rolls_a_canary_back_and_scripts_get_true_answers() -> Result<()> {
-    run_module(&["harness.fleet", "pipelines"])
+fn deployment_gate_rolls_back_failing_canary() -> Result<()> {
+    run_python_module(&["harness.fleet", "pipelines"])
 }
 
 #[test]
-fn import_is_tried_and_follows_its_api() -> Result<()> {
-    run_module(&["harness.fleet", "api_files"])
+fn api_import_supports_test_runs_and_updates() -> Result<()> {
+    run_python_module(&["harness.fleet", "api_files"])
 }
 
 #[test]
-fn files_apply_again_and_sources_keep_their_resources() -> Result<()> {
-    run_module(&["harness.fleet", "files"])
+fn repeated_apply_preserves_resource_ownership() -> Result<()> {
+    run_python_module(&["harness.fleet", "files"])
 }
 
 #[test]
 fn imported_monitors_agree_with_blackbox_exporter() -> Result<()> {
-    run_module(&["harness.fleet", "imports"])
+    run_python_module(&["harness.fleet", "imports"])
 }
 
 #[test]
 fn collector_receives_one_trace_from_check_to_webhook() -> Result<()> {
-    run_module(&["harness.fleet", "tracing"])
+    run_python_module(&["harness.fleet", "tracing"])
 }
 
 #[test]
-fn managed_postgres_works_as_with_psql_and_rotates_its_password() -> Result<()> {
-    run_module(&["harness.fleet", "databases"])
+fn managed_postgres_supports_psql_options_and_password_rotation() -> Result<()> {
+    run_python_module(&["harness.fleet", "databases"])
 }
 
 #[test]
-fn request_that_grows_does_not_end_the_control_plane() -> Result<()> {
-    run_module(&["harness.fleet", "bounds"])
+fn expanding_request_does_not_crash_control_plane() -> Result<()> {
+    run_python_module(&["harness.fleet", "bounds"])
 }
 
 #[test]
-fn secret_managers_get_what_they_ask_of_clients() -> Result<()> {
-    run_module(&["harness.fleet", "secret_sources"])
+fn secret_manager_requests_meet_provider_requirements() -> Result<()> {
+    run_python_module(&["harness.fleet", "secret_sources"])
 }
 
 #[test]
-fn restore_after_a_key_rotation_keeps_the_agents() -> Result<()> {
-    run_module(&["harness.fleet", "restores"])
+fn restore_after_key_rotation_keeps_agents_enrolled() -> Result<()> {
+    run_python_module(&["harness.fleet", "restores"])
 }

@@ -10,7 +10,7 @@ use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::{Database, IncidentRow};
 use hyperverge_e2e::receiver::{Email, Webhook};
-use hyperverge_e2e::{Bed, Setup, account, say};
+use hyperverge_e2e::{Testbed, TestbedConfig, account, print_line};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
@@ -19,82 +19,82 @@ use std::time::Duration;
 
 const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
 const MONITORS: [&str; 3] = ["checkout", "search", "login"];
-const KILLS: u32 = 50;
+const KILL_COUNT: u32 = 50;
 /// On average, one in this many kills targets the control plane.
-const CONTROL_PLANE_SHARE: u32 = 4;
+const CONTROL_PLANE_KILL_ODDS: u32 = 4;
 /// Range of the delay between kills, in milliseconds.
-const PAUSE_MS: std::ops::Range<u64> = 100..4_000;
+const KILL_INTERVAL_MS: std::ops::Range<u64> = 100..4_000;
 /// Receivers respond slowly so that some kills happen after a notification arrives, but before its
 /// delivery is recorded.
-const SLOW_ANSWER: Duration = Duration::from_millis(700);
-const WITHIN: Duration = Duration::from_secs(60);
-const GO_ON: Duration = Duration::from_secs(3);
+const RECEIVER_DELAY: Duration = Duration::from_millis(700);
+const TIMEOUT: Duration = Duration::from_secs(60);
+const REPORTING_PERIOD: Duration = Duration::from_secs(3);
 /// Time allowed for spools to drain, incidents to resolve and notifications to be delivered.
-const SETTLED_WITHIN: Duration = Duration::from_secs(180);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(180);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn after_fifty_kills_nothing_acknowledged_is_missing_and_every_page_is_out() -> Result<()> {
-    let seed = seed()?;
+async fn random_kills_lose_no_results_or_alerts() -> Result<()> {
+    let seed = seed_from_env()?;
     let mut rng = StdRng::seed_from_u64(seed);
-    let setup = Setup {
+    let setup = TestbedConfig {
         regions: REGIONS.to_vec(),
         control_plane_env: vec![
             ("HYPERVERGE_LIVENESS__GRACE", "5s"),
             ("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s"),
         ],
-        ..Setup::default()
+        ..TestbedConfig::default()
     };
-    let mut bed = Bed::raise(setup).await?;
-    bed.make_channels().await?;
-    bed.receiver()?.set_delay(SLOW_ANSWER)?;
+    let mut testbed = Testbed::start(setup).await?;
+    testbed.create_channels().await?;
+    testbed.receiver()?.set_delay(RECEIVER_DELAY)?;
 
     let mut monitors = Vec::new();
     // Disable flap detection, which would merge three outages within two minutes into one incident.
     let policy = json!({ "flap": { "changes": 0 } });
     for name in MONITORS {
-        let more = json!({ "regions": REGIONS, "policy": policy });
-        monitors.push(bed.make_monitor(name, "1s", more).await?);
+        let overrides = json!({ "regions": REGIONS, "policy": policy });
+        monitors.push(testbed.create_monitor(name, "1s", overrides).await?);
     }
     for monitor in &monitors {
-        bed.until_up(monitor, REGIONS.len(), WITHIN).await?;
+        testbed.wait_until_up(monitor, REGIONS.len(), TIMEOUT).await?;
     }
-    let database = Database::open(&bed.control_plane.database_path()).await?;
+    let database = Database::open(&testbed.control_plane.database_path()).await?;
 
-    for kill in 0..KILLS {
-        throw_switch(&bed, kill);
-        kill_one(&mut bed, &mut rng).await?;
+    for kill in 0..KILL_COUNT {
+        update_target_state(&testbed, kill);
+        kill_random_process(&mut testbed, &mut rng).await?;
         // This sleep randomises the time of the next kill, so there is no condition to wait for.
-        tokio::time::sleep(Duration::from_millis(rng.random_range(PAUSE_MS))).await;
+        tokio::time::sleep(Duration::from_millis(rng.random_range(KILL_INTERVAL_MS))).await;
     }
 
-    bed.target.set_mode(TargetMode::Healthy);
+    testbed.target.set_mode(TargetMode::Healthy);
     for monitor in &monitors {
-        bed.until_up(monitor, REGIONS.len(), SETTLED_WITHIN).await?;
+        testbed.wait_until_up(monitor, REGIONS.len(), SETTLE_TIMEOUT).await?;
     }
-    until_notices_are_out(&database).await?;
-    bed.until_reported_for(&monitors[0], &REGIONS, GO_ON, WITHIN).await?;
-    account::until_no_gaps(&database, REGIONS.len() * MONITORS.len(), SETTLED_WITHIN).await?;
-    let checked = account::every_acknowledged_result_is_stored_once(&bed, database.slots()).await?;
-    account::counters_agree_with_batches(&database).await?;
-    let pages = every_page_arrived(&bed, &database).await?;
-    say(&format!("seed {seed}: {KILLS} kills, {checked} results acknowledged, {pages} pages"));
+    wait_until_settled(&database).await?;
+    testbed.wait_for_results(&monitors[0], &REGIONS, REPORTING_PERIOD, TIMEOUT).await?;
+    account::wait_for_no_gaps(&database, REGIONS.len() * MONITORS.len(), SETTLE_TIMEOUT).await?;
+    let checked = account::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
+    account::verify_lane_counters(&database).await?;
+    let alert_count = verify_alerts_delivered(&testbed, &database).await?;
+    print_line(&format!("seed {seed}: {KILL_COUNT} kills, {checked} results acknowledged, {alert_count} pages"));
     drop(database);
-    bed.finish().await
+    testbed.finish().await
 }
 
-fn seed() -> Result<u64> {
+fn seed_from_env() -> Result<u64> {
     let seed = match std::env::var("HYPERVERGE_TEST_SEED") {
         Ok(text) => text.parse()?,
         Err(_) => 1,
     };
-    say(&format!("seed {seed}"));
+    print_line(&format!("seed {seed}"));
     Ok(seed)
 }
 
 /// Sets the target's state for the given kill. The run has two global outages, with a single-region
 /// outage between them.
-fn throw_switch(bed: &Bed, kill: u32) {
-    bed.target.set_mode(match kill {
+fn update_target_state(testbed: &Testbed, kill_index: u32) {
+    testbed.target.set_mode(match kill_index {
         8..16 | 34..42 => TargetMode::BrokenForAll,
         22..28 => TargetMode::BrokenFor(REGIONS[0].to_owned()),
         _ => TargetMode::Healthy,
@@ -102,22 +102,22 @@ fn throw_switch(bed: &Bed, kill: u32) {
 }
 
 /// Kills a random process and restarts it, as a service manager would.
-async fn kill_one(bed: &mut Bed, rng: &mut StdRng) -> Result<()> {
-    if rng.random_ratio(1, CONTROL_PLANE_SHARE) {
-        bed.control_plane.kill().await?;
-        return bed.control_plane.start().await;
+async fn kill_random_process(testbed: &mut Testbed, rng: &mut StdRng) -> Result<()> {
+    if rng.random_ratio(1, CONTROL_PLANE_KILL_ODDS) {
+        testbed.control_plane.kill().await?;
+        return testbed.control_plane.start().await;
     }
-    let agent = rng.random_range(0..bed.agents.len());
-    bed.agents[agent].kill().await?;
-    bed.agents[agent].start()
+    let agent = rng.random_range(0..testbed.agents.len());
+    testbed.agents[agent].kill().await?;
+    testbed.agents[agent].start()
 }
 
 /// Waits until no incident is open and no notification is pending.
-async fn until_notices_are_out(database: &Database) -> Result<()> {
-    poll_until("every notice is out", SETTLED_WITHIN, async || {
+async fn wait_until_settled(database: &Database) -> Result<()> {
+    poll_until("every notice is out", SETTLE_TIMEOUT, async || {
         let open: Vec<_> =
             database.incidents().await?.into_iter().filter(|incident| !incident.resolved).collect();
-        let intents = database.unsettled_intents().await?;
+        let intents = database.count_pending_intents().await?;
         let deliveries = database.deliveries().await?;
         let pending: Vec<_> =
             deliveries.into_iter().filter(|delivery| delivery.state == "pending").collect();
@@ -132,53 +132,53 @@ async fn until_notices_are_out(database: &Database) -> Result<()> {
 
 /// Checks that both channels received the opening and resolution of every alerted incident, and
 /// returns the number of incidents. The opening may be included in the resolution.
-async fn every_page_arrived(bed: &Bed, database: &Database) -> Result<usize> {
+async fn verify_alerts_delivered(testbed: &Testbed, database: &Database) -> Result<usize> {
     let deliveries = database.deliveries().await?;
-    let dead: Vec<_> = deliveries.iter().filter(|delivery| delivery.state == "dead").collect();
-    ensure!(dead.is_empty(), "dead letters: {dead:?}");
+    let dead_letters: Vec<_> = deliveries.iter().filter(|delivery| delivery.state == "dead").collect();
+    ensure!(dead_letters.is_empty(), "dead letters: {dead_letters:?}");
 
     let incidents = database.incidents().await?;
-    let about_monitors =
+    let is_alerted_monitor =
         |incident: &&IncidentRow| incident.subject_kind == "monitor" && incident.paged;
-    let paged: Vec<_> = incidents.iter().filter(about_monitors).collect();
+    let paged: Vec<_> = incidents.iter().filter(is_alerted_monitor).collect();
     // Each monitor had two outages of eight kills each. They form one or two incidents, depending
     // on which processes were killed in between.
     ensure!(paged.len() >= MONITORS.len(), "the outages paged nobody: {incidents:?}");
 
-    let (webhooks, emails) = (bed.receiver()?.webhooks()?, bed.receiver()?.emails()?);
-    repeats_keep_their_id(&webhooks, &emails)?;
+    let (webhooks, emails) = (testbed.receiver()?.webhooks()?, testbed.receiver()?.emails()?);
+    verify_stable_message_ids(&webhooks, &emails)?;
     for incident in &paged {
-        was_told(bed, incident, &webhooks)?;
+        verify_notified(testbed, incident, &webhooks)?;
     }
     let repeated = webhooks.len() + emails.len() - deliveries.len();
-    say(&format!("{} notices, {repeated} of them sent again after a kill", deliveries.len()));
+    print_line(&format!("{} notices, {repeated} of them sent again after a kill", deliveries.len()));
     Ok(paged.len())
 }
 
 /// Checks that both channels received the opening and resolution of `incident`, either directly or
 /// through its group's lead incident.
-fn was_told(bed: &Bed, incident: &IncidentRow, webhooks: &[Webhook]) -> Result<()> {
-    let alone = bed.told(&incident.id.to_string())?.iter().any(|told| !told.is_empty());
-    let speaker =
-        if alone { incident.id } else { incident.lead.unwrap_or(incident.id) }.to_string();
-    let included = webhooks.iter().any(|webhook| {
-        webhook.incident() == speaker && webhook.body["data"]["opening_included"] == true
+fn verify_notified(testbed: &Testbed, incident: &IncidentRow, webhooks: &[Webhook]) -> Result<()> {
+    let notified_directly = testbed.notification_kinds(&incident.id.to_string())?.iter().any(|kinds| !kinds.is_empty());
+    let notified_id =
+        if notified_directly { incident.id } else { incident.lead.unwrap_or(incident.id) }.to_string();
+    let opening_included = webhooks.iter().any(|webhook| {
+        webhook.incident_id() == notified_id && webhook.body["data"]["opening_included"] == true
     });
-    for told in bed.told(&speaker)? {
-        let (id, first) = (incident.id, told.first().map(String::as_str));
-        ensure!(included || first == Some("opened"), "{id} was never told, or late: {told:?}");
-        let last = told.last().map(String::as_str);
-        ensure!(last == Some("resolved"), "{id} was never told to be over: {told:?}");
+    for kinds in testbed.notification_kinds(&notified_id)? {
+        let (id, first) = (incident.id, kinds.first().map(String::as_str));
+        ensure!(opening_included || first == Some("opened"), "{id} was never told, or late: {kinds:?}");
+        let last = kinds.last().map(String::as_str);
+        ensure!(last == Some("resolved"), "{id} was never told to be over: {kinds:?}");
     }
     Ok(())
 }
 
 /// Checks that a notification resent after a crash keeps its ID, so that receivers can deduplicate
 /// it.
-fn repeats_keep_their_id(webhooks: &[Webhook], emails: &[Email]) -> Result<()> {
+fn verify_stable_message_ids(webhooks: &[Webhook], emails: &[Email]) -> Result<()> {
     let mut ids = BTreeMap::new();
     for webhook in webhooks {
-        let event = (webhook.incident(), webhook.body["data"]["event_number"].as_i64());
+        let event = (webhook.incident_id(), webhook.body["data"]["event_number"].as_i64());
         let id = &webhook.headers["webhook-id"];
         let first = *ids.entry(event).or_insert(id);
         ensure!(first == id, "{event:?} was told as {first} and as {id}");

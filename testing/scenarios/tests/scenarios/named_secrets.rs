@@ -1,107 +1,107 @@
 //! Tests that neither the old nor the new value of a named secret appears in the control plane's
 //! files, logs, responses or notifications.
 
-use crate::leaks::{WITHIN, search_answers, search_files, search_notifications, until_notified};
-use crate::planted::{PLANTED, Targets, secret};
-use crate::planting::{REGION, plant_channels, plant_monitors, plant_webhook, send_test};
+use crate::leaks::{TIMEOUT, ensure_no_api_leaks, ensure_no_file_leaks, ensure_no_notification_leaks, wait_for_alerts};
+use crate::planted::{CANARY, EchoTargets, canary_secret};
+use crate::planting::{REGION, create_canary_channels, create_canary_monitors, create_canary_webhook, send_test_notification};
 use anyhow::{Result, ensure};
 use hyperverge_cli::wait::{PollStatus, poll_until};
-use hyperverge_e2e::{Bed, Setup, clock};
+use hyperverge_e2e::{Testbed, TestbedConfig, clock};
 use serde_json::{Value, json};
 
-const ENTERED: &str = "entered";
+const INLINE_SECRET: &str = "entered";
 /// This name is long enough that the Alertmanager channel uses the secret as a token rather than a
 /// password.
-const FROM_FILE: &str = "from_a_file_that_the_operator_has_allowed";
+const FILE_SECRET: &str = "from_a_file_that_the_operator_has_allowed";
 /// The prefix of the initial value. Prefixes aren't secret, so monitors can assert on them.
-const OLD: &str = "initial";
-const NEW: &str = "rotated";
+const OLD_PREFIX: &str = "initial";
+const NEW_PREFIX: &str = "rotated";
 const SETTINGS: [(&str, &str); 2] = [
     ("HYPERVERGE_SECRETS__ALLOW", concat!("file:", env!("CARGO_TARGET_TMPDIR"))),
     ("HYPERVERGE_SECRETS__REFRESH", "1s"),
 ];
 
 #[tokio::test(flavor = "multi_thread")]
-async fn named_secrets_are_found_nowhere_after_a_rotation() -> Result<()> {
+async fn named_secrets_do_not_leak_after_rotation() -> Result<()> {
     let control_plane_env = SETTINGS.into();
-    let setup = Setup { regions: vec![REGION], control_plane_env, ..Setup::default() };
-    let (bed, mut targets) = (Bed::raise(setup).await?, Targets::start()?);
+    let setup = TestbedConfig { regions: vec![REGION], control_plane_env, ..TestbedConfig::default() };
+    let (testbed, mut targets) = (Testbed::start(setup).await?, EchoTargets::start()?);
     let file = tempfile::NamedTempFile::new_in(env!("CARGO_TARGET_TMPDIR"))?;
-    std::fs::write(&file, value(OLD))?;
-    create(&bed, ENTERED, "value", json!(value(OLD))).await?;
-    create(&bed, FROM_FILE, "source", json!(format!("file:{}", file.path().display()))).await?;
-    let key = std::mem::replace(&mut targets.tls["key"], json!(reference("key")));
-    create(&bed, "key", "value", key).await?;
+    std::fs::write(&file, secret_value(OLD_PREFIX))?;
+    create_secret(&testbed, INLINE_SECRET, "value", json!(secret_value(OLD_PREFIX))).await?;
+    create_secret(&testbed, FILE_SECRET, "source", json!(format!("file:{}", file.path().display()))).await?;
+    let key = std::mem::replace(&mut targets.tls["key"], json!(secret_reference("key")));
+    create_secret(&testbed, "key", "value", key).await?;
 
-    let references = [ENTERED, FROM_FILE].map(reference);
-    plant_webhook(&bed, &references[0]).await?;
-    let witnesses = make_witnesses(&bed, &targets).await?;
+    let references = [INLINE_SECRET, FILE_SECRET].map(secret_reference);
+    create_canary_webhook(&testbed, &references[0]).await?;
+    let rotation_monitors = create_rotation_monitors(&testbed, &targets).await?;
     let (mut monitors, channels) = tokio::try_join!(
-        plant_monitors(&bed, &targets, &references),
-        plant_channels(&bed, &targets, &references)
+        create_canary_monitors(&testbed, &targets, &references),
+        create_canary_channels(&testbed, &targets, &references)
     )?;
-    monitors.extend(witnesses.clone());
-    until_notified(&bed, &monitors).await?;
-    search_answers(&bed, &[PLANTED, &targets.key_line]).await?;
+    monitors.extend(rotation_monitors.clone());
+    wait_for_alerts(&testbed, &monitors).await?;
+    ensure_no_api_leaks(&testbed, &[CANARY, &targets.key_line]).await?;
 
-    std::fs::write(&file, value(NEW))?;
-    bed.client
-        .patch::<Value>(&format!("secrets/{ENTERED}"), &json!({ "value": value(NEW) }))
+    std::fs::write(&file, secret_value(NEW_PREFIX))?;
+    testbed.client
+        .patch::<Value>(&format!("secrets/{INLINE_SECRET}"), &json!({ "value": secret_value(NEW_PREFIX) }))
         .await?;
-    for (_, id) in &witnesses {
-        bed.until_up(id, 1, WITHIN).await?;
+    for (_, id) in &rotation_monitors {
+        testbed.wait_until_up(id, 1, TIMEOUT).await?;
     }
-    until_checked_again(&bed, &monitors).await?;
+    wait_for_new_checks(&testbed, &monitors).await?;
     for channel in &channels {
-        send_test(&bed, channel).await?;
+        send_test_notification(&testbed, channel).await?;
     }
 
-    refuse_unfit_value(&bed).await?;
-    search_answers(&bed, &[PLANTED, &targets.key_line]).await?;
-    search_files(&bed, &[PLANTED, &targets.key_line]).await?;
-    search_notifications(&bed)?;
-    bed.finish().await
+    check_invalid_value_rejected(&testbed).await?;
+    ensure_no_api_leaks(&testbed, &[CANARY, &targets.key_line]).await?;
+    ensure_no_file_leaks(&testbed, &[CANARY, &targets.key_line]).await?;
+    ensure_no_notification_leaks(&testbed)?;
+    testbed.finish().await
 }
 
 /// Builds a secret value that repeats `prefix` throughout, so that redacting one value can't hide a
 /// leak of the other.
-fn value(first_word: &str) -> String {
-    format!("{first_word}{}", secret(24).replace(PLANTED, &format!("{PLANTED}{first_word}")))
+fn secret_value(prefix: &str) -> String {
+    format!("{prefix}{}", canary_secret(24).replace(CANARY, &format!("{CANARY}{prefix}")))
 }
 
-fn reference(name: &str) -> String {
+fn secret_reference(name: &str) -> String {
     format!("{{{{secret.{name}}}}}")
 }
 
 /// Creates a named secret. `field` is either `value` or `source`.
-async fn create(bed: &Bed, name: &str, field: &str, content: Value) -> Result<()> {
-    let new = json!({ "name": name, "hosts": ["127.0.0.1"], field: content });
-    let made: Value = bed.client.post("secrets", &new).await?;
-    ensure!(!made.to_string().contains(PLANTED), "{made}");
+async fn create_secret(testbed: &Testbed, name: &str, field: &str, content: Value) -> Result<()> {
+    let request = json!({ "name": name, "hosts": ["127.0.0.1"], field: content });
+    let created: Value = testbed.client.post("secrets", &request).await?;
+    ensure!(!created.to_string().contains(CANARY), "{created}");
     Ok(())
 }
 
 /// Creates one monitor per secret, which is only up while its target echoes the rotated value.
-async fn make_witnesses(bed: &Bed, targets: &Targets) -> Result<Vec<(String, String)>> {
-    let mut made = Vec::new();
-    for name in [ENTERED, FROM_FILE] {
+async fn create_rotation_monitors(testbed: &Testbed, targets: &EchoTargets) -> Result<Vec<(String, String)>> {
+    let mut created = Vec::new();
+    for name in [INLINE_SECRET, FILE_SECRET] {
         let spec = json!({
             "target": format!("http://{}", targets.echo),
-            "http": { "auth": { "bearer": reference(name) } },
-            "expect": { "status": ["500"], "body": NEW },
+            "http": { "auth": { "bearer": secret_reference(name) } },
+            "expect": { "status": ["500"], "body": NEW_PREFIX },
         });
         let name = name.replace('_', "-");
-        let id = bed.make_monitor(&name, "2s", spec).await?;
-        made.push((name, id));
+        let id = testbed.create_monitor(&name, "2s", spec).await?;
+        created.push((name, id));
     }
-    Ok(made)
+    Ok(created)
 }
 
-async fn until_checked_again(bed: &Bed, monitors: &[(String, String)]) -> Result<()> {
+async fn wait_for_new_checks(testbed: &Testbed, monitors: &[(String, String)]) -> Result<()> {
     let now = clock::timestamp();
     for (name, id) in monitors {
-        poll_until(&format!("{name} is checked again"), WITHIN, async || {
-            let latest: Value = bed.client.get(&format!("monitors/{id}/results?limit=1")).await?;
+        poll_until(&format!("{name} is checked again"), TIMEOUT, async || {
+            let latest: Value = testbed.client.get(&format!("monitors/{id}/results?limit=1")).await?;
             // API timestamps have a fixed width, so they can be compared as strings.
             let is_new = latest["items"][0]["due_at"].as_str().is_some_and(|due| *due > *now);
             Ok(if is_new { PollStatus::Ready(()) } else { PollStatus::Pending(latest.to_string()) })
@@ -113,9 +113,9 @@ async fn until_checked_again(bed: &Bed, monitors: &[(String, String)]) -> Result
 
 /// Checks that a value with a line break, which is invalid in a header, is rejected without being
 /// quoted in the error.
-async fn refuse_unfit_value(bed: &Bed) -> Result<()> {
-    let change = json!({ "value": format!("{PLANTED}\n{PLANTED}") });
-    let answer = bed.client.patch::<Value>(&format!("secrets/{ENTERED}"), &change).await;
-    ensure!(answer.is_err() && !format!("{answer:?}").contains(PLANTED), "{answer:?}");
+async fn check_invalid_value_rejected(testbed: &Testbed) -> Result<()> {
+    let change = json!({ "value": format!("{CANARY}\n{CANARY}") });
+    let response = testbed.client.patch::<Value>(&format!("secrets/{INLINE_SECRET}"), &change).await;
+    ensure!(response.is_err() && !format!("{response:?}").contains(CANARY), "{response:?}");
     Ok(())
 }

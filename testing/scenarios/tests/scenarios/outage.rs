@@ -4,63 +4,63 @@
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_e2e::receiver::{Email, Webhook};
-use hyperverge_e2e::{Bed, RECIPIENT, Setup, WEBHOOK_CHANNEL};
+use hyperverge_e2e::{Testbed, RECIPIENT, TestbedConfig, WEBHOOK_CHANNEL};
 use serde_json::json;
 use std::time::Duration;
 
 const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
-const WITHIN: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for unexpected notifications. This exceeds the 5-second group wait.
-const QUIET: Duration = Duration::from_secs(8);
+const QUIET_PERIOD: Duration = Duration::from_secs(8);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn outage_is_seen_judged_and_notified_once() -> Result<()> {
-    let bed = Bed::raise(Setup { regions: REGIONS.to_vec(), ..Setup::default() }).await?;
-    bed.make_channels().await?;
-    let monitor = bed.make_monitor("checkout", "2s", json!({ "regions": REGIONS })).await?;
-    bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
+async fn outage_is_detected_and_notified_once() -> Result<()> {
+    let testbed = Testbed::start(TestbedConfig { regions: REGIONS.to_vec(), ..TestbedConfig::default() }).await?;
+    testbed.create_channels().await?;
+    let monitor = testbed.create_monitor("checkout", "2s", json!({ "regions": REGIONS })).await?;
+    testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
 
-    bed.target.set_mode(TargetMode::BrokenFor(REGIONS[0].to_owned()));
-    let local = bed
-        .until_incident(&monitor, "a local incident", WITHIN, |incident| incident.state == "open")
+    testbed.target.set_mode(TargetMode::BrokenFor(REGIONS[0].to_owned()));
+    let local = testbed
+        .wait_for_incident(&monitor, "a local incident", TIMEOUT, |incident| incident.state == "open")
         .await?;
     ensure!(local.scope == "local", "one region of three is local: {local:?}");
-    bed.until_reported_for(&monitor, &REGIONS, QUIET, WITHIN).await?;
-    ensure!(bed.receiver()?.arrivals()?.is_empty(), "somebody was told of one region alone");
-    ensure!(bed.client.monitor_regions(&monitor).await?.verdict == "up", "two of three see it up");
+    testbed.wait_for_results(&monitor, &REGIONS, QUIET_PERIOD, TIMEOUT).await?;
+    ensure!(testbed.receiver()?.messages()?.is_empty(), "somebody was told of one region alone");
+    ensure!(testbed.client.monitor_regions(&monitor).await?.verdict == "up", "two of three see it up");
 
-    bed.target.set_mode(TargetMode::BrokenForAll);
-    let global = bed
-        .until_incident(&monitor, "it is global", WITHIN, |incident| incident.scope == "global")
+    testbed.target.set_mode(TargetMode::BrokenForAll);
+    let global = testbed
+        .wait_for_incident(&monitor, "it is global", TIMEOUT, |incident| incident.scope == "global")
         .await?;
     ensure!(global.id == local.id, "it widened into another incident: {global:?}");
     ensure!(global.verdict == "down" && global.cause.as_deref() == Some("status"), "{global:?}");
-    bed.until_told(&local.id.to_string(), &["opened"], WITHIN).await?;
+    testbed.wait_for_notifications(&local.id.to_string(), &["opened"], TIMEOUT).await?;
 
-    bed.target.set_mode(TargetMode::Healthy);
-    let resolved = bed
-        .until_incident(&monitor, "it is resolved", WITHIN, |incident| incident.state == "resolved")
+    testbed.target.set_mode(TargetMode::Healthy);
+    let resolved = testbed
+        .wait_for_incident(&monitor, "it is resolved", TIMEOUT, |incident| incident.state == "resolved")
         .await?;
     ensure!(resolved.id == local.id && resolved.resolved_at.is_some(), "{resolved:?}");
-    bed.until_told(&local.id.to_string(), &["opened", "resolved"], WITHIN).await?;
-    bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
+    testbed.wait_for_notifications(&local.id.to_string(), &["opened", "resolved"], TIMEOUT).await?;
+    testbed.wait_until_up(&monitor, REGIONS.len(), TIMEOUT).await?;
 
     // Give any extra notifications time to arrive.
-    bed.until_reported_for(&monitor, &REGIONS, QUIET, WITHIN).await?;
-    let (webhooks, emails) = (bed.receiver()?.webhooks()?, bed.receiver()?.emails()?);
+    testbed.wait_for_results(&monitor, &REGIONS, QUIET_PERIOD, TIMEOUT).await?;
+    let (webhooks, emails) = (testbed.receiver()?.webhooks()?, testbed.receiver()?.emails()?);
     ensure!(webhooks.len() == 2 && emails.len() == 2, "{webhooks:?}\n{emails:?}");
-    ensure!(bed.incidents_of(&monitor).await?.len() == 1, "one trouble, one incident");
+    ensure!(testbed.monitor_incidents(&monitor).await?.len() == 1, "one trouble, one incident");
     for webhook in &webhooks {
-        webhook_is_sane(webhook, &local.id.to_string())?;
+        verify_webhook(webhook, &local.id.to_string())?;
     }
     ensure!(webhooks[0].headers["webhook-id"] != webhooks[1].headers["webhook-id"], "one id each");
     for email in &emails {
-        email_is_sane(email, &bed.target.url(), &local.id.to_string())?;
+        verify_email(email, &testbed.target.url(), &local.id.to_string())?;
     }
-    bed.finish().await
+    testbed.finish().await
 }
 
-fn webhook_is_sane(webhook: &Webhook, incident: &str) -> Result<()> {
+fn verify_webhook(webhook: &Webhook, incident: &str) -> Result<()> {
     let data = &webhook.body["data"];
     ensure!(webhook.channel == WEBHOOK_CHANNEL && data["incident_id"] == incident, "{webhook:?}");
     ensure!(
@@ -73,7 +73,7 @@ fn webhook_is_sane(webhook: &Webhook, incident: &str) -> Result<()> {
     Ok(())
 }
 
-fn email_is_sane(email: &Email, target: &str, incident: &str) -> Result<()> {
+fn verify_email(email: &Email, target: &str, incident: &str) -> Result<()> {
     ensure!(email.defects.is_empty(), "Python finds defects: {email:?}");
     ensure!(email.envelope_to == [RECIPIENT], "{email:?}");
     ensure!(email.headers.get("to").is_some_and(|to| to.contains(RECIPIENT)), "{email:?}");

@@ -13,64 +13,64 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 /// A unique marker that is repeated throughout every test secret, so that partial leaks are
 /// detected too.
-pub(crate) const PLANTED: &str = "pl4nted";
+pub(crate) const CANARY: &str = "pl4nted";
 /// Maximum length of a secret in a URL.
-const URL_CHARS: usize = 1_900;
+const MAX_URL_SECRET_LEN: usize = 1_900;
 /// Maximum length of a secret used as a channel's key.
-const KEY_CHARS: usize = 500;
+const MAX_KEY_LEN: usize = 500;
 
 /// Returns a canary secret of `length` characters.
-pub(crate) fn secret(length: usize) -> String {
-    let words = ('a'..='z').cycle().map(|letter| format!("{PLANTED}{letter}"));
+pub(crate) fn canary_secret(length: usize) -> String {
+    let words = ('a'..='z').cycle().map(|letter| format!("{CANARY}{letter}"));
     words.take(length / 8).collect()
 }
 
-fn at_most(secret: &str, length: usize) -> &str {
+fn truncate(secret: &str, length: usize) -> &str {
     &secret[..secret.len().min(length)]
 }
 
 /// Servers that echo their requests, and a client certificate.
-pub(crate) struct Targets {
+pub(crate) struct EchoTargets {
     pub(crate) echo: SocketAddr,
-    datagrams: SocketAddr,
+    udp: SocketAddr,
     redis: SocketAddr,
     /// Echoes the request, along with a `token` whose length is given by the first path segment.
-    shop: SocketAddr,
+    token_api: SocketAddr,
     pub(crate) tls: Value,
     /// One line of the client certificate's private key, to search for in output.
     pub(crate) key_line: String,
 }
 
-impl Targets {
+impl EchoTargets {
     pub(crate) fn start() -> Result<Self> {
-        let here = Ipv4Addr::LOCALHOST.into();
-        let made = rcgen::generate_simple_self_signed(vec!["client.example".to_owned()])?;
-        let key = made.signing_key.serialize_pem();
+        let localhost = Ipv4Addr::LOCALHOST.into();
+        let certified = rcgen::generate_simple_self_signed(vec!["client.example".to_owned()])?;
+        let key = certified.signing_key.serialize_pem();
         Ok(Self {
-            echo: targets::echo(here)?,
-            datagrams: targets::datagram_echo(here)?,
-            redis: targets::replying(here, |request| {
-                format!("-WRONGPASS {}\r\n", at_most(request, 900).replace("\r\n", " "))
+            echo: targets::start_http_echo(localhost)?,
+            udp: targets::start_udp_echo(localhost)?,
+            redis: targets::start_tcp_server(localhost, |request| {
+                format!("-WRONGPASS {}\r\n", truncate(request, 900).replace("\r\n", " "))
             })?,
-            shop: targets::replying(here, |request| {
+            token_api: targets::start_tcp_server(localhost, |request| {
                 let length = request.split(['/', '?']).nth(1).and_then(|part| part.parse().ok());
                 // Make the token differ from the monitor's secrets, so that it is only known from
                 // running the flow.
-                let token = secret(length.unwrap_or(0)).replace(PLANTED, &format!("-{PLANTED}"));
+                let token = canary_secret(length.unwrap_or(0)).replace(CANARY, &format!("-{CANARY}"));
                 let body = json!({ "token": token, "request": request }).to_string();
                 format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len())
             })?,
             key_line: key.lines().nth(1).context("a key")?.to_owned(),
-            tls: json!({ "certificate": made.cert.pem(), "key": key }),
+            tls: json!({ "certificate": certified.cert.pem(), "key": key }),
         })
     }
 }
 
 /// Returns the specification of a failing monitor that uses `secret`, or `None` if the kind accepts
 /// no secrets.
-pub(crate) fn monitor(kind: Kind, secret: &str, targets: &Targets) -> Option<Value> {
-    let Targets { echo, datagrams, redis, shop, tls, .. } = targets;
-    let query = format!("?verbose=1&api_key={}", at_most(secret, URL_CHARS));
+pub(crate) fn monitor_spec(kind: Kind, secret: &str, targets: &EchoTargets) -> Option<Value> {
+    let EchoTargets { echo, udp, redis, token_api, tls, .. } = targets;
+    let query = format!("?verbose=1&api_key={}", truncate(secret, MAX_URL_SECRET_LEN));
     let headers = json!({ "X-Api-Key": secret, "Cookie": format!("a={secret}") });
     let body = json!({ "user": "probe", "password": secret }).to_string();
     let login = |security| json!({ "username": "probe", "password": secret, "security": security });
@@ -84,7 +84,7 @@ pub(crate) fn monitor(kind: Kind, secret: &str, targets: &Targets) -> Option<Val
             { "send": format!("AUTH {secret}\r\n\r\n") }, { "expect": "welcome" },
         ] } }),
         Kind::Dns => json!({ "target": "service.example", "dns": {
-            "transport": "https", "server": format!("https://{echo}/dns-query;key={}", at_most(secret, KEY_CHARS)),
+            "transport": "https", "server": format!("https://{echo}/dns-query;key={}", truncate(secret, MAX_KEY_LEN)),
         } }),
         Kind::Tls => json!({ "target": echo, "tls": tls }),
         Kind::Smtp | Kind::Imap => json!({ "target": echo, "login": login("tls") }),
@@ -93,10 +93,10 @@ pub(crate) fn monitor(kind: Kind, secret: &str, targets: &Targets) -> Option<Val
         Kind::Websocket => json!({ "target": format!("ws://{echo}/{query}"),
             "websocket": { "headers": headers, "send": body } }),
         Kind::Grpc => json!({ "target": echo, "grpc": { "metadata": { "x-api-key": secret } } }),
-        Kind::Udp => json!({ "target": datagrams, "udp": { "send": body, "expect": "welcome" } }),
+        Kind::Udp => json!({ "target": udp, "udp": { "send": body, "expect": "welcome" } }),
         Kind::Flow => {
             let path = format!("/{}{query}", secret.len());
-            json!({ "target": format!("http://{shop}"), "flow": { "steps": [
+            json!({ "target": format!("http://{token_api}"), "flow": { "steps": [
                 { "name": "in", "method": "POST", "path": path, "headers": headers, "body": body,
                   "take": { "token": "response.json().token", "n": "response.status" } },
                 { "name": "out", "path": path,
@@ -112,9 +112,9 @@ pub(crate) fn monitor(kind: Kind, secret: &str, targets: &Targets) -> Option<Val
 }
 
 /// Returns the configuration of a channel that sends `secret` to the echo server.
-pub(crate) fn channel(kind: ChannelKind, secret: &str, targets: &Targets) -> Value {
-    let (base, in_url) = (format!("http://{}", targets.echo), at_most(secret, URL_CHARS));
-    let value = |name: &str, form: ConfigFieldType| match (kind, name, form) {
+pub(crate) fn channel_config(kind: ChannelKind, secret: &str, targets: &EchoTargets) -> Value {
+    let (base_url, url_secret) = (format!("http://{}", targets.echo), truncate(secret, MAX_URL_SECRET_LEN));
+    let field_value = |name: &str, form: ConfigFieldType| match (kind, name, form) {
         // These fields aren't secret.
         (_, "chat_id" | "channel", _) => json!("ops"),
         (_, "topic_id", _) => json!(7),
@@ -123,11 +123,11 @@ pub(crate) fn channel(kind: ChannelKind, secret: &str, targets: &Targets) -> Val
         (_, "from", _) | (_, _, ConfigFieldType::PhoneNumbers) => json!("+15550100000"),
         (_, _, ConfigFieldType::Flag | ConfigFieldType::Optional(ConfigFieldType::Flag)) => json!(false),
         (ChannelKind::Alertmanager, "url", _) | (_, _, ConfigFieldType::Optional(ConfigFieldType::Url)) => {
-            json!(base)
+            json!(base_url)
         }
         (_, _, ConfigFieldType::EmailAddresses) => json!([RECIPIENT]),
-        (ChannelKind::Ntfy, "url", _) => json!(format!("{base}/{}", at_most(secret, 64))),
-        (_, _, ConfigFieldType::Url) => json!(format!("{base}/webhooks/1/a?token={in_url}")),
+        (ChannelKind::Ntfy, "url", _) => json!(format!("{base_url}/{}", truncate(secret, 64))),
+        (_, _, ConfigFieldType::Url) => json!(format!("{base_url}/webhooks/1/a?token={url_secret}")),
         (
             _,
             _,
@@ -135,7 +135,7 @@ pub(crate) fn channel(kind: ChannelKind, secret: &str, targets: &Targets) -> Val
             | ConfigFieldType::Password
             | ConfigFieldType::Optional(ConfigFieldType::Key | ConfigFieldType::Password),
         ) => {
-            json!(at_most(secret, KEY_CHARS))
+            json!(truncate(secret, MAX_KEY_LEN))
         }
         (_, _, ConfigFieldType::StringMap | ConfigFieldType::Optional(ConfigFieldType::StringMap)) => {
             json!({ "X-Key": secret })
@@ -146,13 +146,13 @@ pub(crate) fn channel(kind: ChannelKind, secret: &str, targets: &Targets) -> Val
     };
 
     // Alertmanager accepts either a token or a password, so choose by length to cover both.
-    let left_out: &[&str] = if secret.len() < 50 { &["token"] } else { &["username", "password"] };
+    let omitted: &[&str] = if secret.len() < 50 { &["token"] } else { &["username", "password"] };
     let fields = kind
         .info()
         .fields
         .iter()
-        .filter(|(name, _)| kind != ChannelKind::Alertmanager || !left_out.contains(name));
+        .filter(|(name, _)| kind != ChannelKind::Alertmanager || !omitted.contains(name));
     Value::Object(
-        fields.map(|(name, form)| ((*name).to_owned(), value(name, *form))).collect::<Map<_, _>>(),
+        fields.map(|(name, form)| ((*name).to_owned(), field_value(name, *form))).collect::<Map<_, _>>(),
     )
 }

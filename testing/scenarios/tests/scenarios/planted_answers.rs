@@ -1,44 +1,44 @@
 //! Builds monitors whose targets respond with their own cookies and tokens, which appear in no
 //! monitor's configuration.
 
-use crate::planted::PLANTED;
+use crate::planted::CANARY;
 use anyhow::Result;
-use hyperverge_e2e::{Bed, targets};
+use hyperverge_e2e::{Testbed, targets};
 use hyperverge_protocol::monitor::Kind;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 
-fn answer(status: &str) -> String {
+fn response_with_secrets(status: &str) -> String {
     let body = json!({
-        "access_token": format!("{PLANTED}-token"), "copy": format!("{PLANTED}-cookie"),
-        "id": format!("eyJ{PLANTED}.eyJzdWIiOiIxIn0.c2ln"), "next": format!("/a?api_key={PLANTED}"),
+        "access_token": format!("{CANARY}-token"), "copy": format!("{CANARY}-cookie"),
+        "id": format!("eyJ{CANARY}.eyJzdWIiOiIxIn0.c2ln"), "next": format!("/a?api_key={CANARY}"),
     });
-    let head =
-        format!("Set-Cookie: sid={PLANTED}-cookie; Path=/\r\nX-Auth-Token: {PLANTED}-header");
+    let headers =
+        format!("Set-Cookie: sid={CANARY}-cookie; Path=/\r\nX-Auth-Token: {CANARY}-header");
     let body = body.to_string();
-    format!("HTTP/1.1 {status}\r\n{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len())
+    format!("HTTP/1.1 {status}\r\n{headers}\r\nContent-Length: {}\r\n\r\n{body}", body.len())
 }
 
 /// Starts a TCP server that sends `line` to each client as soon as it connects.
-fn greeting(line: String) -> Result<SocketAddr> {
+fn start_banner_server(line: String) -> Result<SocketAddr> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
         // Keep the connections open, because closing one could discard the line.
-        let greeted =
-            listener.incoming().flatten().filter(|mut it| it.write_all(line.as_bytes()).is_ok());
-        greeted.collect::<Vec<_>>()
+        let connections =
+            listener.incoming().flatten().filter(|mut stream| stream.write_all(line.as_bytes()).is_ok());
+        connections.collect::<Vec<_>>()
     });
     Ok(address)
 }
 
-fn datagrams() -> Result<SocketAddr> {
+fn start_udp_server() -> Result<SocketAddr> {
     let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
     let address = socket.local_addr()?;
     std::thread::spawn(move || {
         while let Ok((_, from)) = socket.recv_from(&mut [0; 512]) {
-            socket.send_to(format!("token={PLANTED}-token").as_bytes(), from).ok();
+            socket.send_to(format!("token={CANARY}-token").as_bytes(), from).ok();
         }
     });
     Ok(address)
@@ -46,62 +46,62 @@ fn datagrams() -> Result<SocketAddr> {
 
 /// Returns failing monitor specifications for `kind`. The list is empty for kinds whose results
 /// never quote a response.
-fn monitors(kind: Kind) -> Result<Vec<Value>> {
-    let here = Ipv4Addr::LOCALHOST.into();
-    let (ok, broken) = (
-        targets::replying(here, |_| answer("200 OK"))?,
-        targets::replying(here, |_| answer("500 Broken"))?,
+fn failing_specs(kind: Kind) -> Result<Vec<Value>> {
+    let localhost = Ipv4Addr::LOCALHOST.into();
+    let (ok_server, error_server) = (
+        targets::start_tcp_server(localhost, |_| response_with_secrets("200 OK"))?,
+        targets::start_tcp_server(localhost, |_| response_with_secrets("500 Broken"))?,
     );
-    let says = |lead: &str| greeting(format!("{lead} go away, token={PLANTED}-token\r\n"));
-    let asserts = [
+    let banner_server = |prefix: &str| start_banner_server(format!("{prefix} go away, token={CANARY}-token\r\n"));
+    let assertions = [
         r#"response.headers["set-cookie"].contains("Secure")"#,
         r#"response.headers["x-auth-token"] == response.json().access_token"#,
         "response.json().copy == response.json().id && response.json().next == ''",
     ];
     Ok(match kind {
         Kind::Http => {
-            let asserting =
-                asserts.map(|it| json!({ "target": format!("http://{ok}/"), "assert": [it] }));
-            asserting
+            let specs =
+                assertions.map(|assertion| json!({ "target": format!("http://{ok_server}/"), "assert": [assertion] }));
+            specs
                 .into_iter()
-                .chain([json!({ "target": format!("http://{broken}/") })])
+                .chain([json!({ "target": format!("http://{error_server}/") })])
                 .collect()
         }
         Kind::Flow => {
-            let step = |it| json!([{ "name": "in", "path": "/", "assert": [it] }]);
-            asserts
+            let step = |assertion| json!([{ "name": "in", "path": "/", "assert": [assertion] }]);
+            assertions
                 .map(
-                    |it| json!({ "target": format!("http://{ok}"), "flow": { "steps": step(it) } }),
+                    |assertion| json!({ "target": format!("http://{ok_server}"), "flow": { "steps": step(assertion) } }),
                 )
                 .into()
         }
         Kind::Tcp => vec![
-            json!({ "target": ok, "tcp": { "steps": [{ "send": "GET /\r\n" }, { "expect": "welcome" }] } }),
+            json!({ "target": ok_server, "tcp": { "steps": [{ "send": "GET /\r\n" }, { "expect": "welcome" }] } }),
         ],
-        Kind::Websocket => vec![json!({ "target": format!("ws://{broken}/") })],
+        Kind::Websocket => vec![json!({ "target": format!("ws://{error_server}/") })],
         Kind::Udp => {
-            vec![json!({ "target": datagrams()?, "udp": { "send": "a", "expect": "welcome" } })]
+            vec![json!({ "target": start_udp_server()?, "udp": { "send": "a", "expect": "welcome" } })]
         }
-        Kind::Smtp => vec![json!({ "target": says("554")?, "login": { "security": "none" } })],
-        Kind::Imap => vec![json!({ "target": says("* BYE")?, "login": { "security": "none" } })],
-        Kind::Redis => vec![json!({ "target": says("-ERR")? })],
+        Kind::Smtp => vec![json!({ "target": banner_server("554")?, "login": { "security": "none" } })],
+        Kind::Imap => vec![json!({ "target": banner_server("* BYE")?, "login": { "security": "none" } })],
+        Kind::Redis => vec![json!({ "target": banner_server("-ERR")? })],
         Kind::Postgres | Kind::Mysql | Kind::Ssh | Kind::Grpc | Kind::Tls => {
-            vec![json!({ "target": says("Error:")? })]
+            vec![json!({ "target": banner_server("Error:")? })]
         }
         Kind::Icmp | Kind::Ntp | Kind::Dns | Kind::Domain | Kind::Heartbeat => Vec::new(),
     })
 }
 
 /// Creates the monitors whose targets respond with secrets, and returns their names and IDs.
-pub(crate) async fn plant_answers(bed: &Bed) -> Result<Vec<(String, String)>> {
-    let mut made = Vec::new();
+pub(crate) async fn create_response_canary_monitors(testbed: &Testbed) -> Result<Vec<(String, String)>> {
+    let mut created = Vec::new();
     for kind in Kind::ALL {
-        for (number, mut spec) in monitors(kind)?.into_iter().enumerate() {
+        for (number, mut spec) in failing_specs(kind)?.into_iter().enumerate() {
             spec["kind"] = json!(kind);
             let name = format!("answer-{}-{number}", kind.as_str());
-            let id = bed.make_monitor(&name, "2s", spec).await?;
-            made.push((name, id));
+            let id = testbed.create_monitor(&name, "2s", spec).await?;
+            created.push((name, id));
         }
     }
-    Ok(made)
+    Ok(created)
 }

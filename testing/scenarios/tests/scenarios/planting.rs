@@ -1,9 +1,9 @@
 //! Creates the canary monitors and channels defined in [`crate::planted`] through the API.
 
-use crate::planted::{PLANTED, Targets, channel, monitor};
+use crate::planted::{CANARY, EchoTargets, channel_config, monitor_spec};
 use anyhow::{Context, Result, ensure};
 use hyperverge_control_core::notification::ChannelKind;
-use hyperverge_e2e::{Bed, WEBHOOK_CHANNEL};
+use hyperverge_e2e::{Testbed, WEBHOOK_CHANNEL};
 use hyperverge_protocol::monitor::Kind;
 use serde_json::{Value, json};
 use strum::VariantArray;
@@ -11,50 +11,50 @@ use strum::VariantArray;
 pub(crate) const REGION: &str = "eu-west";
 
 /// Creates the default channels, with `secret` in the webhook's URL.
-pub(crate) async fn plant_webhook(bed: &Bed, secret: &str) -> Result<()> {
-    bed.make_channels().await?;
-    let url = format!("{}?token={secret}", bed.receiver()?.webhook_url(WEBHOOK_CHANNEL));
-    let channel = format!("channels/{}", bed.id_of("channels", WEBHOOK_CHANNEL).await?);
-    bed.client.patch::<Value>(&channel, &json!({ "config": { "url": url } })).await?;
+pub(crate) async fn create_canary_webhook(testbed: &Testbed, secret: &str) -> Result<()> {
+    testbed.create_channels().await?;
+    let url = format!("{}?token={secret}", testbed.receiver()?.webhook_url(WEBHOOK_CHANNEL));
+    let channel = format!("channels/{}", testbed.find_id("channels", WEBHOOK_CHANNEL).await?);
+    testbed.client.patch::<Value>(&channel, &json!({ "config": { "url": url } })).await?;
     Ok(())
 }
 
 /// Creates a failing monitor for each kind and secret, and returns their names and IDs.
-pub(crate) async fn plant_monitors(
-    bed: &Bed,
-    targets: &Targets,
+pub(crate) async fn create_canary_monitors(
+    testbed: &Testbed,
+    targets: &EchoTargets,
     secrets: &[String],
 ) -> Result<Vec<(String, String)>> {
-    let mut made = Vec::new();
+    let mut created = Vec::new();
     for kind in Kind::ALL {
         for (number, secret) in secrets.iter().enumerate() {
-            let Some(mut spec) = monitor(kind, secret, targets) else { continue };
+            let Some(mut spec) = monitor_spec(kind, secret, targets) else { continue };
             spec["kind"] = json!(kind);
             let name = format!("{}-{number}", kind.as_str());
-            let id = bed.make_monitor(&name, "2s", spec).await?;
-            made.push((name, id));
+            let id = testbed.create_monitor(&name, "2s", spec).await?;
+            created.push((name, id));
         }
     }
-    Ok(made)
+    Ok(created)
 }
 
 /// Creates a channel for each kind and secret, sends a test notification through each, and returns
 /// their IDs.
-pub(crate) async fn plant_channels(
-    bed: &Bed,
-    targets: &Targets,
+pub(crate) async fn create_canary_channels(
+    testbed: &Testbed,
+    targets: &EchoTargets,
     secrets: &[String],
 ) -> Result<Vec<String>> {
     let mut ids = Vec::new();
     for kind in ChannelKind::VARIANTS {
         for (number, secret) in secrets.iter().enumerate() {
             let name = format!("{}-{number}", kind.as_str().replace('_', "-"));
-            let config = channel(*kind, secret, targets);
-            let new = json!({ "name": name, "kind": kind, "config": config });
-            let made = bed.client.create_channel(&new).await.context(name)?;
-            ensure!(!made.to_string().contains(PLANTED), "{made}");
-            let id = made["id"].as_str().context("an id")?;
-            send_test(bed, id).await?;
+            let config = channel_config(*kind, secret, targets);
+            let request = json!({ "name": name, "kind": kind, "config": config });
+            let created = testbed.client.create_channel(&request).await.context(name)?;
+            ensure!(!created.to_string().contains(CANARY), "{created}");
+            let id = created["id"].as_str().context("an id")?;
+            send_test_notification(testbed, id).await?;
             ids.push(id.to_owned());
         }
     }
@@ -63,8 +63,8 @@ pub(crate) async fn plant_channels(
 
 /// Sends a test notification to a receiver that echoes it, and checks that the result contains no
 /// canary.
-pub(crate) async fn send_test(bed: &Bed, channel: &str) -> Result<()> {
-    let tested: Value = bed.client.post(&format!("channels/{channel}/test"), &json!({})).await?;
-    ensure!(!tested.to_string().contains(PLANTED), "{tested}");
+pub(crate) async fn send_test_notification(testbed: &Testbed, channel: &str) -> Result<()> {
+    let result: Value = testbed.client.post(&format!("channels/{channel}/test"), &json!({})).await?;
+    ensure!(!result.to_string().contains(CANARY), "{result}");
     Ok(())
 }

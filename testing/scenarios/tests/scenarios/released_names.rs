@@ -3,49 +3,49 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_e2e::installation::{self, Release};
-use hyperverge_e2e::{answers, contract, variable};
+use hyperverge_e2e::{answers, contract, required_env};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
+const OPENAPI_FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
 
 #[test]
-fn a_client_of_the_released_api_finds_everything() -> Result<()> {
-    let today = serde_json::from_slice(&std::fs::read(DOCUMENT)?)?;
+fn api_is_compatible_with_released_versions() -> Result<()> {
+    let current = serde_json::from_slice(&std::fs::read(OPENAPI_FILE)?)?;
     for release in Release::all()? {
-        let recorded = installation::read_record(&release.folder.join("sqlite.tar.gz"))?;
-        let removals = contract::removals(&recorded.answers[answers::DOCUMENT], &today);
-        ensure!(removals.is_empty(), "clients rely on this:\n{}", removals.join("\n"));
+        let recorded = installation::read_recording(&release.dir.join("sqlite.tar.gz"))?;
+        let changes = contract::breaking_changes(&recorded.responses[answers::OPENAPI_PATH], &current);
+        ensure!(changes.is_empty(), "clients rely on this:\n{}", changes.join("\n"));
     }
     Ok(())
 }
 
 #[test]
-fn the_released_command_lines_still_work() -> Result<()> {
-    let recorded = read_of_all("command-line.txt")?;
-    let today = contract::command_lines(Path::new(&variable("HYPERVERGE_TEST_BIN_DIR")?))?;
-    let gone: Vec<_> = recorded.lines().filter(|line| !today.contains(*line)).collect();
-    ensure!(gone.is_empty(), "scripts rely on this:\n{}", gone.join("\n"));
+fn released_commands_and_flags_still_exist() -> Result<()> {
+    let recorded = read_from_all_releases("command-line.txt")?;
+    let current = contract::describe_cli(Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?))?;
+    let removed: Vec<_> = recorded.lines().filter(|line| !current.contains(*line)).collect();
+    ensure!(removed.is_empty(), "scripts rely on this:\n{}", removed.join("\n"));
     Ok(())
 }
 
 #[test]
 fn released_metrics_keep_their_names_kinds_and_labels() -> Result<()> {
-    let recorded = read_of_all("control-plane-metrics.md")?;
-    let program = Path::new(&variable("HYPERVERGE_TEST_BIN_DIR")?).join("hyperverge-control-plane");
-    let printed = Command::new(program).arg("metrics").output().context("the table of metrics")?;
-    let printed = String::from_utf8(printed.stdout)?;
-    let today: BTreeSet<_> = printed.lines().map(without_description).collect();
-    let gone: Vec<_> =
-        recorded.lines().map(without_description).filter(|row| !today.contains(row)).collect();
-    ensure!(gone.is_empty(), "dashboards rely on this:\n{}", gone.join("\n"));
+    let recorded = read_from_all_releases("control-plane-metrics.md")?;
+    let binary = Path::new(&required_env("HYPERVERGE_TEST_BIN_DIR")?).join("hyperverge-control-plane");
+    let output = Command::new(binary).arg("metrics").output().context("the table of metrics")?;
+    let table = String::from_utf8(output.stdout)?;
+    let current: BTreeSet<_> = table.lines().map(without_description).collect();
+    let removed: Vec<_> =
+        recorded.lines().map(without_description).filter(|row| !current.contains(row)).collect();
+    ensure!(removed.is_empty(), "dashboards rely on this:\n{}", removed.join("\n"));
     Ok(())
 }
 
 /// Concatenates the file `name` from every release.
-fn read_of_all(name: &str) -> Result<String> {
-    let read = |release: Release| Ok(std::fs::read_to_string(release.folder.join(name))?);
+fn read_from_all_releases(name: &str) -> Result<String> {
+    let read = |release: Release| Ok(std::fs::read_to_string(release.dir.join(name))?);
     Release::all()?.into_iter().map(read).collect()
 }
 

@@ -4,36 +4,36 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_cli::wait::{PollStatus, poll_until};
-use hyperverge_e2e::clock::wall;
+use hyperverge_e2e::clock::now;
 use hyperverge_e2e::failover::PostgresPair;
-use hyperverge_e2e::{Bed, Setup, say};
+use hyperverge_e2e::{Testbed, TestbedConfig, print_line};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use std::time::Duration;
 
 const REGION: &str = "eu-west";
-const WITHIN: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Default length of the database outage. This exceeds the time for which pages are cached.
-const STOPPED_SECONDS: &str = "20";
-const EVERY: Duration = Duration::from_millis(200);
+const DEFAULT_OUTAGE_SECS: &str = "20";
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_status_page_is_there_while_the_database_is_stopped() -> Result<()> {
+async fn status_page_is_served_during_database_outage() -> Result<()> {
     let seconds =
-        std::env::var("HYPERVERGE_TEST_SECONDS").unwrap_or_else(|_| STOPPED_SECONDS.to_owned());
-    let stopped_for = Duration::from_secs(seconds.parse().context("HYPERVERGE_TEST_SECONDS")?);
+        std::env::var("HYPERVERGE_TEST_SECONDS").unwrap_or_else(|_| DEFAULT_OUTAGE_SECS.to_owned());
+    let downtime = Duration::from_secs(seconds.parse().context("HYPERVERGE_TEST_SECONDS")?);
     let mut servers = PostgresPair::start().await?;
-    let database = Some(servers.urls());
-    let bed = Bed::raise(Setup { regions: vec![REGION], database, ..Setup::default() }).await?;
-    let monitor = bed.make_monitor("shop", "1s", json!({ "notify": [] })).await?;
-    bed.until_up(&monitor, 1, WITHIN).await?;
+    let database_url = Some(servers.urls());
+    let testbed = Testbed::start(TestbedConfig { regions: vec![REGION], database_url, ..TestbedConfig::default() }).await?;
+    let monitor = testbed.create_monitor("shop", "1s", json!({ "notify": [] })).await?;
+    testbed.wait_until_up(&monitor, 1, TIMEOUT).await?;
 
     let part = json!({ "name": "Shop", "monitors": ["shop"] });
     let page = json!({ "name": "acme", "title": "Acme", "published": true,
         "groups": [{ "name": "All", "parts": [part] }] });
-    bed.client.post::<Value>("status-pages", &page).await?;
-    let url = format!("{}/status/acme", bed.control_plane.url());
-    poll_until("the page says that all is up", WITHIN, async || {
+    testbed.client.post::<Value>("status-pages", &page).await?;
+    let url = format!("{}/status/acme", testbed.control_plane.url());
+    poll_until("the page says that all is up", TIMEOUT, async || {
         Ok(match reqwest::get(&url).await?.text().await? {
             text if text.contains("Everything is up") => PollStatus::Ready(()),
             text => PollStatus::Pending(text),
@@ -42,34 +42,34 @@ async fn a_status_page_is_there_while_the_database_is_stopped() -> Result<()> {
     .await?;
 
     servers.crash_primary().await?;
-    let stopped_at = wall();
-    let (mut seen, mut every) = (0, tokio::time::interval(EVERY));
-    while wall() < stopped_at + stopped_for {
-        every.tick().await;
-        let answer = reqwest::get(&url).await?;
-        ensure!(answer.status() == 200, "{} after {}", answer.status(), wall() - stopped_at);
-        let text = answer.text().await?;
+    let stopped_at = now();
+    let (mut request_count, mut ticker) = (0, tokio::time::interval(POLL_INTERVAL));
+    while now() < stopped_at + downtime {
+        ticker.tick().await;
+        let response = reqwest::get(&url).await?;
+        ensure!(response.status() == 200, "{} after {}", response.status(), now() - stopped_at);
+        let text = response.text().await?;
         ensure!(text.contains("Everything is up"), "{text}");
-        ensure!(data_of(&text)? <= stopped_at, "it claims to know the present: {text}");
-        seen += 1;
+        ensure!(page_timestamp(&text)? <= stopped_at, "it claims to know the present: {text}");
+        request_count += 1;
     }
-    say(&format!("{seen} visitors saw the page within {seconds} s"));
+    print_line(&format!("{request_count} visitors saw the page within {seconds} s"));
 
     servers.restart_primary().await?;
-    poll_until("the page has new data", WITHIN, async || {
-        let data = data_of(&reqwest::get(&url).await?.text().await?)?;
-        Ok(if data > stopped_at + stopped_for {
+    poll_until("the page has new data", TIMEOUT, async || {
+        let updated_at = page_timestamp(&reqwest::get(&url).await?.text().await?)?;
+        Ok(if updated_at > stopped_at + downtime {
             PollStatus::Ready(())
         } else {
-            PollStatus::Pending(data.to_string())
+            PollStatus::Pending(updated_at.to_string())
         })
     })
     .await?;
-    bed.finish_after_faults().await
+    testbed.finish_after_faults().await
 }
 
 /// Extracts the "As of" timestamp from a status page.
-fn data_of(page: &str) -> Result<Timestamp> {
-    let after = page.split("As of <time datetime=\"").nth(1).context("no time")?;
-    Ok(after.split('"').next().unwrap_or_default().parse()?)
+fn page_timestamp(page: &str) -> Result<Timestamp> {
+    let rest = page.split("As of <time datetime=\"").nth(1).context("no time")?;
+    Ok(rest.split('"').next().unwrap_or_default().parse()?)
 }

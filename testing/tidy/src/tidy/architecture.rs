@@ -5,59 +5,59 @@
 //! Spans that start with a slash are URL paths or installed locations and are ignored, as are spans
 //! that contain a space or `<`.
 
-use super::tree::extension_of;
+use super::tree::file_extension;
 use super::{Finding, Tree};
 
 const PAGE: &str = "ARCHITECTURE.md";
-const MOST_LINES: usize = 200;
-const FILE_ENDINGS: [&str; 7] = ["rs", "toml", "md", "sql", "proto", "json", "yaml"];
+const MAX_LINES: usize = 200;
+const FILE_EXTENSIONS: [&str; 7] = ["rs", "toml", "md", "sql", "proto", "json", "yaml"];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
-    let Some(text) = tree.text(PAGE) else { return Vec::new() };
+    let Some(text) = tree.contents(PAGE) else { return Vec::new() };
     let mut findings = Vec::new();
-    let lines = text.lines().count();
-    if lines > MOST_LINES {
-        findings.push(Finding::of(
+    let line_count = text.lines().count();
+    if line_count > MAX_LINES {
+        findings.push(Finding::for_path(
             PAGE,
-            format!("{lines} lines; {MOST_LINES} is the most, move detail to docs/"),
+            format!("{line_count} lines; {MAX_LINES} is the most, move detail to docs/"),
         ));
     }
 
     for (line, number) in text.lines().zip(1..) {
-        let missing = named_paths(line).into_iter().filter(|path| !is_there(tree, path));
+        let missing = extract_paths(line).into_iter().filter(|path| !path_exists(tree, path));
         findings.extend(
-            missing.map(|path| Finding::at(PAGE, number, format!("`{path}` does not exist"))),
+            missing.map(|path| Finding::at_line(PAGE, number, format!("`{path}` does not exist"))),
         );
     }
     findings
 }
 
-fn is_there(tree: &Tree, path: &str) -> bool {
-    let one_part = !path.trim_end_matches('/').contains('/');
-    tree.exists(path) || (one_part && tree.exists_somewhere(path))
+fn path_exists(tree: &Tree, path: &str) -> bool {
+    let is_single_component = !path.trim_end_matches('/').contains('/');
+    tree.exists(path) || (is_single_component && tree.exists_somewhere(path))
 }
 
-fn named_paths(line: &str) -> Vec<String> {
-    let quoted = line.split('`').skip(1).step_by(2);
-    quoted.filter(|word| looks_like_a_path(word)).flat_map(expand).collect()
+fn extract_paths(line: &str) -> Vec<String> {
+    let code_spans = line.split('`').skip(1).step_by(2);
+    code_spans.filter(|word| looks_like_path(word)).flat_map(expand_braces).collect()
 }
 
-fn looks_like_a_path(word: &str) -> bool {
-    let has_place = word.trim_end_matches('/').contains('/') || word.ends_with('/');
-    let plain = !word.starts_with('/')
+fn looks_like_path(word: &str) -> bool {
+    let has_slash = word.trim_end_matches('/').contains('/') || word.ends_with('/');
+    let is_plain = !word.starts_with('/')
         && !word.contains([' ', '<', '(', '"', '*', '='])
         && !word.contains("://");
-    plain && (has_place || FILE_ENDINGS.contains(&extension_of(word)))
+    is_plain && (has_slash || FILE_EXTENSIONS.contains(&file_extension(word)))
 }
 
 /// Expands braces, so that `a/{b,c}` becomes `a/b` and `a/c`.
-fn expand(word: &str) -> Vec<String> {
+fn expand_braces(word: &str) -> Vec<String> {
     let parts = word
         .split_once('{')
-        .and_then(|(head, rest)| rest.split_once('}').map(|(choice, tail)| (head, choice, tail)));
+        .and_then(|(head, rest)| rest.split_once('}').map(|(options, tail)| (head, options, tail)));
     match parts {
-        Some((head, choice, tail)) => {
-            choice.split(',').flat_map(|one| expand(&format!("{head}{one}{tail}"))).collect()
+        Some((head, options, tail)) => {
+            options.split(',').flat_map(|option| expand_braces(&format!("{head}{option}{tail}"))).collect()
         }
         None => vec![word.to_owned()],
     }
@@ -67,35 +67,35 @@ fn expand(word: &str) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn missing_in(page: &str) -> Vec<String> {
-        let tree = Tree::of(&[
+    fn check_page(page: &str) -> Vec<String> {
+        let tree = Tree::from_files(&[
             (PAGE, page),
             ("migrations/sqlite/0001_initial.sql", ""),
             ("agent/core/src/lib.rs", ""),
         ]);
-        check(&tree).into_iter().map(|found| found.message).collect()
+        check(&tree).into_iter().map(|finding| finding.message).collect()
     }
 
     #[test]
-    fn a_path_that_is_gone_is_found() {
+    fn reports_missing_paths() {
         assert_eq!(
-            missing_in("`agent/core/` and `/api/v1/monitors`, `a | b`, `agent/core/src/lib.rs`"),
+            check_page("`agent/core/` and `/api/v1/monitors`, `a | b`, `agent/core/src/lib.rs`"),
             [""; 0]
         );
         assert_eq!(
-            missing_in("see `agent/core/src/gone.rs`"),
+            check_page("see `agent/core/src/gone.rs`"),
             ["`agent/core/src/gone.rs` does not exist"]
         );
         assert_eq!(
-            missing_in("`migrations/{sqlite,postgres}/`"),
+            check_page("`migrations/{sqlite,postgres}/`"),
             ["`migrations/postgres/` does not exist"]
         );
-        assert_eq!(missing_in("see `gone.toml`"), ["`gone.toml` does not exist"]);
-        assert_eq!(missing_in("each `core/` and its `lib.rs`"), [""; 0]);
+        assert_eq!(check_page("see `gone.toml`"), ["`gone.toml` does not exist"]);
+        assert_eq!(check_page("each `core/` and its `lib.rs`"), [""; 0]);
     }
 
     #[test]
-    fn a_page_that_grew_too_long_is_found() {
-        assert_eq!(missing_in(&"line\n".repeat(201)).len(), 1);
+    fn reports_page_over_line_limit() {
+        assert_eq!(check_page(&"line\n".repeat(201)).len(), 1);
     }
 }

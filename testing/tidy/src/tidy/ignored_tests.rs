@@ -8,7 +8,7 @@ pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     tree.with_extension("rs")
         .flat_map(|(path, text)| {
             text.lines().zip(1..).filter(|(line, _)| is_ignored(line)).map(move |(_, number)| {
-                Finding::at(path, number, "an ignored test: make it run, or make it a campaign")
+                Finding::at_line(path, number, "an ignored test: make it run, or make it a campaign")
             })
         })
         .collect()
@@ -24,11 +24,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ignored_tests_are_found_with_and_without_a_reason() {
-        let tree = Tree::of(&[(
+    fn reports_ignored_tests_with_or_without_reason() {
+        let tree = Tree::from_files(&[(
             "agent/tests/a.rs",
             "#[test]\n#[ignore]\nfn a() {}\n    #[ignore = \"slow\"]\n",
         )]);
-        assert_eq!(check(&tree).iter().map(|found| found.line).collect::<Vec<_>>(), [2, 4]);
+        assert_eq!(check(&tree).iter().map(|finding| finding.line).collect::<Vec<_>>(), [2, 4]);
     }
 }

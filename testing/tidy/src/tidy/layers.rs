@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 /// other.
 type Layers = &'static [&'static [&'static str]];
 
-const SERVICES: Layers = &[
+const SERVICES_LAYERS: Layers = &[
     &["limits", "look"],
     &["alerts", "backtest", "metrics", "objectives", "spans", "status"],
     &["evaluation", "reports", "shared"],
@@ -21,7 +21,7 @@ const SERVICES: Layers = &[
     &["auth"],
 ];
 
-const PROGRAM: Layers = &[
+const BINARY_LAYERS: Layers = &[
     &["limits"],
     &["server"],
     &["startup"],
@@ -30,7 +30,7 @@ const PROGRAM: Layers = &[
     &["app", "rotation"],
 ];
 
-const CORE: Layers = &[
+const CORE_LAYERS: Layers = &[
     &["ids", "time"],
     &["time_text", "words"],
     &["capacity", "client_address", "probe_metrics", "rate_limit", "sqlite_file"],
@@ -50,87 +50,87 @@ const CORE: Layers = &[
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     [
-        ("control-plane/src", PROGRAM),
-        ("control-plane/services/src", SERVICES),
-        ("control-plane/core/src", CORE),
+        ("control-plane/src", BINARY_LAYERS),
+        ("control-plane/services/src", SERVICES_LAYERS),
+        ("control-plane/core/src", CORE_LAYERS),
     ]
     .into_iter()
-    .filter(|(folder, _)| tree.exists(folder))
-    .flat_map(|(folder, layers)| check_crate(tree, folder, layers))
+    .filter(|(dir, _)| tree.exists(dir))
+    .flat_map(|(dir, layers)| check_crate(tree, dir, layers))
     .collect()
 }
 
 /// A source file in a library crate.
-struct Source<'a> {
+struct SourceFile<'a> {
     path: &'a str,
     text: &'a str,
     /// The top-level module that contains the file.
-    top: &'a str,
+    top_module: &'a str,
     /// Depth of the file's module below the crate root.
     depth: usize,
 }
 
-fn check_crate(tree: &Tree, folder: &str, layers: Layers) -> Vec<Finding> {
-    let sources = sources(tree, folder);
+fn check_crate(tree: &Tree, dir: &str, layers: Layers) -> Vec<Finding> {
+    let sources = library_sources(tree, dir);
     let macros = exported_macros(&sources);
     let mut findings: Vec<Finding> =
         sources.iter().flat_map(|source| check_file(source, layers, &macros)).collect();
 
-    let is_gone = |name: &&&str| sources.iter().all(|source| source.top != **name);
-    let gone = layers.iter().copied().flatten().filter(is_gone);
+    let is_missing = |name: &&&str| sources.iter().all(|source| source.top_module != **name);
+    let missing = layers.iter().copied().flatten().filter(is_missing);
     findings
-        .extend(gone.map(|name| Finding::of(folder, format!("`{name}` has a layer but no file"))));
+        .extend(missing.map(|name| Finding::for_path(dir, format!("`{name}` has a layer but no file"))));
     findings
 }
 
 /// Returns the library's source files. `main.rs` and its modules are excluded, because they form a
 /// separate crate above all layers.
-fn sources<'a>(tree: &'a Tree, folder: &'a str) -> Vec<Source<'a>> {
-    let main = tree.text(&format!("{folder}/main.rs")).unwrap_or_default();
-    let of_program = |top: &str| main.lines().any(|line| line == format!("mod {top};"));
-    tree.below(folder)
+fn library_sources<'a>(tree: &'a Tree, dir: &'a str) -> Vec<SourceFile<'a>> {
+    let main = tree.contents(&format!("{dir}/main.rs")).unwrap_or_default();
+    let is_binary_module = |name: &str| main.lines().any(|line| line == format!("mod {name};"));
+    tree.files_under(dir)
         .filter_map(|(path, text)| {
-            let module = path[folder.len() + 1..].strip_suffix(".rs")?.trim_end_matches("/mod");
-            let top = module.split('/').next()?;
-            Some(Source { path, text, top, depth: module.split('/').count() })
+            let module = path[dir.len() + 1..].strip_suffix(".rs")?.trim_end_matches("/mod");
+            let top_module = module.split('/').next()?;
+            Some(SourceFile { path, text, top_module, depth: module.split('/').count() })
         })
-        .filter(|source| !matches!(source.top, "lib" | "main") && !of_program(source.top))
+        .filter(|source| !matches!(source.top_module, "lib" | "main") && !is_binary_module(source.top_module))
         .collect()
 }
 
 /// Maps each exported macro to the top-level module that defines it, because such macros are
 /// imported from the crate root.
-fn exported_macros<'a>(sources: &[Source<'a>]) -> BTreeMap<&'a str, &'a str> {
+fn exported_macros<'a>(sources: &[SourceFile<'a>]) -> BTreeMap<&'a str, &'a str> {
     let mut macros = BTreeMap::new();
     for source in sources {
         let definitions = source.text.split("#[macro_export]\nmacro_rules! ").skip(1);
         let names = definitions.filter_map(|definition| definition.split_whitespace().next());
-        macros.extend(names.map(|name| (name, source.top)));
+        macros.extend(names.map(|name| (name, source.top_module)));
     }
     macros
 }
 
-fn check_file(source: &Source<'_>, layers: Layers, macros: &BTreeMap<&str, &str>) -> Vec<Finding> {
-    let Source { path, text, top, depth } = *source;
-    let layer_of = |name: &str| layers.iter().position(|layer| layer.contains(&name));
-    let Some(own) = layer_of(top) else {
-        return vec![Finding::of(path, format!("`{top}` has no layer; add it to {}", file!()))];
+fn check_file(source: &SourceFile<'_>, layers: Layers, macros: &BTreeMap<&str, &str>) -> Vec<Finding> {
+    let SourceFile { path, text, top_module, depth } = *source;
+    let layer_index = |name: &str| layers.iter().position(|layer| layer.contains(&name));
+    let Some(file_layer) = layer_index(top_module) else {
+        return vec![Finding::for_path(path, format!("`{top_module}` has no layer; add it to {}", file!()))];
     };
     let imports = match root_paths(text, depth) {
         Ok(imports) => imports,
-        Err(error) => return vec![Finding::of(path, format!("not Rust: {error}"))],
+        Err(error) => return vec![Finding::for_path(path, format!("not Rust: {error}"))],
     };
 
-    let refused = imports.iter().filter_map(|import| {
+    let violations = imports.iter().filter_map(|import| {
         let name = macros.get(import.name.as_str()).copied().unwrap_or(&import.name);
-        let message = match layer_of(name) {
-            Some(layer) if layer < own || name == top => return None,
-            Some(_) => format!("`{top}` imports `{name}`, which is not in a lower layer"),
+        let message = match layer_index(name) {
+            Some(layer) if layer < file_layer || name == top_module => return None,
+            Some(_) => format!("`{top_module}` imports `{name}`, which is not in a lower layer"),
             None => format!("`crate::{name}` has no layer; import from a top module that has one"),
         };
-        Some(Finding::at(path, import.line, message))
+        Some(Finding::at_line(path, import.line, message))
     });
-    refused.collect()
+    violations.collect()
 }
 
 #[cfg(test)]
@@ -138,15 +138,15 @@ mod tests {
     use super::*;
 
     /// Checks a crate with four empty modules plus `files`, and returns the findings.
-    fn findings(files: &[(&str, &str)]) -> Vec<String> {
+    fn check_files(files: &[(&str, &str)]) -> Vec<String> {
         let empty = ["src/clock.rs", "src/store/mod.rs", "src/api/mod.rs", "src/tasks.rs"];
-        let tree = Tree::of(&[&empty.map(|path| (path, "")), files].concat());
-        let found = check_crate(&tree, "src", &[&["clock"], &["store"], &["api", "tasks"]]);
-        found.iter().map(|one| format!("{}:{}: {}", one.path, one.line, one.message)).collect()
+        let tree = Tree::from_files(&[&empty.map(|path| (path, "")), files].concat());
+        let findings = check_crate(&tree, "src", &[&["clock"], &["store"], &["api", "tasks"]]);
+        findings.iter().map(|finding| format!("{}:{}: {}", finding.path, finding.line, finding.message)).collect()
     }
 
     #[test]
-    fn imports_from_below_and_from_the_own_module_pass() {
+    fn allows_imports_from_lower_layer_and_same_module() {
         let files = [
             (
                 "src/api/v1/list.rs",
@@ -155,18 +155,18 @@ mod tests {
             ("src/main.rs", "mod commands;\nuse crate::commands::run;"),
             ("src/commands.rs", "use crate::print;"),
         ];
-        assert_eq!(findings(&files), [""; 0]);
+        assert_eq!(check_files(&files), [""; 0]);
     }
 
     #[test]
-    fn imports_from_above_and_from_the_same_layer_are_refused() {
+    fn rejects_imports_from_same_or_higher_layer() {
         let files = [
             ("src/store/mod.rs", "use super::tasks;"),
             ("src/store/tx.rs", "use crate::{\n    clock,\n    api::Api,\n};"),
             ("src/tasks.rs", "fn run() { crate::api::run() }"),
         ];
         assert_eq!(
-            findings(&files),
+            check_files(&files),
             [
                 "src/store/mod.rs:1: `store` imports `tasks`, which is not in a lower layer",
                 "src/store/tx.rs:3: `store` imports `api`, which is not in a lower layer",
@@ -176,33 +176,33 @@ mod tests {
     }
 
     #[test]
-    fn exported_macro_has_the_layer_of_its_module() {
+    fn exported_macro_belongs_to_defining_layer() {
         let files = [
             ("src/store/mod.rs", "#[macro_export]\nmacro_rules! params { () => {} }"),
             ("src/tasks.rs", "use crate::params;"),
             ("src/clock.rs", "use crate::params;"),
         ];
         assert_eq!(
-            findings(&files),
+            check_files(&files),
             ["src/clock.rs:1: `clock` imports `store`, which is not in a lower layer"]
         );
     }
 
     #[test]
-    fn export_at_the_root_cannot_hide_an_import() {
+    fn rejects_import_through_root_reexport() {
         let files = [("src/lib.rs", "pub use api::Api;"), ("src/clock.rs", "use crate::Api;")];
-        let found = findings(&files);
+        let findings = check_files(&files);
         assert!(
-            matches!(&found[..], [one] if one.contains("`crate::Api` has no layer")),
-            "{found:?}"
+            matches!(&findings[..], [message] if message.contains("`crate::Api` has no layer")),
+            "{findings:?}"
         );
     }
 
     #[test]
-    fn layers_list_exactly_the_top_modules() {
-        let found = findings(&[("src/mail/send.rs", "")]);
-        assert!(matches!(&found[..], [one] if one.contains("`mail` has no layer")), "{found:?}");
-        let found = check_crate(&Tree::of(&[("src/clock.rs", "")]), "src", &[&["clock", "mail"]]);
-        assert_eq!(found, [Finding::of("src", "`mail` has a layer but no file")]);
+    fn reports_unlisted_and_missing_modules() {
+        let findings = check_files(&[("src/mail/send.rs", "")]);
+        assert!(matches!(&findings[..], [message] if message.contains("`mail` has no layer")), "{findings:?}");
+        let findings = check_crate(&Tree::from_files(&[("src/clock.rs", "")]), "src", &[&["clock", "mail"]]);
+        assert_eq!(findings, [Finding::for_path("src", "`mail` has a layer but no file")]);
     }
 }

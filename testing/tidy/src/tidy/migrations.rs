@@ -12,94 +12,94 @@ use sha2::{Digest, Sha256};
 use super::tree::file_name;
 use super::{Finding, Tree};
 
-const BACK_ENDS: [&str; 2] = ["migrations/sqlite", "migrations/postgres"];
-const CHECKSUMS: &str = "migrations/checksums.txt";
+const BACKEND_DIRS: [&str; 2] = ["migrations/sqlite", "migrations/postgres"];
+const CHECKSUMS_FILE: &str = "migrations/checksums.txt";
 /// Number of migrations in the first version that supports rolling upgrades.
-const ROLLS_FROM: usize = 33;
+const ROLLING_UPGRADE_BASELINE: usize = 33;
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
-    let mut findings = check_pairs(tree);
-    findings.extend(BACK_ENDS.iter().flat_map(|folder| check_numbers(tree, folder)));
+    let mut findings = check_backends_match(tree);
+    findings.extend(BACKEND_DIRS.iter().flat_map(|dir| check_numbers(tree, dir)));
     findings.extend(check_released(tree));
-    findings.extend(check_rolling(tree));
+    findings.extend(check_backward_compatible(tree));
     findings
 }
 
 /// Checks that new migrations only add to the schema, because old replicas keep running during a
 /// rolling upgrade.
-fn check_rolling(tree: &Tree) -> Vec<Finding> {
-    let [_, folder] = BACK_ENDS;
-    let later =
-        names(tree, folder).into_iter().skip(ROLLS_FROM).map(|name| format!("{folder}/{name}"));
-    later
+fn check_backward_compatible(tree: &Tree) -> Vec<Finding> {
+    let [_, folder] = BACKEND_DIRS;
+    let new_migrations =
+        migration_names(tree, folder).into_iter().skip(ROLLING_UPGRADE_BASELINE).map(|name| format!("{folder}/{name}"));
+    new_migrations
         .filter(|path| {
-            !path.ends_with("_compatible.sql") || tree.text(path).is_some_and(breaks_older)
+            !path.ends_with("_compatible.sql") || tree.contents(path).is_some_and(is_breaking_change)
         })
-        .map(|path| Finding::of(&path, "must only add to the schema, and end in _compatible.sql"))
+        .map(|path| Finding::for_path(&path, "must only add to the schema, and end in _compatible.sql"))
         .collect()
 }
 
-fn breaks_older(sql: &str) -> bool {
+fn is_breaking_change(sql: &str) -> bool {
     let code = sql.lines().filter_map(|line| line.split("--").next());
     let code = code.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ").to_uppercase();
     code.split(';').any(|statement| {
-        let has = |words: &str| statement.contains(words);
-        let changes = [" DROP ", " RENAME ", " ALTER COLUMN "].into_iter().any(has);
-        has("DROP TABLE")
-            || (has("ALTER TABLE") && (changes || (has("NOT NULL") && !has("DEFAULT"))))
+        let contains = |keywords: &str| statement.contains(keywords);
+        let modifies_existing = [" DROP ", " RENAME ", " ALTER COLUMN "].into_iter().any(contains);
+        contains("DROP TABLE")
+            || (contains("ALTER TABLE") && (modifies_existing || (contains("NOT NULL") && !contains("DEFAULT"))))
     })
 }
 
-fn names<'a>(tree: &'a Tree, folder: &'a str) -> BTreeSet<&'a str> {
-    tree.below(folder)
+fn migration_names<'a>(tree: &'a Tree, dir: &'a str) -> BTreeSet<&'a str> {
+    tree.files_under(dir)
         .map(|(path, _)| file_name(path))
         .filter(|name| name.ends_with(".sql"))
         .collect()
 }
 
-fn check_pairs(tree: &Tree) -> Vec<Finding> {
-    let [one, other] = BACK_ENDS;
-    let (left, right) = (names(tree, one), names(tree, other));
-    let lonely = |from: &BTreeSet<&str>, missing: &BTreeSet<&str>, folder: &str| {
-        let gone: Vec<String> =
-            missing.difference(from).map(|name| format!("{folder}/{name}")).collect();
-        gone.into_iter().map(|path| Finding::of(&path, "is missing: the other back end has it"))
+fn check_backends_match(tree: &Tree) -> Vec<Finding> {
+    let [sqlite_dir, postgres_dir] = BACKEND_DIRS;
+    let (sqlite, postgres) = (migration_names(tree, sqlite_dir), migration_names(tree, postgres_dir));
+    let find_missing = |present: &BTreeSet<&str>, expected: &BTreeSet<&str>, dir: &str| {
+        let paths: Vec<String> =
+            expected.difference(present).map(|name| format!("{dir}/{name}")).collect();
+        paths.into_iter().map(|path| Finding::for_path(&path, "is missing: the other back end has it"))
     };
-    lonely(&left, &right, one).chain(lonely(&right, &left, other)).collect()
+    find_missing(&sqlite, &postgres, sqlite_dir).chain(find_missing(&postgres, &sqlite, postgres_dir)).collect()
 }
 
 /// Checks that migrations are numbered consecutively from 0001, which catches two branches adding
 /// the same number.
-fn check_numbers(tree: &Tree, folder: &str) -> Vec<Finding> {
-    names(tree, folder)
+fn check_numbers(tree: &Tree, dir: &str) -> Vec<Finding> {
+    migration_names(tree, dir)
         .iter()
         .zip(1..)
         .filter(|(name, number)| !name.starts_with(&format!("{number:04}_")))
         .map(|(name, number)| {
-            Finding::of(&format!("{folder}/{name}"), format!("should be number {number:04}"))
+            Finding::for_path(&format!("{dir}/{name}"), format!("should be number {number:04}"))
         })
         .collect()
 }
 
 fn check_released(tree: &Tree) -> Vec<Finding> {
-    let Some(list) = tree.text(CHECKSUMS) else {
-        return vec![Finding::of(CHECKSUMS, "is missing: it lists the released migrations")];
+    let Some(list) = tree.contents(CHECKSUMS_FILE) else {
+        return vec![Finding::for_path(CHECKSUMS_FILE, "is missing: it lists the released migrations")];
     };
     list.lines()
         .zip(1..)
         .filter(|(line, _)| !line.is_empty() && !line.starts_with('#'))
         .filter_map(|(line, number)| {
-            let Some((sum, name)) = line.split_once("  ") else {
-                return Some(Finding::at(
-                    CHECKSUMS,
+            let Some((checksum, name)) = line.split_once("  ") else {
+                return Some(Finding::at_line(
+                    CHECKSUMS_FILE,
                     number,
                     "a line is a checksum, two blanks and a file",
                 ));
             };
             let path = format!("migrations/{name}");
-            match tree.text(&path) {
-                None => Some(Finding::of(&path, "was released and is gone")),
-                Some(text) if hex::encode(Sha256::digest(text)) != sum => Some(Finding::of(
+            match tree.contents(&path) {
+                None => Some(Finding::for_path(&path, "was released and is gone")),
+                Some(text) if hex::encode(Sha256::digest(text)) != checksum => Some(Finding::for_path(
                     &path,
                     "was released and must not change; add a migration instead",
                 )),
@@ -113,16 +113,16 @@ fn check_released(tree: &Tree) -> Vec<Finding> {
 mod tests {
     use super::*;
 
-    fn found(files: &[(&str, &str)]) -> Vec<String> {
-        let files = [&[(CHECKSUMS, "")], files].concat();
-        check(&Tree::of(&files)).into_iter().map(|found| found.path).collect()
+    fn reported_paths(files: &[(&str, &str)]) -> Vec<String> {
+        let files = [&[(CHECKSUMS_FILE, "")], files].concat();
+        check(&Tree::from_files(&files)).into_iter().map(|finding| finding.path).collect()
     }
 
     #[test]
-    fn migration_that_stops_older_replicas_is_found() {
+    fn reports_backward_incompatible_migration() {
         let earlier: Vec<String> =
-            (1..=ROLLS_FROM).map(|n| format!("migrations/postgres/{n:04}_a.sql")).collect();
-        for (name, sql, findings) in [
+            (1..=ROLLING_UPGRADE_BASELINE).map(|n| format!("migrations/postgres/{n:04}_a.sql")).collect();
+        for (name, sql, expected_count) in [
             (
                 "a_compatible",
                 "-- DROP TABLE\nALTER TABLE t ADD COLUMN c TEXT NOT NULL DEFAULT '';",
@@ -134,46 +134,46 @@ mod tests {
         ] {
             let path = format!("migrations/postgres/0099_{name}.sql");
             let mut files: Vec<(&str, &str)> =
-                earlier.iter().map(|it| (&**it, "DROP TABLE t;")).collect();
+                earlier.iter().map(|file| (&**file, "DROP TABLE t;")).collect();
             files.push((&path, sql));
-            assert_eq!(check_rolling(&Tree::of(&files)).len(), findings, "{sql}");
+            assert_eq!(check_backward_compatible(&Tree::from_files(&files)).len(), expected_count, "{sql}");
         }
     }
 
     #[test]
-    fn missing_checksums_are_found() {
-        let findings = check(&Tree::of(&[]));
-        assert_eq!(findings.iter().map(|found| &found.path).collect::<Vec<_>>(), [CHECKSUMS]);
+    fn reports_missing_checksums_file() {
+        let findings = check(&Tree::from_files(&[]));
+        assert_eq!(findings.iter().map(|finding| &finding.path).collect::<Vec<_>>(), [CHECKSUMS_FILE]);
     }
 
     #[test]
-    fn a_migration_of_one_back_end_only_is_found() {
+    fn reports_migration_missing_from_one_backend() {
         assert_eq!(
-            found(&[("migrations/sqlite/0001_a.sql", ""), ("migrations/postgres/0001_a.sql", "")]),
+            reported_paths(&[("migrations/sqlite/0001_a.sql", ""), ("migrations/postgres/0001_a.sql", "")]),
             [""; 0]
         );
         assert_eq!(
-            found(&[("migrations/sqlite/0001_a.sql", ""), ("migrations/postgres/0001_b.sql", "")]),
+            reported_paths(&[("migrations/sqlite/0001_a.sql", ""), ("migrations/postgres/0001_b.sql", "")]),
             ["migrations/sqlite/0001_b.sql", "migrations/postgres/0001_a.sql"]
         );
     }
 
     #[test]
-    fn a_gap_in_the_numbers_is_found() {
-        let (one, other) = ("migrations/sqlite/0002_a.sql", "migrations/postgres/0002_a.sql");
-        assert_eq!(found(&[(one, ""), (other, "")]), [one, other]);
+    fn reports_gap_in_migration_numbers() {
+        let (sqlite, postgres) = ("migrations/sqlite/0002_a.sql", "migrations/postgres/0002_a.sql");
+        assert_eq!(reported_paths(&[(sqlite, ""), (postgres, "")]), [sqlite, postgres]);
     }
 
     #[test]
-    fn a_released_migration_that_changed_is_found() {
-        let (one, other) = ("migrations/sqlite/0001_a.sql", "migrations/postgres/0001_a.sql");
+    fn reports_modified_released_migration() {
+        let (sqlite, postgres) = ("migrations/sqlite/0001_a.sql", "migrations/postgres/0001_a.sql");
         let list = format!(
             "# released\n{}  sqlite/0001_a.sql\n",
             hex::encode(Sha256::digest("select 1;"))
         );
-        assert_eq!(found(&[(one, "select 1;"), (other, ""), (CHECKSUMS, &list)]), [""; 0]);
-        assert_eq!(found(&[(one, "select 2;"), (other, ""), (CHECKSUMS, &list)]), [one]);
-        assert_eq!(found(&[(CHECKSUMS, &list)]), [one]);
-        assert_eq!(found(&[(CHECKSUMS, "abc\n")]), [CHECKSUMS]);
+        assert_eq!(reported_paths(&[(sqlite, "select 1;"), (postgres, ""), (CHECKSUMS_FILE, &list)]), [""; 0]);
+        assert_eq!(reported_paths(&[(sqlite, "select 2;"), (postgres, ""), (CHECKSUMS_FILE, &list)]), [sqlite]);
+        assert_eq!(reported_paths(&[(CHECKSUMS_FILE, &list)]), [sqlite]);
+        assert_eq!(reported_paths(&[(CHECKSUMS_FILE, "abc\n")]), [CHECKSUMS_FILE]);
     }
 }

@@ -32,10 +32,10 @@ pub(crate) use tree::Tree;
 const PURE_CRATES: [&str; 4] =
     ["protocol", "control-plane/api-types", "control-plane/core", "agent/core"];
 
-type Check = fn(&Tree) -> Vec<Finding>;
+type CheckFn = fn(&Tree) -> Vec<Finding>;
 
 /// All rules, with the names shown in their findings.
-pub(crate) const RULES: [(&str, Check); 14] = [
+pub(crate) const RULES: [(&str, CheckFn); 14] = [
     ("file-length", file_length::check),
     ("file-names", file_names::check),
     ("module-head", module_head::check),
@@ -63,13 +63,13 @@ pub(crate) struct Finding {
 
 impl Finding {
     /// Creates a finding for a one-based line number. [`check`] fills in the rule's name.
-    fn at(path: &str, line: usize, message: impl Into<String>) -> Self {
+    fn at_line(path: &str, line: usize, message: impl Into<String>) -> Self {
         Self { path: path.to_owned(), line, message: message.into(), rule: "" }
     }
 
     /// Creates a finding for a whole file or directory.
-    fn of(path: &str, message: impl Into<String>) -> Self {
-        Self::at(path, 0, message)
+    fn for_path(path: &str, message: impl Into<String>) -> Self {
+        Self::at_line(path, 0, message)
     }
 }
 
@@ -86,7 +86,7 @@ impl fmt::Display for Finding {
 pub(crate) fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings: Vec<Finding> = RULES
         .iter()
-        .flat_map(|(rule, check)| check(tree).into_iter().map(|found| Finding { rule, ..found }))
+        .flat_map(|(rule, check)| check(tree).into_iter().map(|finding| Finding { rule, ..finding }))
         .collect();
     findings.sort();
     findings
@@ -97,16 +97,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_finding_carries_the_name_of_its_rule() {
-        let tree = Tree::of(&[
+    fn finding_includes_rule_name() {
+        let tree = Tree::from_files(&[
             ("migrations/checksums.txt", ""),
             ("agent/src/utils.rs", "//! Odds and ends.\n"),
         ]);
-        let told: Vec<String> = check(&tree).iter().map(ToString::to_string).collect();
-        assert_eq!(told.len(), 1, "{told:?}");
+        let messages: Vec<String> = check(&tree).iter().map(ToString::to_string).collect();
+        assert_eq!(messages.len(), 1, "{messages:?}");
         assert!(
-            told[0].starts_with("agent/src/utils.rs: ") && told[0].ends_with("[file-names]"),
-            "{told:?}"
+            messages[0].starts_with("agent/src/utils.rs: ") && messages[0].ends_with("[file-names]"),
+            "{messages:?}"
         );
     }
 }

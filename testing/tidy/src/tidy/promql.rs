@@ -22,59 +22,59 @@ const KEYWORDS: [&str; 14] = [
 ];
 const MORE_KEYWORDS: [&str; 2] = ["unless", "without"];
 /// Keywords that are followed by a parenthesised list of labels.
-const BEFORE_LABELS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left", "group_right"];
+const LABEL_LIST_KEYWORDS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left", "group_right"];
 
 /// Returns the metric names in `expression` in order of appearance, including duplicates.
-pub(super) fn metrics_in(expression: &str) -> Vec<&str> {
+pub(super) fn extract_metrics(expression: &str) -> Vec<&str> {
     let mut metrics = Vec::new();
     let mut rest = expression;
-    let mut labels_follow = false;
+    let mut expect_label_list = false;
     while let Some(first) = rest.chars().next() {
         if is_name_start(first) {
-            let end = rest.find(|c| !is_name(c)).unwrap_or(rest.len());
+            let end = rest.find(|c| !is_name_char(c)).unwrap_or(rest.len());
             let (word, tail) = rest.split_at(end);
             rest = tail;
             let lower = word.to_ascii_lowercase();
-            let keyword =
+            let is_keyword =
                 KEYWORDS.contains(&lower.as_str()) || MORE_KEYWORDS.contains(&lower.as_str());
-            labels_follow = BEFORE_LABELS.contains(&lower.as_str());
+            expect_label_list = LABEL_LIST_KEYWORDS.contains(&lower.as_str());
 
             // A word followed by `(`, `by` or `without` is a function, as in `sum (x)` and
             // `sum by (y) (x)`.
             let next = tail.trim_start();
-            let function =
+            let is_function =
                 next.starts_with('(') || next.starts_with("by") || next.starts_with("without");
-            if !keyword && !function {
+            if !is_keyword && !is_function {
                 metrics.push(word);
             }
             continue;
         }
 
         rest = match first {
-            '{' => after(rest, '}'),
-            '[' => after(rest, ']'),
-            '(' if labels_follow => after(rest, ')'),
-            '"' | '\'' => after(&rest[1..], first),
+            '{' => skip_past(rest, '}'),
+            '[' => skip_past(rest, ']'),
+            '(' if expect_label_list => skip_past(rest, ')'),
+            '"' | '\'' => skip_past(&rest[1..], first),
             // Skip a number together with any letters in it, as in `5m`, `1e3` and `0x1f`.
             '0'..='9' | '.' => {
-                &rest[rest.find(|c: char| !is_name(c) && c != '.').unwrap_or(rest.len())..]
+                &rest[rest.find(|c: char| !is_name_char(c) && c != '.').unwrap_or(rest.len())..]
             }
             other => &rest[other.len_utf8()..],
         };
-        labels_follow = labels_follow && first.is_whitespace();
+        expect_label_list = expect_label_list && first.is_whitespace();
     }
     metrics
 }
 
-fn after(text: &str, close: char) -> &str {
-    text.find(close).map_or("", |end| &text[end + close.len_utf8()..])
+fn skip_past(text: &str, delimiter: char) -> &str {
+    text.find(delimiter).map_or("", |end| &text[end + delimiter.len_utf8()..])
 }
 
 fn is_name_start(c: char) -> bool {
     c.is_ascii_alphabetic() || c == '_' || c == ':'
 }
 
-fn is_name(c: char) -> bool {
+fn is_name_char(c: char) -> bool {
     is_name_start(c) || c.is_ascii_digit()
 }
 
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn finds_metrics_and_nothing_else() {
+    fn extracts_only_metric_names() {
         let cases: [(&str, &[&str]); 6] = [
             ("up == 0", &["up"]),
             ("sum by (region) (rate(probe_total{kind=\"http\"}[5m])) > 1e3", &["probe_total"]),
@@ -99,7 +99,7 @@ mod tests {
             ("label_replace(a_total, \"x\", \"$1\", \"y\", \"(.*)\")", &["a_total"]),
         ];
         for (expression, metrics) in cases {
-            assert_eq!(metrics_in(expression), metrics, "{expression}");
+            assert_eq!(extract_metrics(expression), metrics, "{expression}");
         }
     }
 }

@@ -6,7 +6,7 @@
 
 use super::{Finding, PURE_CRATES, Tree};
 
-const FORBIDDEN: [(&str, &str); 15] = [
+const FORBIDDEN_PATTERNS: [(&str, &str); 15] = [
     ("HashMap", "use BTreeMap: its order is the same in every run"),
     ("HashSet", "use BTreeSet: its order is the same in every run"),
     ("SystemTime", "take the time as a parameter"),
@@ -27,7 +27,7 @@ const FORBIDDEN: [(&str, &str); 15] = [
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     PURE_CRATES
         .iter()
-        .flat_map(|folder| tree.below(folder))
+        .flat_map(|dir| tree.files_under(dir))
         .filter(|(path, _)| path.contains("/src/") && path.ends_with(".rs"))
         .flat_map(|(path, text)| check_file(path, text))
         .collect()
@@ -37,9 +37,9 @@ fn check_file(path: &str, text: &str) -> Vec<Finding> {
     let code = text.lines().map(|line| line.split("//").next().unwrap_or(line));
     code.zip(1..)
         .flat_map(|(line, number)| {
-            FORBIDDEN.iter().filter(move |(word, _)| line.contains(word)).map(
-                move |(word, instead)| {
-                    Finding::at(path, number, format!("`{word}` in a pure crate: {instead}"))
+            FORBIDDEN_PATTERNS.iter().filter(move |(pattern, _)| line.contains(pattern)).map(
+                move |(pattern, advice)| {
+                    Finding::at_line(path, number, format!("`{pattern}` in a pure crate: {advice}"))
                 },
             )
         })
@@ -51,16 +51,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clocks_and_hash_maps_are_found_in_pure_crates_only() {
+    fn reports_clocks_and_hash_maps_only_in_pure_crates() {
         let text =
             "//! Not a HashMap.\nuse std::collections::HashMap;\nlet now = SystemTime::now();\n";
-        let tree = Tree::of(&[
+        let tree = Tree::from_files(&[
             ("agent/core/src/a.rs", text),
             ("agent/src/a.rs", text),
             ("protocol/tests/golden.rs", "use std::fs;\n"),
         ]);
         let lines: Vec<(String, usize)> =
-            check(&tree).into_iter().map(|found| (found.path, found.line)).collect();
+            check(&tree).into_iter().map(|finding| (finding.path, finding.line)).collect();
         assert_eq!(
             lines,
             [("agent/core/src/a.rs".to_owned(), 2), ("agent/core/src/a.rs".to_owned(), 3)]

@@ -7,6 +7,6 @@ pub(super) fn section<'a>(page: &'a str, title: &str) -> &'a str {
 }
 
 /// Returns the text before the colon in each list item.
-pub(super) fn subjects(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn list_terms(text: &str) -> impl Iterator<Item = &str> {
     text.lines().filter_map(|line| Some(line.strip_prefix("- ")?.split_once(": ")?.0))
 }

@@ -15,30 +15,30 @@ pub(super) struct RootPath {
 
 /// Returns the root-relative paths in a file whose module is `depth` levels below the crate root.
 pub(super) fn root_paths(text: &str, depth: usize) -> Result<Vec<RootPath>, LexError> {
-    let mut found = Vec::new();
-    scan(text.parse()?, depth, &mut found);
-    Ok(found)
+    let mut paths = Vec::new();
+    scan(text.parse()?, depth, &mut paths);
+    Ok(paths)
 }
 
-fn scan(stream: TokenStream, depth: usize, found: &mut Vec<RootPath>) {
+fn scan(stream: TokenStream, depth: usize, paths: &mut Vec<RootPath>) {
     let tokens: Vec<TokenTree> = stream.into_iter().collect();
     let mut rest = tokens.as_slice();
     while let [first, after @ ..] = rest {
         rest = match (first, after) {
             (TokenTree::Ident(word), [_, TokenTree::Group(body), after @ ..]) if word == "mod" => {
-                scan(body.stream(), depth + 1, found);
+                scan(body.stream(), depth + 1, paths);
                 after
             }
-            (TokenTree::Ident(word), _) if word == "crate" => follow(after, 0, found),
+            (TokenTree::Ident(word), _) if word == "crate" => scan_path_tail(after, 0, paths),
             (TokenTree::Ident(word), _) if word == "super" => {
-                follow(after, depth.saturating_sub(1), found)
+                scan_path_tail(after, depth.saturating_sub(1), paths)
             }
             (TokenTree::Group(group), _) => {
-                scan(group.stream(), depth, found);
+                scan(group.stream(), depth, paths);
                 after
             }
-            (TokenTree::Punct(sign), [TokenTree::Literal(text), ..]) if sign.as_char() == '=' => {
-                scan_quoted(&text.to_string(), text.span().start().line, depth, found);
+            (TokenTree::Punct(punct), [TokenTree::Literal(text), ..]) if punct.as_char() == '=' => {
+                scan_quoted(&text.to_string(), text.span().start().line, depth, paths);
                 after
             }
             _ => after,
@@ -47,46 +47,46 @@ fn scan(stream: TokenStream, depth: usize, found: &mut Vec<RootPath>) {
 }
 
 /// Scans a quoted path in an attribute, such as `#[serde(with = "crate::clock")]`.
-fn scan_quoted(literal: &str, line: usize, depth: usize, found: &mut Vec<RootPath>) {
+fn scan_quoted(literal: &str, line: usize, depth: usize, paths: &mut Vec<RootPath>) {
     let text = literal.trim_matches('"');
     if text.starts_with("crate::") || text.starts_with("super::") {
-        let paths = root_paths(text, depth).unwrap_or_default();
-        found.extend(paths.into_iter().map(|path| RootPath { line, ..path }));
+        let quoted = root_paths(text, depth).unwrap_or_default();
+        paths.extend(quoted.into_iter().map(|path| RootPath { line, ..path }));
     }
 }
 
 /// Scans the rest of a path that has reached a module `depth` levels below the root. Returns the
 /// unconsumed tokens.
-fn follow<'a>(tokens: &'a [TokenTree], depth: usize, found: &mut Vec<RootPath>) -> &'a [TokenTree] {
+fn scan_path_tail<'a>(tokens: &'a [TokenTree], depth: usize, paths: &mut Vec<RootPath>) -> &'a [TokenTree] {
     match tokens {
-        [TokenTree::Punct(one), TokenTree::Punct(two), after @ ..]
-            if one.as_char() == ':' && two.as_char() == ':' =>
+        [TokenTree::Punct(first), TokenTree::Punct(second), after @ ..]
+            if first.as_char() == ':' && second.as_char() == ':' =>
         {
-            segment(after, depth, found)
+            scan_segment(after, depth, paths)
         }
         [TokenTree::Ident(word), ..] if word == "as" && depth == 0 => {
-            found.push(RootPath { name: "self".to_owned(), line: word.span().start().line });
+            paths.push(RootPath { name: "self".to_owned(), line: word.span().start().line });
             tokens
         }
         _ => tokens,
     }
 }
 
-fn segment<'a>(
+fn scan_segment<'a>(
     tokens: &'a [TokenTree],
     depth: usize,
-    found: &mut Vec<RootPath>,
+    paths: &mut Vec<RootPath>,
 ) -> &'a [TokenTree] {
     let [first, after @ ..] = tokens else { return tokens };
     match first {
         TokenTree::Ident(word) if word == "super" => {
-            return follow(after, depth.saturating_sub(1), found);
+            return scan_path_tail(after, depth.saturating_sub(1), paths);
         }
         TokenTree::Group(group) if group.delimiter() == Delimiter::Brace => {
-            branches(group, depth, found);
+            scan_use_group(group, depth, paths);
         }
         _ if depth == 0 => {
-            found.push(RootPath { name: first.to_string(), line: first.span().start().line });
+            paths.push(RootPath { name: first.to_string(), line: first.span().start().line });
         }
         _ => {}
     }
@@ -94,12 +94,12 @@ fn segment<'a>(
 }
 
 /// Scans each path in a group such as `{a, b::c}`.
-fn branches(group: &Group, depth: usize, found: &mut Vec<RootPath>) {
+fn scan_use_group(group: &Group, depth: usize, paths: &mut Vec<RootPath>) {
     let tokens: Vec<TokenTree> = group.stream().into_iter().collect();
     let is_comma =
-        |token: &TokenTree| matches!(token, TokenTree::Punct(sign) if sign.as_char() == ',');
+        |token: &TokenTree| matches!(token, TokenTree::Punct(punct) if punct.as_char() == ',');
     for branch in tokens.split(is_comma) {
-        segment(branch, depth, found);
+        scan_segment(branch, depth, paths);
     }
 }
 
@@ -112,15 +112,15 @@ mod tests {
     }
 
     #[test]
-    fn grouped_import_gives_each_name_with_its_line() {
+    fn grouped_import_yields_names_and_lines() {
         let text = "use crate::{\n    api,\n    store::{tasks, Tx},\n    {link as gateway},\n};";
-        let found = root_paths(text, 1).expect("Rust");
-        let found: Vec<_> = found.iter().map(|path| (path.name.as_str(), path.line)).collect();
-        assert_eq!(found, [("api", 2), ("store", 3), ("link", 4)]);
+        let paths = root_paths(text, 1).expect("Rust");
+        let paths: Vec<_> = paths.iter().map(|path| (path.name.as_str(), path.line)).collect();
+        assert_eq!(paths, [("api", 2), ("store", 3), ("link", 4)]);
     }
 
     #[test]
-    fn paths_count_in_code_macros_and_attributes() {
+    fn finds_paths_in_code_macros_and_attributes() {
         for text in [
             "fn f() -> Vec<crate::api::Api> {}",
             "fn f() { info!(\"{}\", crate::api::name()); }",
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn super_counts_when_it_reaches_the_root() {
+    fn finds_super_paths_only_if_they_reach_root() {
         for (text, depth, expected) in [
             ("use super::api;", 1, &["api"][..]),
             ("use super::api;", 2, &[]),
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn comments_texts_and_visibility_do_not_count() {
+    fn ignores_comments_strings_and_visibility() {
         let text = "//! [`crate::api`]\n/// crate::api\n/* crate::api */\n\
             pub(crate) fn f() { g(\"crate::api\"); } // crate::api\npub(super) struct S;";
         assert_eq!(names(text, 1), [""; 0]);

@@ -6,12 +6,12 @@
 
 use std::collections::BTreeMap;
 
-use super::reference::{section, subjects};
+use super::reference::{section, list_terms};
 use super::{Finding, Tree};
 
 const PAGE: &str = "docs/reference/settings.md";
 /// Maps each section of the reference to its configuration file.
-const PROGRAMS: [(&str, &str); 2] = [
+const CONFIG_FILES: [(&str, &str); 2] = [
     ("Control plane", "packaging/config/control-plane.toml"),
     ("Agent", "packaging/config/agent.toml"),
 ];
@@ -20,24 +20,24 @@ const PROGRAMS: [(&str, &str); 2] = [
 type Defaults<'a> = BTreeMap<String, &'a str>;
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
-    let page = tree.text(PAGE).unwrap_or_default();
+    let page = tree.contents(PAGE).unwrap_or_default();
     let mut messages = Vec::new();
-    for (title, file) in PROGRAMS {
-        let shipped = shipped(tree.text(file).unwrap_or_default());
-        let mut listed = listed(section(page, title));
+    for (title, file) in CONFIG_FILES {
+        let shipped = parse_shipped_defaults(tree.contents(file).unwrap_or_default());
+        let mut documented = parse_documented_defaults(section(page, title));
         for (key, default) in shipped {
-            if listed.remove(&key) != Some(default) {
+            if documented.remove(&key) != Some(default) {
                 messages.push(format!("{title} must list `{key}` with the default `{default}`"));
             }
         }
-        messages.extend(listed.keys().map(|key| format!("`{key}` is not in {file}")));
+        messages.extend(documented.keys().map(|key| format!("`{key}` is not in {file}")));
     }
-    messages.into_iter().map(|message| Finding::of(PAGE, message)).collect()
+    messages.into_iter().map(|message| Finding::for_path(PAGE, message)).collect()
 }
 
 /// Parses the `#key = value` lines in a configuration file. Lines with a space after the `#` are
 /// ordinary comments.
-fn shipped(file: &str) -> Defaults<'_> {
+fn parse_shipped_defaults(file: &str) -> Defaults<'_> {
     let mut prefix = String::new();
     let mut defaults = Defaults::new();
     for line in file.lines().filter(|line| !line.starts_with("# ")) {
@@ -53,10 +53,10 @@ fn shipped(file: &str) -> Defaults<'_> {
 
 /// Parses the documented settings. Each code span is a key, unless it is in parentheses, in which
 /// case it is the previous key's default.
-fn listed(text: &str) -> Defaults<'_> {
+fn parse_documented_defaults(text: &str) -> Defaults<'_> {
     let mut defaults = Defaults::new();
-    for subject in subjects(text) {
-        let parts: Vec<&str> = subject.split('`').collect();
+    for term in list_terms(text) {
+        let parts: Vec<&str> = term.split('`').collect();
         let mut key = "";
         for &[prose, code] in parts.as_chunks().0 {
             let is_default = prose.ends_with('(');
@@ -75,18 +75,18 @@ mod tests {
 
     fn messages(list: &str) -> Vec<String> {
         let page = format!("# Settings\n\n## Agent\n{list}\n## Other\n- `PORT`: a port\n");
-        let tree = Tree::of(&[(PROGRAMS[1].1, FILE), (PAGE, &page)]);
-        check(&tree).into_iter().map(|found| found.message).collect()
+        let tree = Tree::from_files(&[(CONFIG_FILES[1].1, FILE), (PAGE, &page)]);
+        check(&tree).into_iter().map(|finding| finding.message).collect()
     }
 
     #[test]
-    fn a_complete_list_passes() {
+    fn accepts_complete_reference() {
         let list = "- `dir` (`/var`): not `x`\n- `log.hide`†, `log.level` (`info`): logs\n";
         assert_eq!(messages(list), [""; 0]);
     }
 
     #[test]
-    fn a_wrong_default_a_missing_key_and_an_unknown_key_are_found() {
+    fn reports_wrong_default_and_missing_or_unknown_keys() {
         assert_eq!(
             messages("- `dir` (`/srv`), `log.level` (`info`), `gone`: all\n"),
             [

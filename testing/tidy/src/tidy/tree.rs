@@ -10,7 +10,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 /// Files larger than this are treated as data and are not checked.
-const LARGEST_TEXT_BYTES: u64 = 4 * 1024 * 1024;
+const MAX_TEXT_FILE_BYTES: u64 = 4 * 1024 * 1024;
 
 /// File contents, keyed by `/`-separated paths relative to the repository root.
 #[derive(Debug, Default)]
@@ -23,28 +23,28 @@ pub(crate) struct Tree {
 impl Tree {
     /// Reads all tracked files, and all untracked files that git doesn't ignore.
     pub(crate) fn read(root: &Path) -> Result<Self> {
-        let listed = Command::new("git")
+        let output = Command::new("git")
             .args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"])
             .current_dir(root)
             .output()
             .context("git lists the files of the tree")?;
         ensure!(
-            listed.status.success(),
+            output.status.success(),
             "git ls-files: {}",
-            String::from_utf8_lossy(&listed.stderr)
+            String::from_utf8_lossy(&output.stderr)
         );
 
         let mut tree = Self::default();
-        for path in String::from_utf8(listed.stdout)?.split_terminator('\0') {
-            let on_disk = root.join(path);
+        for path in String::from_utf8(output.stdout)?.split_terminator('\0') {
+            let full_path = root.join(path);
             // Skip deleted files, which git still lists until the deletion is committed.
-            let Ok(metadata) = on_disk.metadata() else { continue };
+            let Ok(metadata) = full_path.metadata() else { continue };
             if !metadata.is_file() {
                 continue;
             }
             tree.add_path(path);
-            if metadata.len() <= LARGEST_TEXT_BYTES {
-                let bytes = std::fs::read(&on_disk).with_context(|| format!("read {path}"))?;
+            if metadata.len() <= MAX_TEXT_FILE_BYTES {
+                let bytes = std::fs::read(&full_path).with_context(|| format!("read {path}"))?;
                 if let Ok(text) = String::from_utf8(bytes) {
                     tree.files.insert(path.to_owned(), text);
                 }
@@ -54,7 +54,7 @@ impl Tree {
     }
 
     #[cfg(test)]
-    pub(crate) fn of(files: &[(&str, &str)]) -> Self {
+    pub(crate) fn from_files(files: &[(&str, &str)]) -> Self {
         let mut tree = Self::default();
         for (path, text) in files {
             tree.add_path(path);
@@ -64,8 +64,8 @@ impl Tree {
     }
 
     fn add_path(&mut self, path: &str) {
-        let folders = path.match_indices('/').map(|(end, _)| &path[..end]);
-        self.paths.extend(folders.map(str::to_owned));
+        let parents = path.match_indices('/').map(|(end, _)| &path[..end]);
+        self.paths.extend(parents.map(str::to_owned));
         self.paths.insert(path.to_owned());
     }
 
@@ -73,7 +73,7 @@ impl Tree {
         self.files.len()
     }
 
-    pub(super) fn text(&self, path: &str) -> Option<&str> {
+    pub(super) fn contents(&self, path: &str) -> Option<&str> {
         self.files.get(path).map(String::as_str)
     }
 
@@ -90,10 +90,10 @@ impl Tree {
 
     /// Iterates over the paths and contents of the files under `dir`, in path order. An empty `dir`
     /// means the root.
-    pub(super) fn below<'a>(&'a self, folder: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    pub(super) fn files_under<'a>(&'a self, dir: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.files
             .iter()
-            .filter(move |(path, _)| folder.is_empty() || is_below(path, folder))
+            .filter(move |(path, _)| dir.is_empty() || is_under(path, dir))
             .map(|(path, text)| (path.as_str(), text.as_str()))
     }
 
@@ -102,12 +102,12 @@ impl Tree {
         &'a self,
         extension: &'a str,
     ) -> impl Iterator<Item = (&'a str, &'a str)> {
-        self.below("").filter(move |(path, _)| extension_of(path) == extension)
+        self.files_under("").filter(move |(path, _)| file_extension(path) == extension)
     }
 }
 
 /// Returns the file's extension, or an empty string if it has none.
-pub(super) fn extension_of(path: &str) -> &str {
+pub(super) fn file_extension(path: &str) -> &str {
     file_name(path).rsplit_once('.').map_or("", |(_, extension)| extension)
 }
 
@@ -115,8 +115,8 @@ pub(super) fn file_name(path: &str) -> &str {
     path.rsplit_once('/').map_or(path, |(_, name)| name)
 }
 
-fn is_below(path: &str, folder: &str) -> bool {
-    path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'))
+fn is_under(path: &str, dir: &str) -> bool {
+    path.strip_prefix(dir).is_some_and(|rest| rest.starts_with('/'))
 }
 
 #[cfg(test)]
@@ -124,15 +124,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn folders_exist_because_of_their_files() {
-        let tree = Tree::of(&[("agent/core/src/lib.rs", "")]);
+    fn parent_directories_of_files_exist() {
+        let tree = Tree::from_files(&[("agent/core/src/lib.rs", "")]);
         assert!(tree.exists("agent/core/") && tree.exists("agent/core/src/lib.rs"));
         assert!(!tree.exists("agent/cor"));
     }
 
     #[test]
-    fn below_does_not_take_a_name_for_a_folder() {
-        let tree = Tree::of(&[("agent/a.rs", ""), ("agents/b.rs", "")]);
-        assert_eq!(tree.below("agent").map(|(path, _)| path).collect::<Vec<_>>(), ["agent/a.rs"]);
+    fn directory_filter_ignores_siblings_with_same_prefix() {
+        let tree = Tree::from_files(&[("agent/a.rs", ""), ("agents/b.rs", "")]);
+        assert_eq!(tree.files_under("agent").map(|(path, _)| path).collect::<Vec<_>>(), ["agent/a.rs"]);
     }
 }

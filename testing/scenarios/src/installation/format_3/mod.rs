@@ -4,7 +4,7 @@ mod incidents;
 mod reports;
 mod secrets;
 
-use crate::Bed;
+use crate::Testbed;
 use anyhow::Result;
 use jiff::Timestamp;
 
@@ -12,16 +12,16 @@ use jiff::Timestamp;
 ///
 /// Stop the control plane immediately afterwards, because the last escalation step is due within a
 /// minute.
-pub async fn furnish_format_3(bed: &Bed) -> Result<()> {
-    secrets::make(bed).await?;
-    reports::make(bed).await?;
-    incidents::make(bed).await
+pub async fn populate_format_3(testbed: &Testbed) -> Result<()> {
+    secrets::create(testbed).await?;
+    reports::create(testbed).await?;
+    incidents::create(testbed).await
 }
 
 /// Checks the data from [`populate_format_3`]. The old control plane must have stopped by
 /// `upgraded_at`, and the upgraded binaries must be running.
-pub async fn check_format_3(bed: &Bed, upgraded_at: Timestamp) -> Result<()> {
-    incidents::check(bed).await?;
-    secrets::check(bed).await?;
-    reports::check(bed, upgraded_at).await
+pub async fn check_format_3(testbed: &Testbed, upgraded_at: Timestamp) -> Result<()> {
+    incidents::check(testbed).await?;
+    secrets::check(testbed).await?;
+    reports::check(testbed, upgraded_at).await
 }

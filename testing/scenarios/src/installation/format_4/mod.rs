@@ -7,32 +7,32 @@ mod status_page;
 
 pub use enrollment::RecordedToken;
 
-use crate::Bed;
+use crate::Testbed;
 use anyhow::Result;
 
 /// Adds format 4 data to the installation created by [`super::furnish()`].
 ///
 /// Restarts the control plane and one agent. Returns an enrolment token that version 0.4.0 leaks
 /// into its audit log.
-pub async fn furnish_format_4(bed: &mut Bed) -> Result<RecordedToken> {
-    let token = RecordedToken::create(bed).await?;
+pub async fn populate_format_4(testbed: &mut Testbed) -> Result<RecordedToken> {
+    let token = RecordedToken::create(testbed).await?;
 
     // After a restart, the control plane also stores the ID of the agent's previous process.
-    let agent = bed.agent(super::REGIONS[0])?;
+    let agent = testbed.agent(super::REGIONS[0])?;
     agent.terminate().await?;
     agent.start()?;
 
-    monitors::create(bed).await?;
-    status_page::create(bed).await?;
-    incidents::create(bed).await?;
+    monitors::create(testbed).await?;
+    status_page::create(testbed).await?;
+    incidents::create(testbed).await?;
     Ok(token)
 }
 
-/// Checks the data from [`furnish_format_4`]. The upgraded control plane and agents must be running.
-pub async fn check_format_4(bed: &Bed, token: &RecordedToken) -> Result<()> {
-    monitors::check(bed).await?;
-    status_page::check(bed).await?;
-    incidents::check(bed).await?;
-    token.check_scrubbed(bed).await?;
-    token.check_enrols_agent(bed).await
+/// Checks the data from [`populate_format_4`]. The upgraded control plane and agents must be running.
+pub async fn check_format_4(testbed: &Testbed, token: &RecordedToken) -> Result<()> {
+    monitors::check(testbed).await?;
+    status_page::check(testbed).await?;
+    incidents::check(testbed).await?;
+    token.check_scrubbed(testbed).await?;
+    token.check_enrols_agent(testbed).await
 }

@@ -1,8 +1,8 @@
 //! A GraphQL monitor and a stream monitor, which also use the other new HTTP options.
 
-use crate::installation::api::{WITHIN, until_outcome};
-use crate::installation::{NEW_TARGETS, REGIONS, TARGETS};
-use crate::{Bed, clock, targets};
+use crate::installation::api::{TIMEOUT, wait_for_outcome};
+use crate::installation::{UPGRADED_TARGET_IP, REGIONS, RECORDED_TARGET_IP};
+use crate::{Testbed, clock, targets};
 use anyhow::Result;
 use serde_json::{Value, json};
 use std::net::IpAddr;
@@ -12,8 +12,8 @@ pub(super) const STREAM_MONITOR: &str = "prices";
 const QUERY: &str = "query ($id: ID!) { product(id: $id) { name } }";
 const PRODUCT_ID: &str = "product-7";
 
-pub(super) async fn create(bed: &Bed) -> Result<()> {
-    let url = start_target(TARGETS)?;
+pub(super) async fn create(testbed: &Testbed) -> Result<()> {
+    let url = start_target(RECORDED_TARGET_IP)?;
     let graphql = json!({
         "target": format!("{url}/{GRAPHQL_MONITOR}"),
         "regions": REGIONS,
@@ -33,37 +33,37 @@ pub(super) async fn create(bed: &Bed) -> Result<()> {
     });
 
     for (name, spec) in [(GRAPHQL_MONITOR, graphql), (STREAM_MONITOR, stream)] {
-        let monitor_id = bed.make_monitor(name, "2s", spec).await?;
-        bed.until_up(&monitor_id, REGIONS.len(), WITHIN).await?;
+        let monitor_id = testbed.create_monitor(name, "2s", spec).await?;
+        testbed.wait_until_up(&monitor_id, REGIONS.len(), TIMEOUT).await?;
     }
     Ok(())
 }
 
 /// Points both monitors at a new target, and waits for a successful check from every region.
-pub(super) async fn check(bed: &Bed) -> Result<()> {
-    let url = start_target(NEW_TARGETS)?;
+pub(super) async fn check(testbed: &Testbed) -> Result<()> {
+    let url = start_target(UPGRADED_TARGET_IP)?;
     tokio::try_join!(
-        check_with_target(bed, GRAPHQL_MONITOR, &url),
-        check_with_target(bed, STREAM_MONITOR, &url),
+        check_with_target(testbed, GRAPHQL_MONITOR, &url),
+        check_with_target(testbed, STREAM_MONITOR, &url),
     )?;
     Ok(())
 }
 
-async fn check_with_target(bed: &Bed, name: &str, url: &str) -> Result<()> {
-    let monitor_id = bed.id_of("monitors", name).await?;
+async fn check_with_target(testbed: &Testbed, name: &str, url: &str) -> Result<()> {
+    let monitor_id = testbed.find_id("monitors", name).await?;
     let since = clock::timestamp();
     let change = json!({ "target": format!("{url}/{name}") });
-    bed.client.patch::<Value>(&format!("monitors/{monitor_id}"), &change).await?;
+    testbed.client.patch::<Value>(&format!("monitors/{monitor_id}"), &change).await?;
 
     for region in REGIONS {
-        until_outcome(bed, &monitor_id, region, &since, "ok").await?;
+        wait_for_outcome(testbed, &monitor_id, region, &since, "ok").await?;
     }
     Ok(())
 }
 
 /// Starts a target for both monitors, and returns its URL.
 fn start_target(ip: IpAddr) -> Result<String> {
-    Ok(format!("http://{}", targets::replying(ip, respond)?))
+    Ok(format!("http://{}", targets::start_tcp_server(ip, respond)?))
 }
 
 /// Each check succeeds only if the agent applies the monitor's stored options.

@@ -3,8 +3,8 @@
 
 use super::monitors::{GRAPHQL_MONITOR, STREAM_MONITOR};
 use crate::installation::REGIONS;
-use crate::installation::api::{WITHIN, items};
-use crate::{Bed, clock};
+use crate::installation::api::{TIMEOUT, list_items};
+use crate::{Testbed, clock};
 use anyhow::{Result, ensure};
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use jiff::SignedDuration;
@@ -17,7 +17,7 @@ const TITLE: &str = "Acme for partners";
 /// Contains the text that the upgrade test searches for in the control plane's files.
 const PASSWORD: &str = "a-token-for-partners";
 
-pub(super) async fn create(bed: &Bed) -> Result<()> {
+pub(super) async fn create(testbed: &Testbed) -> Result<()> {
     let page = json!({
         "name": FORMER_NAME,
         "title": TITLE,
@@ -30,16 +30,16 @@ pub(super) async fn create(bed: &Bed) -> Result<()> {
         "response_times": [{ "region": REGIONS[0], "label": "Europe" }],
         "maintenance": "named",
     });
-    bed.client.post::<Value>("status-pages", &page).await?;
-    let path = format!("status-pages/{}", bed.id_of("status-pages", FORMER_NAME).await?);
-    bed.client.patch::<Value>(&path, &json!({ "name": NAME })).await?;
+    testbed.client.post::<Value>("status-pages", &page).await?;
+    let path = format!("status-pages/{}", testbed.find_id("status-pages", FORMER_NAME).await?);
+    testbed.client.patch::<Value>(&path, &json!({ "name": NAME })).await?;
 
-    create_maintenance(bed).await
+    create_maintenance(testbed).await
 }
 
 /// Creates a cancelled maintenance post, and a repeating window that the page announces.
-async fn create_maintenance(bed: &Bed) -> Result<()> {
-    let start = clock::wall() + SignedDuration::from_hours(24);
+async fn create_maintenance(testbed: &Testbed) -> Result<()> {
+    let start = clock::now() + SignedDuration::from_hours(24);
     let starts_at = format!("{start:.0}");
     let ends_at = format!("{:.0}", start + SignedDuration::from_hours(1));
 
@@ -55,7 +55,7 @@ async fn create_maintenance(bed: &Bed) -> Result<()> {
             { "state": "over", "text": "The migration is cancelled.", "cancelled": true },
         ],
     });
-    bed.client.post::<Value>("status-posts", &post).await?;
+    testbed.client.post::<Value>("status-posts", &post).await?;
 
     let window = json!({
         "name": "Catalogue reindexing",
@@ -64,9 +64,9 @@ async fn create_maintenance(bed: &Bed) -> Result<()> {
         "ends_at": ends_at,
         "repeats": { "time_zone": "Europe/Berlin" },
     });
-    bed.client.post::<Value>("maintenance-windows", &window).await?;
-    poll_until("the status page announces the maintenance window", WITHIN, async || {
-        let posts = items(bed, "status-posts").await?;
+    testbed.client.post::<Value>("maintenance-windows", &window).await?;
+    poll_until("the status page announces the maintenance window", TIMEOUT, async || {
+        let posts = list_items(testbed, "status-posts").await?;
         let is_announced = posts.iter().any(|post| post["from_window"] == true);
         Ok(if is_announced { PollStatus::Ready(()) } else { PollStatus::Pending(json!(posts).to_string()) })
     })
@@ -74,10 +74,10 @@ async fn create_maintenance(bed: &Bed) -> Result<()> {
 }
 
 /// Checks that both the current and the former URL serve the page, but only with the password.
-pub(super) async fn check(bed: &Bed) -> Result<()> {
+pub(super) async fn check(testbed: &Testbed) -> Result<()> {
     let client = reqwest::Client::builder().no_proxy().build()?;
     for name in [NAME, FORMER_NAME] {
-        let url = format!("{}/status/{name}.json", bed.control_plane.url());
+        let url = format!("{}/status/{name}.json", testbed.control_plane.url());
         let status = client.get(&url).send().await?.status();
         ensure!(status == StatusCode::UNAUTHORIZED, "{url} returns {status} without a password");
 

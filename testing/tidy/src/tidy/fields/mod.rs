@@ -9,19 +9,19 @@ use pulldown_cmark::{Event, Parser};
 use serde_json::Value;
 
 use super::{Finding, Tree};
-use notifications::{CHANNELS, WEBHOOKS};
+use notifications::{CHANNELS_PAGE, WEBHOOKS_PAGE};
 
-const DOCUMENT: &str = "docs/openapi.json";
+const OPENAPI_FILE: &str = "docs/openapi.json";
 
 /// Maps each schema to the pages that must document its fields, or its values if it is an enum.
-const PAGES: &[(&str, &[&str])] = &[
+const SCHEMA_PAGES: &[(&str, &[&str])] = &[
     ("MonitorSpec", &["docs/reference/monitors.md", "docs/reference/checks.md"]),
     ("NewNamedSecret", &["docs/guides/secrets.md"]),
     ("ImportRequest", &["docs/reference/imports.md"]),
-    ("NewChannel", &[CHANNELS]),
-    ("ChannelKind", &[CHANNELS]),
-    ("Incident", &[WEBHOOKS]),
-    ("SubjectKind", &[WEBHOOKS]),
+    ("NewChannel", &[CHANNELS_PAGE]),
+    ("ChannelKind", &[CHANNELS_PAGE]),
+    ("Incident", &[WEBHOOKS_PAGE]),
+    ("SubjectKind", &[WEBHOOKS_PAGE]),
     ("NewRoute", &["docs/guides/notifications.md", "docs/guides/on-call.md"]),
     ("NewSilence", &["docs/guides/maintenance.md"]),
     ("NewMaintenanceWindow", &["docs/guides/maintenance.md"]),
@@ -31,17 +31,17 @@ const PAGES: &[(&str, &[&str])] = &[
 ];
 
 /// Fields shared by all resources, which are documented once in `docs/reference/api.md`.
-const COMMON: [&str; 2] = ["id", "revision"];
+const COMMON_FIELDS: [&str; 2] = ["id", "revision"];
 /// The description that identifies a response-only field.
-const IGNORED: &str = "Ignored in requests.";
+const READ_ONLY_DESCRIPTION: &str = "Ignored in requests.";
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
-    let Some(text) = tree.text(DOCUMENT) else { return Vec::new() };
+    let Some(text) = tree.contents(OPENAPI_FILE) else { return Vec::new() };
     let document: Value = serde_json::from_str(text).unwrap_or_default();
     let schemas = &document["components"]["schemas"];
-    let mut findings = check_pages(tree, schemas, PAGES);
-    findings.extend(notifications::check_kinds(tree, schemas));
-    findings.extend(notifications::check_body(tree));
+    let mut findings = check_pages(tree, schemas, SCHEMA_PAGES);
+    findings.extend(notifications::check_channel_fields(tree, schemas));
+    findings.extend(notifications::check_webhook_fields(tree));
     findings
 }
 
@@ -50,23 +50,23 @@ fn check_pages(tree: &Tree, schemas: &Value, table: &[(&str, &[&str])]) -> Vec<F
     for (name, pages) in table {
         let schema = &schemas[name];
         let values = schema["enum"].as_array().into_iter().flatten();
-        let mut wanted = values.filter_map(Value::as_str).collect();
-        collect_fields(schema, schemas, &mut BTreeSet::new(), &mut wanted);
-        if wanted.is_empty() {
-            findings.push(Finding::of(DOCUMENT, format!("has no schema {name} with fields")));
+        let mut required = values.filter_map(Value::as_str).collect();
+        collect_fields(schema, schemas, &mut BTreeSet::new(), &mut required);
+        if required.is_empty() {
+            findings.push(Finding::for_path(OPENAPI_FILE, format!("has no schema {name} with fields")));
         }
 
-        let texts: Vec<&str> = pages.iter().filter_map(|page| tree.text(page)).collect();
-        findings.extend(lacking(pages.first().unwrap_or(&DOCUMENT), &texts, wanted, name));
+        let texts: Vec<&str> = pages.iter().filter_map(|page| tree.contents(page)).collect();
+        findings.extend(find_undocumented(pages.first().unwrap_or(&OPENAPI_FILE), &texts, required, name));
     }
     findings
 }
 
 /// Returns a finding on `page` for each `required` field of `owner` that none of `texts` mentions.
-fn lacking(page: &str, texts: &[&str], wanted: BTreeSet<&str>, owner: &str) -> Vec<Finding> {
-    let named: BTreeSet<String> = texts.iter().copied().flat_map(words_in_code).collect();
-    let missing = wanted.into_iter().filter(|it| !named.contains(*it) && !COMMON.contains(it));
-    missing.map(|it| Finding::of(page, format!("lacks `{it}` of {owner}"))).collect()
+fn find_undocumented(page: &str, texts: &[&str], required: BTreeSet<&str>, owner: &str) -> Vec<Finding> {
+    let documented: BTreeSet<String> = texts.iter().copied().flat_map(code_span_identifiers).collect();
+    let missing = required.into_iter().filter(|field| !documented.contains(*field) && !COMMON_FIELDS.contains(field));
+    missing.map(|field| Finding::for_path(page, format!("lacks `{field}` of {owner}"))).collect()
 }
 
 /// Recursively collects the field names in `schema`. `visited` holds the references already
@@ -74,38 +74,38 @@ fn lacking(page: &str, texts: &[&str], wanted: BTreeSet<&str>, owner: &str) -> V
 fn collect_fields<'a>(
     schema: &'a Value,
     schemas: &'a Value,
-    followed: &mut BTreeSet<&'a str>,
+    visited: &mut BTreeSet<&'a str>,
     fields: &mut BTreeSet<&'a str>,
 ) {
-    let mut parts: Vec<&Value> =
+    let mut subschemas: Vec<&Value> =
         ["items", "additionalProperties"].into_iter().filter_map(|key| schema.get(key)).collect();
     for key in ["allOf", "anyOf", "oneOf"] {
-        parts.extend(schema[key].as_array().into_iter().flatten());
+        subschemas.extend(schema[key].as_array().into_iter().flatten());
     }
     if let Some(name) = schema["$ref"].as_str().and_then(|path| path.rsplit('/').next())
-        && followed.insert(name)
+        && visited.insert(name)
     {
-        parts.push(&schemas[name]);
+        subschemas.push(&schemas[name]);
     }
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
-        if field["description"] != IGNORED {
+        if field["description"] != READ_ONLY_DESCRIPTION {
             fields.insert(name);
-            parts.push(field);
+            subschemas.push(field);
         }
     }
 
-    for part in parts {
-        collect_fields(part, schemas, followed, fields);
+    for subschema in subschemas {
+        collect_fields(subschema, schemas, visited, fields);
     }
 }
 
 /// Returns the identifiers in inline code spans. Code blocks are ignored, because an example
 /// doesn't explain a field.
-fn words_in_code(page: &str) -> Vec<String> {
+fn code_span_identifiers(page: &str) -> Vec<String> {
     let mut words = Vec::new();
     for event in Parser::new(page) {
         if let Event::Code(code) = event {
-            let parts = code.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+            let parts = code.split(|ch: char| !ch.is_alphanumeric() && ch != '_');
             words.extend(parts.map(str::to_owned));
         }
     }
@@ -124,18 +124,18 @@ mod tests {
 
     fn messages(schema: &str, page: &str) -> Vec<String> {
         let schemas = serde_json::from_str(SCHEMAS).unwrap();
-        let found = check_pages(&Tree::of(&[("a.md", page)]), &schemas, &[(schema, &["a.md"])]);
-        found.into_iter().map(|it| it.message).collect()
+        let findings = check_pages(&Tree::from_files(&[("a.md", page)]), &schemas, &[(schema, &["a.md"])]);
+        findings.into_iter().map(|finding| finding.message).collect()
     }
 
     #[test]
-    fn a_nested_field_outside_code_spans_is_found() {
+    fn reports_nested_field_missing_from_code_spans() {
         let page = "`name` and `steps.send` wait.\n\n```yaml\nwait: 1s\n```\n";
         assert_eq!(messages("Job", page), ["lacks `wait` of Job"]);
     }
 
     #[test]
-    fn a_missing_value_and_a_missing_schema_are_found() {
+    fn reports_missing_enum_value_and_schema() {
         assert_eq!(messages("Kind", "`http`"), ["lacks `tcp` of Kind"]);
         assert_eq!(messages("Gone", ""), ["has no schema Gone with fields"]);
     }
