@@ -9,7 +9,7 @@ use crate::addresses::KnownAddresses;
 use crate::config::Config;
 use crate::identity::{self, Enrollment, IdentityError};
 use crate::key::AgentKey;
-use crate::link::ask::{send_request, describe_rejection};
+use crate::link::request::{send_request, describe_rejection};
 use crate::link::connect::{ConnectError, Connector};
 use crate::link::frames::LinkIoError;
 use crate::spool::{self, SpoolError};

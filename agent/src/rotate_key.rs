@@ -6,7 +6,7 @@
 
 use crate::config::Config;
 use crate::key::AgentKey;
-use crate::link::ask::{send_request, describe_rejection};
+use crate::link::request::{send_request, describe_rejection};
 use crate::link::connect::Connector;
 use crate::{clock, identity};
 use anyhow::{Context, bail, ensure};

@@ -7,7 +7,7 @@
 //! Checks run through the [`Prober`] trait, so that tests can replace `crate::probe` with a fake.
 
 use crate::clock::ClockReading;
-use crate::engine::turn::SpawnGuard;
+use crate::engine::tick::SpawnGuard;
 use crate::limits;
 use crate::metrics::Metrics;
 use crate::probe::CheckId;

@@ -13,7 +13,7 @@
 mod connection;
 mod connection_limit;
 mod health;
-mod leftover;
+mod drain;
 mod listen;
 mod observe;
 mod probe;

@@ -6,9 +6,9 @@
 
 mod key_files;
 pub mod known_keys;
-mod missing_parts;
+mod build_warnings;
 
-pub use missing_parts::incomplete_build_warning;
+pub use build_warnings::incomplete_build_warning;
 
 use crate::server::{Certificate, TlsError};
 use hyperverge_control_base::keys::KeyFileError;

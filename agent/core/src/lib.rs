@@ -23,7 +23,7 @@
 pub mod batch;
 pub mod clock;
 pub mod family;
-pub mod judge;
+pub mod evaluator;
 pub mod limits;
 pub mod missed;
 pub mod rate;

@@ -4,7 +4,7 @@ use super::{Finding, FindingStatus, fail, pass};
 use crate::config::Config;
 use crate::identity::ActiveEnrollment;
 use crate::key::AgentKey;
-use crate::link::ask::{send_request, describe_rejection};
+use crate::link::request::{send_request, describe_rejection};
 use crate::link::connect::{ConnectError, Connector};
 use futures_util::future::join_all;
 use hyperverge_agent_core::routes::Route;

@@ -16,7 +16,7 @@ mod set;
 mod tests;
 mod trace;
 mod trial;
-pub(crate) mod turn;
+pub(crate) mod tick;
 
 use crate::assignments::store::{self, SetAge};
 use crate::assignments::{VerifiedSet, Trial};
@@ -37,7 +37,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tracing::{error, info, warn};
-use turn::Tick;
+use tick::Tick;
 
 /// Messages to the engine.
 #[derive(Debug)]

@@ -7,7 +7,7 @@ use super::connect::Link;
 use super::frames::LinkIoError;
 use super::search::{self, RouteSearch};
 use super::task::LinkTask;
-use super::wires::{ReceivedFrame, Connection};
+use super::connection::{ReceivedFrame, Connection};
 use crate::engine::Input;
 use crate::probe::capabilities;
 use crate::spool::BatchAcknowledgement;

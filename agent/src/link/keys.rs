@@ -2,7 +2,7 @@
 
 use super::drive::CloseReason;
 use super::task::LinkTask;
-use super::wires::Connection;
+use super::connection::Connection;
 use crate::identity::{self, ActiveEnrollment};
 use bytes::Bytes;
 use hyperverge_protocol::envelope::{self, Purpose};

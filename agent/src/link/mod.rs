@@ -14,7 +14,7 @@
 //! | `keys` | Handles key rotation |
 //! | [`task`] | Runs the reconnect loop |
 
-pub mod ask;
+pub mod request;
 pub mod connect;
 pub mod drive;
 pub mod frames;
@@ -25,4 +25,4 @@ mod search;
 pub mod task;
 pub mod tls;
 mod websocket;
-mod wires;
+mod connection;

@@ -2,7 +2,7 @@
 
 use super::drive::CloseReason;
 use super::task::LinkTask;
-use super::wires::Connection;
+use super::connection::Connection;
 use crate::assignments::store::{self, SetAge};
 use crate::assignments::{AssembledSet, AssignmentSetError};
 use crate::clock;

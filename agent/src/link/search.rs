@@ -4,7 +4,7 @@
 use super::connect::{ConnectError, Link};
 use super::drive::CloseReason;
 use super::task::LinkTask;
-use super::wires::Connection;
+use super::connection::Connection;
 use crate::addresses::KnownAddresses;
 use crate::clock;
 use crate::identity::ActiveEnrollment;

@@ -1,6 +1,6 @@
 //! Maintains a session with the control plane, reconnecting with backoff whenever it ends.
 
-use super::ask::describe_rejection;
+use super::request::describe_rejection;
 use super::connect::{ConnectError, Connector, Link};
 use super::drive::CloseReason;
 use crate::assignments::{Assembler, store};

@@ -8,7 +8,7 @@ use super::{CheckId, PreparedMonitor, ProbeContext};
 use crate::clock;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use hyperverge_agent_core::judge::merge_address_results;
+use hyperverge_agent_core::evaluator::merge_address_results;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::{Destination, parse_endpoint};
 use hyperverge_protocol::limits::MAX_ADDRESSES;

@@ -5,7 +5,7 @@
 
 use super::limits;
 use super::tls::TlsOptionsError;
-use hyperverge_agent_core::judge::Violation;
+use hyperverge_agent_core::evaluator::Violation;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::{Context, FailureMessage, MessageMetadata};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};

@@ -21,10 +21,10 @@ mod handshake;
 mod options;
 mod path;
 mod raw_key;
-mod recent;
-mod refusal;
+mod cache;
+mod rejection;
 mod verifier;
-mod witness;
+mod recorder;
 
 pub use alert::{classify_quic_close, classify_read_error, quic_alert};
 pub use clients::{TlsClient, TlsClients};
@@ -32,7 +32,7 @@ pub use facts::record_facts;
 pub(super) use groups::supported as groups;
 pub use handshake::{Handshake, VerifiedStream};
 pub use options::{TlsOptionsError, cross_origin_options};
-pub use witness::HandshakeRecorder;
+pub use recorder::HandshakeRecorder;
 
 /// ALPN protocol lists, each in order of preference.
 pub mod alpn {

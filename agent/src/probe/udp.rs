@@ -11,7 +11,7 @@ use super::race::{AttemptError, AddressRace};
 use super::route::Route;
 use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
 use crate::clock;
-use hyperverge_agent_core::judge::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;

@@ -4,7 +4,7 @@
 //! limited. API errors (RFC 9457) are returned as [`ClientError::Problem`], which lists any invalid
 //! fields.
 
-mod lines;
+mod streaming;
 mod pages;
 mod retry;
 mod tokens;

@@ -10,7 +10,7 @@ mod corrections;
 mod dead_letters;
 mod deliveries;
 mod new_route;
-mod newest;
+mod limit;
 mod objectives;
 mod organisation;
 mod page_export;
@@ -48,7 +48,7 @@ pub(crate) use suppressions::{run_maintenance, run_silences};
 
 use anyhow::{Result, bail};
 use hyperverge_control_core::notification::Labels;
-use newest::LimitArgs;
+use limit::LimitArgs;
 use resource::{run_action, resolve_id, list};
 
 /// Selects a resource by name or ID.

@@ -1,6 +1,6 @@
 //! The interactive demo, with a menu for breaking, slowing down and repairing the target.
 
-use super::scene::DemoContext;
+use super::context::DemoContext;
 use super::screen::{print_prompt, print_heading, print_line};
 use super::services::REGIONS;
 use super::target::TargetMode;

@@ -18,14 +18,14 @@ mod job;
 mod mail;
 mod menu;
 mod notes;
-mod past;
+mod history;
 mod resources;
-mod scene;
+mod context;
 mod screen;
 mod services;
 mod shop_api;
-mod stage;
-mod story;
+mod setup;
+mod script;
 mod subscriber;
 mod switch;
 pub mod target;
@@ -36,7 +36,7 @@ mod webhook;
 use crate::fleet::Binaries;
 use anyhow::{Context, Result, bail};
 use screen::print_line;
-use stage::{DemoProcesses, DemoSetup};
+use setup::{DemoProcesses, DemoSetup};
 use std::io::IsTerminal;
 use std::path::PathBuf;
 use tokio::signal::unix::{SignalKind, signal};
@@ -95,8 +95,8 @@ async fn start_and_run(processes: &mut DemoProcesses, binaries: Binaries, dir: P
     }
 }
 
-async fn run_script_or_menu(demo: &scene::DemoContext, scripted: bool) -> Result<()> {
-    if scripted { story::run(demo).await } else { menu::run(demo).await }
+async fn run_script_or_menu(demo: &context::DemoContext, scripted: bool) -> Result<()> {
+    if scripted { script::run(demo).await } else { menu::run(demo).await }
 }
 
 /// Waits for SIGINT, SIGTERM or SIGHUP.

@@ -1,7 +1,7 @@
 //! Prints the control plane's decisions about `checkout`, including those that send no
 //! notification.
 
-use super::scene::DemoContext;
+use super::context::DemoContext;
 use super::screen::print_event;
 use crate::client::ClientError;
 use hyperverge_api_types::{ExplainedDecision, IncidentExplanation};

@@ -1,6 +1,6 @@
 //! The `hyperverge incidents comment` command.
 
-use super::named::IncidentSelector;
+use super::selector::IncidentSelector;
 use crate::print;
 use crate::session::Output;
 use anyhow::Result;

@@ -7,7 +7,7 @@ mod evidence;
 mod explain;
 mod follow_ups;
 mod list;
-mod named;
+mod selector;
 mod post_mortem;
 mod resolve;
 mod show;
@@ -53,7 +53,7 @@ pub enum Command {
 #[derive(Debug, clap::Args)]
 pub struct IncidentArgs {
     #[command(flatten)]
-    incident: named::IncidentSelector,
+    incident: selector::IncidentSelector,
     #[command(flatten)]
     output: Output,
 }

@@ -1,6 +1,6 @@
 //! The `hyperverge incidents silence` and `unsilence` commands.
 
-use super::named::IncidentSelector;
+use super::selector::IncidentSelector;
 use super::{IncidentArgs, follow_ups};
 use crate::session::Output;
 use crate::{clock, print};

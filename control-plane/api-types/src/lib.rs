@@ -62,7 +62,7 @@ mod status_pages;
 mod status_posts;
 mod suppressions;
 pub mod timestamp;
-mod word;
+mod open_enum;
 
 pub use agents::*;
 pub use api_tokens::*;
@@ -96,4 +96,4 @@ pub use status_pages::*;
 pub use status_posts::*;
 pub use suppressions::*;
 pub use timestamp::Timestamp;
-pub use word::*;
+pub use open_enum::*;

@@ -1,13 +1,13 @@
 //! Limits and timeouts for the API and the public pages.
 
-mod people;
+mod accounts;
 mod pipelines;
 mod reports;
 mod requests;
 mod scale;
 
 pub use hyperverge_control_services::limits::*;
-pub use people::*;
+pub use accounts::*;
 pub use pipelines::*;
 pub use reports::*;
 pub use requests::*;

@@ -7,7 +7,7 @@
 //! - `telemetry` provides logging.
 
 pub mod clock;
-pub mod feasible;
+pub mod spec_validation;
 pub mod keys;
 pub mod limits;
 pub mod one_host;

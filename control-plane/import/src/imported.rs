@@ -3,9 +3,9 @@
 
 use super::channel::Channel;
 use super::draft::Draft;
-use super::loose::{self, IgnoreKeyFn};
+use super::lenient::{self, IgnoreKeyFn};
 use super::resource::{self, StatusPage};
-use super::valid;
+use super::sanitize;
 use crate::name::UniqueNames;
 pub(super) use crate::name::slugify;
 use hyperverge_protocol::limits::MAX_TITLE_CHARS;
@@ -100,7 +100,7 @@ impl ImportOutput {
         section: &Value,
         is_ignorable: IgnoreKeyFn,
     ) -> Option<T> {
-        let (parsed, omissions) = match loose::deserialize(section, is_ignorable) {
+        let (parsed, omissions) = match lenient::deserialize(section, is_ignorable) {
             Ok((parsed, unused_keys)) => (Some(parsed), unused_keys),
             Err(error) => (None, vec![error]),
         };
@@ -116,7 +116,7 @@ impl ImportOutput {
         is_ignorable: IgnoreKeyFn,
         convert: impl FnOnce(T) -> Result<Draft, String>,
     ) -> Option<String> {
-        let draft = loose::deserialize(entry, is_ignorable).and_then(|(entry, unused_keys)| {
+        let draft = lenient::deserialize(entry, is_ignorable).and_then(|(entry, unused_keys)| {
             let mut draft = convert(entry)?;
             draft.omissions.extend(unused_keys);
             draft.spec.title = display_title(title);
@@ -143,7 +143,7 @@ impl ImportOutput {
             return None;
         }
 
-        let draft = draft.and_then(|mut draft| valid::repair(&mut draft).map(|()| draft));
+        let draft = draft.and_then(|mut draft| sanitize::repair(&mut draft).map(|()| draft));
         let mut draft = draft.map_err(|error| self.add_omission(title, error)).ok()?;
         draft.omissions.drain(..).for_each(|omission| self.add_omission(title, omission));
         if !self.try_reserve(|| json!([draft.spec, draft.schema]).to_string().len()) {
@@ -189,7 +189,7 @@ pub(super) fn display_title(text: &str) -> Option<String> {
 /// Returns the string at `key`, or `fallback`. This can identify an entry even if the rest of it
 /// fails to parse.
 pub(super) fn string_field_or(entry: &Value, key: &str, fallback: &str) -> String {
-    loose::from_value::<Option<String>>(&entry[key]).flatten().unwrap_or_else(|| fallback.to_owned())
+    lenient::from_value::<Option<String>>(&entry[key]).flatten().unwrap_or_else(|| fallback.to_owned())
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use super::draft::{ANY_STATUS, Draft, DurationValue, join_host_port, unsupported_type_message};
 use super::imported::{ImportOutput, string_field_or};
-use super::loose;
+use super::lenient;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, Method, StatusRange};
 use serde::Deserialize;
@@ -51,7 +51,7 @@ const OPERATORS: [(&str, &str); 6] =
     [("eq", "=="), ("not_eq", "!="), ("gt", ">"), ("gte", ">="), ("lt", "<"), ("lte", "<=")];
 
 fn is_ignorable(key: &str, value: &Value) -> bool {
-    key == "name" || (key == "public" && loose::from_value(value) == Some(false))
+    key == "name" || (key == "public" && lenient::from_value(value) == Some(false))
 }
 
 pub(super) fn convert(file: &Value) -> ImportOutput {

@@ -17,7 +17,7 @@ use hyperverge_control_services::objectives::{Audience, load_history};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::objectives::{self, StoredObjective};
-use hyperverge_control_store::{StoreError, Tx, channels, definitions, pasts};
+use hyperverge_control_store::{StoreError, Tx, channels, definitions, uptime_history};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
@@ -58,7 +58,7 @@ async fn update_organisation(shared: &Shared, organisation: OrganisationId) -> R
 
     let history_start = |objective: &StoredObjective| objective.spec.range(now).start.min(now - MAX_BURN_WINDOW);
     let since = all_objectives.iter().map(history_start).min().unwrap_or(now);
-    let known_monitors = pasts::load_known_monitors(&mut shared.store.read().await?, organisation, since).await?;
+    let known_monitors = uptime_history::load_known_monitors(&mut shared.store.read().await?, organisation, since).await?;
     let recipients =
         channels::load_recipient_resolver(&mut shared.store.read().await?, organisation, now).await?;
 

@@ -11,7 +11,7 @@ pub mod auth;
 pub mod backtest;
 pub mod evaluation;
 pub mod limits;
-pub mod look;
+pub mod theme;
 pub mod metrics;
 pub mod notify;
 pub mod objectives;

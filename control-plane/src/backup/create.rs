@@ -4,10 +4,10 @@
 //! named `FILE.incomplete` until it has been written and synced, so a file with the final name is
 //! always complete. An incomplete file is removed by the next backup to the same path.
 
-use super::facts::{self, BackupManifest, BackupContents};
+use super::manifest::{self, BackupManifest, BackupContents};
 use super::fingerprints::{self, StoredKey};
 use super::keys::EncryptedKeys;
-use super::{BackupError, Passphrase, database_error, io_error, place, postgres};
+use super::{BackupError, Passphrase, database_error, io_error, fs_util, postgres};
 use crate::limits::BACKUP_HEADROOM_BYTES;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{self, OnMissingKey, KeyKind, Keys};
@@ -40,7 +40,7 @@ pub async fn create(
     }
 
     let pending = PendingBackup::create(file)?;
-    let dump_command = match place::sqlite_file(settings.database.url.expose()) {
+    let dump_command = match fs_util::sqlite_file(settings.database.url.expose()) {
         Some(database) => {
             snapshot_database(&database, &pending.temp_path).await?;
             ensure_keys_match(&keys, &fingerprints::load_from_sqlite(&pending.temp_path).await?)?;
@@ -72,8 +72,8 @@ pub async fn stream(
     passphrase: &Passphrase,
     out: &mut impl Write,
 ) -> Result<CreatedBackup, BackupError> {
-    let file = match place::sqlite_file(settings.database.url.expose()) {
-        Some(database) => place::with_suffix(&database, ".backup-stream"),
+    let file = match fs_util::sqlite_file(settings.database.url.expose()) {
+        Some(database) => fs_util::with_suffix(&database, ".backup-stream"),
         None => std::env::temp_dir().join(format!("hyperverge-backup-{}", clock::new_id::<Uuid>())),
     };
     let mut created = create(settings, &file, true, passphrase).await?;
@@ -94,13 +94,13 @@ pub async fn stream(
 async fn snapshot_database(database: &Path, destination: &Path) -> Result<(), BackupError> {
     let name = || database.display().to_string();
     File::open(database).map_err(io_error(database))?;
-    let mut connection = facts::open_read_only(database).await.map_err(database_error(name()))?;
+    let mut connection = manifest::open_read_only(database).await.map_err(database_error(name()))?;
 
     let size_sql = "SELECT (SELECT * FROM pragma_page_size)
         * ((SELECT * FROM pragma_page_count) - (SELECT * FROM pragma_freelist_count))";
     let size: i64 =
         sqlx::query_scalar(size_sql).fetch_one(&mut connection).await.map_err(database_error(name()))?;
-    place::ensure_free_space(destination, size.unsigned_abs() + BACKUP_HEADROOM_BYTES)?;
+    fs_util::ensure_free_space(destination, size.unsigned_abs() + BACKUP_HEADROOM_BYTES)?;
 
     let target = destination.to_str().ok_or_else(|| BackupError::InvalidFile {
         path: destination.to_owned(),
@@ -131,7 +131,7 @@ struct PendingBackup {
 
 impl PendingBackup {
     fn create(final_path: &Path) -> Result<Self, BackupError> {
-        let temp_path = place::with_suffix(final_path, ".incomplete");
+        let temp_path = fs_util::with_suffix(final_path, ".incomplete");
         let mut options = OpenOptions::new();
         let options = options.write(true).create(true).truncate(false).mode(0o600);
         let handle = options.open(&temp_path).map_err(io_error(&temp_path))?;
@@ -149,7 +149,7 @@ impl PendingBackup {
 
         let pending = Self { temp_path, final_path: final_path.to_owned(), handle, finished: false };
         // Discard any data left by an interrupted backup.
-        fs::remove_file(place::with_suffix(&pending.temp_path, "-journal")).ok();
+        fs::remove_file(fs_util::with_suffix(&pending.temp_path, "-journal")).ok();
         pending.handle.set_len(0).map_err(io_error(&pending.temp_path))?;
         Ok(pending)
     }
@@ -163,7 +163,7 @@ impl PendingBackup {
         }
         fs::rename(&self.temp_path, &self.final_path).map_err(io_error(&self.final_path))?;
         self.finished = true;
-        place::sync_parent(&self.final_path)?;
+        fs_util::sync_parent(&self.final_path)?;
         Ok(bytes)
     }
 }
@@ -173,7 +173,7 @@ impl Drop for PendingBackup {
         if !self.finished {
             // Errors can be ignored, because the file name marks any leftover as incomplete.
             fs::remove_file(&self.temp_path).ok();
-            fs::remove_file(place::with_suffix(&self.temp_path, "-journal")).ok();
+            fs::remove_file(fs_util::with_suffix(&self.temp_path, "-journal")).ok();
         }
     }
 }

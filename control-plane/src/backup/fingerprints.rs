@@ -1,7 +1,7 @@
 //! Determines which keys a database needs, without migrating or modifying it.
 
-use super::place::sqlite_file;
-use super::{BackupError, database_error, facts, postgres};
+use super::fs_util::sqlite_file;
+use super::{BackupError, database_error, manifest, postgres};
 use hyperverge_control_base::keys::{KeyKind, Keys};
 use sqlx::Connection;
 use std::path::Path;
@@ -31,7 +31,7 @@ pub(super) async fn load_from_sqlite(file: &Path) -> Result<Vec<StoredKey>, Back
     const COUNT_TABLES_SQL: &str =
         "SELECT COUNT(*) FROM sqlite_schema WHERE name IN ('key_fingerprints', 'other_keys')";
     let read = async {
-        let mut database = facts::open_read_only(file).await?;
+        let mut database = manifest::open_read_only(file).await?;
         let rows = match fingerprints_sql(sqlx::query_scalar(COUNT_TABLES_SQL).fetch_one(&mut database).await?) {
             Some(sql) => sqlx::query_as(sql).fetch_all(&mut database).await?,
             None => Vec::new(),

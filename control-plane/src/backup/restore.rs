@@ -4,10 +4,10 @@
 //! replaced, followed by the database in a single rename. A control plane that starts between those
 //! two steps rejects the keys. If the process is killed, run `restore` again.
 
-use super::facts::{self, BackupManifest, BackupContents};
+use super::manifest::{self, BackupManifest, BackupContents};
 use super::other_sessions::{SqliteLockProbe, ensure_not_in_use};
-use super::place::{self, with_suffix, sqlite_file};
-use super::settle::{CleanupSummary, clean_up_after_restore};
+use super::fs_util::{self, with_suffix, sqlite_file};
+use super::post_restore::{CleanupSummary, clean_up_after_restore};
 use super::{BackupError, Passphrase, database_error, fingerprints, io_error, postgres};
 use crate::limits::BACKUP_HEADROOM_BYTES;
 use hyperverge_control_base::keys::{self, KeyFile, KeyKind, Keys};
@@ -109,23 +109,23 @@ impl Restorer<'_> {
     ) -> Result<(CleanupSummary, Vec<PathBuf>), BackupError> {
         ensure_not_in_use(self.settings).await?;
         let mut archived_paths = self.check_conflicts(database.exists().then_some(database))?;
-        place::create_parent_dirs(database)?;
-        let _dir_lock = place::lock_parent(database)?;
+        fs_util::create_parent_dirs(database)?;
+        let _dir_lock = fs_util::lock_parent(database)?;
 
         let staging_path = with_suffix(database, ".restoring");
         let cleanup = self.stage_database(manifest, &staging_path).await?;
         if database.exists() {
             checkpoint(database).await;
             SqliteLockProbe::open(database)?.ensure_not_in_use()?;
-            place::copy_owner(&staging_path, database)?;
+            fs_util::copy_owner(&staging_path, database)?;
         }
 
-        place::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
+        fs_util::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
         let archive_path = with_suffix(database, &format!(".{}", self.archive_name));
         if database.exists() {
             archived_paths.push(archive_path.clone());
         }
-        place::install_database(&staging_path, database, &archive_path)?;
+        fs_util::install_database(&staging_path, database, &archive_path)?;
         Ok((cleanup, archived_paths))
     }
 
@@ -134,7 +134,7 @@ impl Restorer<'_> {
         // Remove any files left by an interrupted restore.
         remove_database(staging_path);
         let size = fs::metadata(self.file).map_err(io_error(self.file))?.len();
-        place::ensure_free_space(staging_path, size + BACKUP_HEADROOM_BYTES)?;
+        fs_util::ensure_free_space(staging_path, size + BACKUP_HEADROOM_BYTES)?;
         let result = self.copy_and_prepare(manifest, staging_path).await;
         if result.is_err() {
             remove_database(staging_path);
@@ -156,7 +156,7 @@ impl Restorer<'_> {
 
         let store = match Store::open(&format!("sqlite://{}", staging_path.display())).await {
             Err(StoreError::Migrate(MigrateError::VersionMissing(_))) => {
-                return Err(invalid_file(facts::newer_version_message(&manifest.program_version)));
+                return Err(invalid_file(manifest::newer_version_message(&manifest.program_version)));
             }
             opened => opened?,
         };
@@ -164,7 +164,7 @@ impl Restorer<'_> {
         store.close().await;
         let cleanup = cleanup?;
 
-        place::inherit_owner(staging_path)?;
+        fs_util::inherit_owner(staging_path)?;
         File::open(staging_path).and_then(|file| file.sync_all()).map_err(io_error(staging_path))?;
         Ok(cleanup)
     }
@@ -191,7 +191,7 @@ impl Restorer<'_> {
         let cleanup = clean_up_after_restore(&store).await;
         store.close().await;
         let cleanup = cleanup?;
-        place::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
+        fs_util::install_keys(&self.settings.keys_dir(), &self.key_files, &self.archive_name)?;
         Ok((cleanup, archived_paths))
     }
 
@@ -199,7 +199,7 @@ impl Restorer<'_> {
     /// directory in which any replaced keys will be preserved.
     fn check_conflicts(&self, database: Option<&Path>) -> Result<Vec<PathBuf>, BackupError> {
         let dir = self.settings.keys_dir();
-        let conflicts = place::conflicting_keys(&dir, &self.key_files);
+        let conflicts = fs_util::conflicting_keys(&dir, &self.key_files);
         let existing = database.map(Path::to_owned).or(conflicts.first().map(|key| dir.join(key.name)));
         match existing {
             Some(existing) if !self.replace => Err(BackupError::Rejected(format!(
@@ -224,7 +224,7 @@ fn remove_database(database: &Path) {
 /// A full check would also compare indexes with their tables, which can take hours. That is
 /// unnecessary because creating the backup rewrote both.
 async fn quick_check(file: &Path) -> Result<String, sqlx::Error> {
-    let mut connection = facts::open_read_only(file).await?;
+    let mut connection = manifest::open_read_only(file).await?;
     let messages: Vec<String> =
         sqlx::query_scalar("PRAGMA quick_check(5)").fetch_all(&mut connection).await?;
     connection.close().await?;

@@ -5,8 +5,8 @@
 //! uses the new key when it next starts.
 
 use super::other_sessions::{SqliteLockProbe, with_application_name, ensure_not_in_use, ensure_no_other_sessions};
-use super::place::{inherit_owner, create_parent_dirs, sqlite_file};
-use super::sealed::{Reencryptor, reencrypt_all};
+use super::fs_util::{inherit_owner, create_parent_dirs, sqlite_file};
+use super::encrypted_columns::{Reencryptor, reencrypt_all};
 use super::{BackupError, ReencryptReport};
 use crate::startup::known_keys;
 use hyperverge_control_base::keys::{self, OnMissingKey, KeyKind, StagedWrappingKey};

@@ -4,7 +4,7 @@ use super::packing::PackedMonitor;
 use super::subject::PlannedMonitor;
 use super::verdicts;
 use anyhow::{Result, ensure};
-use hyperverge_control_store::latency::{bands, slowdowns};
+use hyperverge_control_store::latency::{baselines, slowdowns};
 use hyperverge_control_store::results::Origin;
 use hyperverge_control_store::{Store, generated, segments, series};
 
@@ -38,7 +38,7 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
             segments::upsert(&mut tx, id, day).await?;
         }
         generated::add_results(&mut tx, &origin, id, &checks.rows).await?;
-        bands::save(&mut tx, &[(id, &checks.baseline, range.end)]).await?;
+        baselines::save(&mut tx, &[(id, &checks.baseline, range.end)]).await?;
         let (region_id, region) = (*region_id, generator.region.clone());
         let series = series::Series { id, organisation_id, monitor_id, region_id, region };
         for slowdown in &checks.slowdowns {

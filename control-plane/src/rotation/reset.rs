@@ -4,8 +4,8 @@
 //! before the commit and reused by the next run.
 
 use super::dependants::OldKeyDependants;
-use crate::backup::place::write_keys;
-use crate::backup::sealed::{Reencryptor, reencrypt_all};
+use crate::backup::fs_util::write_keys;
+use crate::backup::encrypted_columns::{Reencryptor, reencrypt_all};
 use crate::backup::{SecretKind, UnreadableSecret};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{

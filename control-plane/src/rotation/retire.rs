@@ -2,8 +2,8 @@
 
 use super::dependants::OldKeyDependants;
 use super::{describe_key_files, keys_in_state, short_fingerprint, wait_for_processes};
-use crate::backup::place::write_keys;
-use crate::backup::sealed::{Reencryptor, reencrypt_all};
+use crate::backup::fs_util::write_keys;
+use crate::backup::encrypted_columns::{Reencryptor, reencrypt_all};
 use anyhow::{Context, bail, ensure};
 use hyperverge_control_base::keys::{self, OnMissingKey, KeyFile, KeyKind, KeyState, KnownKey};
 use hyperverge_control_base::settings::Settings;

@@ -5,7 +5,7 @@
 //! all stages (see `connection_limit.rs`).
 
 use super::connection_limit::{IdleTimeouts, ConnectionSlot};
-use super::leftover::DrainOnDrop;
+use super::drain::DrainOnDrop;
 use crate::limits::{HTTP_BUFFER_BYTES, HTTP_SHUTDOWN_IDLE_TIMEOUT, HTTP_IDLE_TIMEOUT, HTTP_KEEP_ALIVE_TIMEOUT};
 use axum::Router;
 use axum::body::Body;

@@ -1,6 +1,6 @@
 //! Loads the data for response time charts.
 
-use super::results::{self, Direction, NewResult, old};
+use super::results::{self, Direction, NewResult, legacy};
 use super::series::{self, Series};
 use super::{StoreError, Tx, segments};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -178,7 +178,7 @@ async fn add_legacy_results(
     range: &Range<TimestampMicros>,
 ) -> Result<(), StoreError> {
     let range = range.start..=range.end - Micros::MICROSECOND;
-    let checks = old::load_range(tx, series, &range, Direction::NewestFirst, MAX_LEGACY_RESULTS).await?;
+    let checks = legacy::load_range(tx, series, &range, Direction::NewestFirst, MAX_LEGACY_RESULTS).await?;
     checks.iter().filter(|check| check.row.confirmation_index == 0).for_each(|check| add_result(chart, &check.row));
     Ok(())
 }

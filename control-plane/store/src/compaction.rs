@@ -3,8 +3,8 @@
 //! Compaction has two phases: checks are first read and packed without taking locks, then written.
 //! The caller must ensure that only one process compacts at a time.
 
-use super::latency::bands;
-use super::results::{self, Direction, NewResult, Origin, old, load_recent};
+use super::latency::baselines;
+use super::results::{self, Direction, NewResult, Origin, legacy, load_recent};
 use super::segments::{self, PackedDay};
 use super::series::{self, Series};
 use super::{StoreError, Tx};
@@ -165,7 +165,7 @@ pub async fn delete_expired(
 
     let values = params![series.id, organisation_id, monitor_id, series.region_id];
     if tx.execute(DELETE_UNUSED_SERIES, values).await? > 0 {
-        bands::delete(tx, series.id).await?;
+        baselines::delete(tx, series.id).await?;
     }
     Ok(deleted)
 }
@@ -184,8 +184,8 @@ pub struct PackedLegacyResults {
 
 /// Packs up to `limit` results from the legacy table. Returns `None` if the table is empty.
 pub async fn pack_legacy(tx: &mut Tx, limit: i64) -> Result<Option<PackedLegacyResults>, StoreError> {
-    let Some(series_key) = old::next_series_key(tx).await? else { return Ok(None) };
-    let mut checks = old::load_oldest(tx, series_key, limit).await?;
+    let Some(series_key) = legacy::next_series_key(tx).await? else { return Ok(None) };
+    let mut checks = legacy::load_oldest(tx, series_key, limit).await?;
     let slot_key = |check: &StoredCheck| (check.row.revision, check.row.slot);
     let Some(mut last_slot_key) = checks.last().map(slot_key) else { return Ok(None) };
 
@@ -207,7 +207,7 @@ pub async fn pack_legacy(tx: &mut Tx, limit: i64) -> Result<Option<PackedLegacyR
 /// Writes packed results and deletes them from the legacy table.
 pub async fn write_legacy(tx: &mut Tx, packed: PackedLegacyResults) -> Result<(), StoreError> {
     let (organisation_id, monitor_id, region_id) = packed.series_key;
-    if old::delete_through(tx, packed.series_key, packed.last_slot_key).await? != packed.result_count {
+    if legacy::delete_through(tx, packed.series_key, packed.last_slot_key).await? != packed.result_count {
         return Err(StoreError::Conflict);
     }
 

@@ -73,7 +73,7 @@ pub async fn insert_all(
 /// Returns the organisations that have work for the correlator: a due intent, a group that may have
 /// resolved, or agents whose trust may need re-evaluating.
 ///
-/// Use `sightings::needs_trust_evaluation` to confirm the last case.
+/// Use `target_observations::needs_trust_evaluation` to confirm the last case.
 pub async fn organisations_with_work(
     tx: &mut Tx,
     now: Timestamp,

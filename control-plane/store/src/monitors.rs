@@ -312,7 +312,7 @@ pub async fn replace(
     if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_same_target(&redacted_spec)) {
         tx.execute(SET_TARGET_REVISION, params![organisation, id, revision]).await?;
         let series = super::series::list_for_monitor(tx, organisation, id, None).await?;
-        super::latency::bands::request_update(tx, series.iter().map(|entry| entry.id).collect()).await?;
+        super::latency::baselines::request_update(tx, series.iter().map(|entry| entry.id).collect()).await?;
     }
 
     let EncodedSpec { redacted, encrypted, resolved } = specs::encode(tx, keys, (organisation, id), spec).await?;

@@ -1,7 +1,7 @@
 //! Makes a restored database safe to use, given that it is missing everything that happened after
 //! the backup.
 //!
-//! See `backup/settle.rs` for the rationale.
+//! See `backup/post_restore.rs` for the rationale.
 
 use super::{StoreError, Tx};
 use crate::{from_row, params};

@@ -5,7 +5,7 @@ use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::{Store, StoreError, leases};
 use hyperverge_test_servers::back_ends::fresh_postgres;
-use hyperverge_test_servers::gate::DatabaseProxy;
+use hyperverge_test_servers::db_proxy::DatabaseProxy;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use std::time::Duration;
 

@@ -4,7 +4,7 @@
 //! exactly like a URL host. Numbers in any base, full-width digits and internationalised names are
 //! canonicalised.
 
-use super::url_rule::{UrlError, parse_url};
+use super::target_url::{UrlError, parse_url};
 use url::{Host, Url};
 
 /// A syntactically valid host and optional port.

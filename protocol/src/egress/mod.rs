@@ -23,11 +23,11 @@ pub mod no_proxy;
 mod policy;
 mod prefix;
 mod proxy;
-mod url_rule;
+mod target_url;
 
 pub use cidr::{Cidr, CidrError};
 pub use endpoint::{Endpoint, EndpointError, EndpointRule, is_tls_host, parse_endpoint};
 pub use policy::{EgressViolation, AddressRule, Destination, EgressPolicy};
 pub use prefix::UrlPrefix;
 pub use proxy::{Proxy, ProxyUrlError, ProxyRule, ProxyScheme, parse_proxy, percent_decode};
-pub use url_rule::{UrlError, UrlRule, parse_url};
+pub use target_url::{UrlError, UrlRule, parse_url};

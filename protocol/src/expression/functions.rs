@@ -5,7 +5,7 @@ use super::fact::Facts;
 use super::node::Function;
 use super::operators::{BYTES_PER_STEP, as_integer};
 use super::value::{Text, Value};
-use super::{texts, times};
+use super::{strings, times};
 use crate::date::rfc3339;
 
 /// Calls `function`. The argument count has already been checked at compile time.
@@ -26,13 +26,13 @@ pub(super) fn call<'a>(
         (Function::Timestamp, [value]) => return times::timestamp(value),
         (Function::Duration, [Value::Text(text)]) => return times::duration(text.as_str()),
         (Function::Substring, [Value::Text(text), bounds @ ..]) => {
-            return texts::substring(text.as_str(), bounds);
+            return strings::substring(text.as_str(), bounds);
         }
         (Function::Split, [Value::Text(text), Value::Text(separator)]) => {
-            return texts::split(text.as_str(), separator.as_str(), facts);
+            return strings::split(text.as_str(), separator.as_str(), facts);
         }
         (Function::Replace, [Value::Text(text), Value::Text(old), Value::Text(new)]) => {
-            return texts::replace([text, old, new].map(Text::as_str), facts);
+            return strings::replace([text, old, new].map(Text::as_str), facts);
         }
         _ => {}
     }
@@ -54,7 +54,7 @@ fn call_string_search<'a>(function: Function, text: &str, needle: &str) -> Optio
         Function::Contains => text.contains(needle),
         Function::StartsWith => text.starts_with(needle),
         Function::EndsWith => text.ends_with(needle),
-        Function::IndexOf => return Some(texts::index_of(text, needle)),
+        Function::IndexOf => return Some(strings::index_of(text, needle)),
         _ => return None,
     }))
 }

@@ -26,7 +26,7 @@ mod lower;
 mod message;
 mod node;
 mod operators;
-mod texts;
+mod strings;
 mod times;
 mod value;
 

@@ -5,7 +5,7 @@
 //! deserialisation is retried. If the tree cannot be repaired, the errors found so far are
 //! returned.
 
-mod fault;
+mod error;
 mod node;
 mod reader;
 mod trimmed;
@@ -14,7 +14,7 @@ mod unknown;
 pub(crate) use unknown::closest_match;
 
 use crate::problem::FieldProblem;
-use fault::{DeserializeError, FieldErrorKind};
+use error::{DeserializeError, FieldErrorKind};
 use node::{Node, PathSegment};
 use reader::NodeDeserializer;
 use serde::de::DeserializeOwned;

@@ -4,7 +4,7 @@
 //! one-element list, and `"3"` is accepted as a number. Structs must be objects, however: derived
 //! implementations would otherwise also accept a list of fields in declaration order.
 
-use super::fault::{DeserializeError, format_alternatives, describe_unexpected};
+use super::error::{DeserializeError, format_alternatives, describe_unexpected};
 use super::node::{Node, PathSegment};
 use serde::de::value::StrDeserializer;
 use serde::de::{

@@ -4,7 +4,7 @@
 //! rejected for other kinds.
 
 use super::options::is_default;
-use super::share::Percentage;
+use super::percentage::Percentage;
 use super::status::{self, StatusRange};
 use crate::duration::Span;
 use serde::{Deserialize, Serialize};

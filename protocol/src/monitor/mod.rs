@@ -13,9 +13,9 @@ pub(crate) mod check;
 mod expect;
 mod failure_rate;
 mod host;
-mod needs;
+mod capabilities;
 mod options;
-mod share;
+mod percentage;
 mod status;
 mod trace;
 mod warnings;
@@ -44,14 +44,14 @@ pub(crate) use check::Problems;
 pub(crate) use check::login::LoginRules;
 pub use expect::{Expect, Warn};
 pub use failure_rate::{FailureRate, FailureThresholds, FailureShares};
-pub use needs::FEATURES;
+pub use capabilities::FEATURES;
 pub(crate) use options::is_default;
 pub use options::{
     Auth, AwsSigv4, Basic, DnsOptions, DnsTransport, Family, Graphql, HttpOptions, HttpVersion,
     IcmpOptions, LoginOptions, Method, NetworkOptions, Oauth2, RecordType, Security, StartTls,
     Step, TcpOptions, TlsOptions, TlsVersion,
 };
-pub use share::{Percentage, Share};
+pub use percentage::{Percentage, Share};
 pub use status::StatusRange;
 pub(crate) use status::deserialize_ranges as status_ranges;
 pub use trace::{sends_traceparent, trace_link};
@@ -166,7 +166,7 @@ const CONTROL_PLANE_POLICY_FIELDS: [&str; 2] = ["notify_after", "failure_rate"];
 
 /// Applies cross-field defaults and rewrites to a monitor document before it is deserialised.
 pub fn normalise(document: &mut Document) {
-    share::move_percentages(document);
+    percentage::move_percentages(document);
     // Domain registries reject queries at the normal default interval.
     document.default_to(("interval", "1h"), ("kind", "domain"));
 }

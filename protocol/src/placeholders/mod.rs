@@ -1,8 +1,8 @@
 //! `{{name}}` placeholders in requests, and the built-in values available to every check.
 
-mod body_form;
+mod body_format;
 
-pub use body_form::{BodyFormat, BodyForm};
+pub use body_format::{BodyFormat, BodyForm};
 
 use crate::date::utc;
 use crate::duration::Span;

@@ -1,7 +1,7 @@
 //! Redacts secrets issued by a target from result messages.
 
-use super::answer::redact_jwts;
-use super::answer_secrets::{is_credential, is_status_value};
+use super::response::redact_jwts;
+use super::response_secrets::{is_credential, is_status_value};
 use super::fields::span::replace_spans;
 use super::fields::{names, text};
 use super::{MASK, redact_response};

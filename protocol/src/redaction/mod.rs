@@ -13,8 +13,8 @@
 //!
 //! To shorten text for a message, use [`excerpt`], which marks the truncation point.
 
-mod answer;
-mod answer_secrets;
+mod response;
+mod response_secrets;
 mod encodings;
 mod failure;
 pub mod fields;
@@ -22,8 +22,8 @@ mod message;
 mod row;
 
 pub use crate::legacy::{redact_message, replace_values};
-pub use answer::{redact_response, redact_answer};
-pub use answer_secrets::is_credential;
+pub use response::{redact_response, redact_answer};
+pub use response_secrets::is_credential;
 pub use message::{AssertionValue, ShownValue};
 pub(crate) use message::{redact_value, redact_prose};
 pub use row::{redact_failed_row, redact_row, redact_sample};

@@ -2,7 +2,7 @@
 
 use super::failure::redact_credentials;
 use super::message::redact_prose;
-use super::{ELLIPSIS, MASK, Redactor, MIN_TOKEN_BYTES, answer_secrets, redact_response};
+use super::{ELLIPSIS, MASK, Redactor, MIN_TOKEN_BYTES, response_secrets, redact_response};
 use crate::failure::FailureMessage;
 use crate::legacy::redact_message;
 use crate::limits::{MAX_DETAIL_TEXT_BYTES, MAX_MESSAGE_BYTES, MAX_SAMPLE_BYTES};
@@ -74,7 +74,7 @@ pub fn redact_sample(sample: &[u8]) -> Option<Vec<u8>> {
 /// masked too.
 fn redactor_for_sample(sample: &[u8]) -> Option<Redactor> {
     let text = Some(String::from_utf8_lossy(sample)).filter(|text| !text.is_empty())?;
-    let spans = answer_secrets::find_secrets(&text).into_iter();
+    let spans = response_secrets::find_secrets(&text).into_iter();
     let tokens: Vec<&str> = spans.filter_map(|span| extract_token(&text[span.range])).collect();
     (!tokens.is_empty()).then(|| Redactor::new(tokens, MASK))
 }

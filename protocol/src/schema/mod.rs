@@ -7,7 +7,7 @@ mod keywords;
 mod message;
 mod patterns;
 mod rounding;
-mod work;
+mod cost;
 
 use crate::failure::Observed;
 use crate::limits::{MAX_SCHEMA_BYTES, MAX_SCHEMA_STEPS};
@@ -15,7 +15,7 @@ use boon::{CompileError, Compiler, SchemaIndex, Schemas, SchemeUrlLoader};
 pub(crate) use keywords::unknown_keywords;
 pub use patterns::is_pattern;
 use serde_json::Value;
-use work::{CostBound, SchemaGraph};
+use cost::{CostBound, SchemaGraph};
 
 /// The URI under which the schema is registered with the compiler. It is never fetched.
 const SCHEMA_URI: &str = "urn:hyperverge:schema";
@@ -83,7 +83,7 @@ impl Schema {
             compiler.enable_format_assertions();
         }
 
-        let root = stacker::grow(work::STACK_BYTES, || {
+        let root = stacker::grow(cost::STACK_BYTES, || {
             compiler.add_resource(SCHEMA_URI, source.clone()).map_err(map_compile_error)?;
             compiler.compile(SCHEMA_URI, &mut compiled).map_err(map_compile_error)
         })?;
@@ -118,7 +118,7 @@ pub fn judge_parsed(&self, instance: &Value, source_len: usize, max_steps: u64) 
             return Err(Observed::SchemaViolation { problem });
         };
 
-        stacker::maybe_grow(depth * work::STACK_FRAME_BYTES, work::STACK_BYTES, || {
+        stacker::maybe_grow(depth * cost::STACK_FRAME_BYTES, cost::STACK_BYTES, || {
             match self.compiled.validate(answer, self.root) {
                 Err(error) if !rounding::is_rounding_error(&error) => {
                     let problem = format!("breaks the schema: {}", message::describe_error(&error));

@@ -1,11 +1,11 @@
 //! Runs a real agent against a mock control plane and measures its resource usage.
 
 use crate::clock;
-use crate::known;
+use crate::delay_server;
 use crate::measure::{self, Window};
 use crate::monitors::{self, Workload};
 use crate::nginx::{Arrival, Nginx};
-use crate::plane::MockControlPlane;
+use crate::control_plane::MockControlPlane;
 use crate::process::{self, PROBER_CORE, ChildProcess, pinned_command};
 use crate::tally::{CheckRow, Gap, AgentResults};
 use anyhow::Context;
@@ -126,7 +126,7 @@ impl Agent {
 /// namespace keeps other processes unaffected.
 fn command_with_mock_dns(dir: &Path, binary: &Path) -> anyhow::Result<tokio::process::Command> {
     let file = dir.join("resolv.conf");
-    std::fs::write(&file, format!("nameserver {}\n", known::NAME_SERVER))?;
+    std::fs::write(&file, format!("nameserver {}\n", delay_server::NAME_SERVER))?;
     let mut command = pinned_command(PROBER_CORE, "unshare");
     let script = "mount --bind \"$0\" /etc/resolv.conf && exec \"$@\"";
     command.args(["--mount", "sh", "-c", script]).arg(file).arg(binary);

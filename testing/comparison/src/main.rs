@@ -13,12 +13,12 @@ mod agent;
 mod blackbox;
 mod cases;
 mod clock;
-mod floor;
-mod known;
+mod baseline;
+mod delay_server;
 mod measure;
 mod monitors;
 mod nginx;
-mod plane;
+mod control_plane;
 mod plugin;
 mod process;
 mod table;
@@ -42,9 +42,9 @@ enum Command {
     /// sockets.
     Campaign(cases::Arguments),
     /// Run a minimal baseline client until terminated.
-    Floor(floor::Arguments),
+    Floor(baseline::Arguments),
     /// Run a server that responds after known delays, until terminated.
-    Known(known::Arguments),
+    Known(delay_server::Arguments),
     /// Run a monitoring plugin in a loop until terminated.
     Plugin(plugin::Arguments),
 }
@@ -55,8 +55,8 @@ fn main() -> ExitCode {
     let _installed = rustls::crypto::ring::default_provider().install_default();
     let result = match &arguments.command {
         Command::Campaign(arguments) => cases::run(arguments),
-        Command::Floor(arguments) => floor::run(arguments),
-        Command::Known(arguments) => known::run(arguments),
+        Command::Floor(arguments) => baseline::run(arguments),
+        Command::Known(arguments) => delay_server::run(arguments),
         Command::Plugin(arguments) => plugin::run(arguments),
     };
     match result {

@@ -62,7 +62,7 @@ impl Workload {
             version,
             issued_ms: clock::unix_time_ms(),
             lifetime_ms: 86_400_000,
-            region: crate::plane::REGION.to_owned(),
+            region: crate::control_plane::REGION.to_owned(),
             part_hashes: payloads.iter().map(|payload| Sha256::digest(payload).to_vec().into()).collect(),
             assignment_keys: Vec::new(),
         };

@@ -6,7 +6,7 @@
 use crate::measure::{self, Window};
 use crate::nginx::{self, Nginx};
 use crate::process::{PROBER_CORE, ChildProcess, pinned_command};
-use crate::{floor, monitors};
+use crate::{baseline, monitors};
 use anyhow::Context;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -17,22 +17,22 @@ const PLUGIN_DIR: &str = "/usr/lib/nagios/plugins";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
-    mode: floor::Mode,
+    mode: baseline::Mode,
 }
 
 /// Returns the plugin command for `mode`.
-pub(crate) fn command_line(mode: floor::Mode) -> &'static str {
+pub(crate) fn command_line(mode: baseline::Mode) -> &'static str {
     match mode {
-        floor::Mode::Http => "check_http",
-        floor::Mode::Https => "check_http -S",
-        floor::Mode::Tcp => "check_tcp",
+        baseline::Mode::Http => "check_http",
+        baseline::Mode::Https => "check_http -S",
+        baseline::Mode::Tcp => "check_tcp",
     }
 }
 
 /// Runs plugins from a child process and measures it for `seconds`.
 pub(crate) async fn measure(
     nginx: &Nginx,
-    mode: floor::Mode,
+    mode: baseline::Mode,
     seconds: u64,
 ) -> anyhow::Result<Window> {
     let mut command = pinned_command(PROBER_CORE, std::env::current_exe()?);
@@ -48,17 +48,17 @@ pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let mut words = command_line(arguments.mode).split(' ');
     let binary = Path::new(PLUGIN_DIR).join(words.next().unwrap_or_default());
     let port = match arguments.mode {
-        floor::Mode::Https => nginx::HTTPS_PORT,
-        floor::Mode::Http | floor::Mode::Tcp => nginx::HTTP_PORT,
+        baseline::Mode::Https => nginx::HTTPS_PORT,
+        baseline::Mode::Http | baseline::Mode::Tcp => nginx::HTTP_PORT,
     };
     let extra_args: Vec<&str> = words.collect();
 
     for iteration in 0..u32::MAX {
         let address = monitors::address(iteration).to_string();
         let mut command = Command::new(&binary);
-        command.arg(if arguments.mode == floor::Mode::Tcp { "-H" } else { "-I" }).arg(address);
+        command.arg(if arguments.mode == baseline::Mode::Tcp { "-H" } else { "-I" }).arg(address);
         command.arg("-p").arg(port.to_string()).args(&extra_args);
-        if arguments.mode != floor::Mode::Tcp {
+        if arguments.mode != baseline::Mode::Tcp {
             command.arg("-u").arg(format!("/c{iteration}"));
         }
 

@@ -12,10 +12,10 @@
 //!
 //! To add a scenario, create a file for it in `tests/scenarios/`.
 
-pub mod account;
+pub mod consistency;
 pub mod agent_log;
-pub mod answers;
-mod bed;
+pub mod api_snapshot;
+mod testbed;
 pub mod clock;
 pub mod contract;
 pub mod database;
@@ -32,5 +32,5 @@ pub mod upgrade;
 pub mod vantages;
 mod waits;
 
-pub use bed::{Testbed, EMAIL_CHANNEL, Deployment, OWNER_CREDENTIALS, RECIPIENT, TestbedConfig, WEBHOOK_CHANNEL};
+pub use testbed::{Testbed, EMAIL_CHANNEL, Deployment, OWNER_CREDENTIALS, RECIPIENT, TestbedConfig, WEBHOOK_CHANNEL};
 pub use environment::{python_tool, print_line, required_env};

@@ -2,7 +2,7 @@
 
 use crate::database::Database;
 use crate::installation::{self, API_ROLE, RECOVERED_MONITOR, REGIONS, SETTINGS, RECORDED_TARGET_IP};
-use crate::{Testbed, TestbedConfig, account, answers, clock, environment, print_line};
+use crate::{Testbed, TestbedConfig, consistency, api_snapshot, clock, environment, print_line};
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::Incident;
 use hyperverge_cli::demo::target::TargetMode;
@@ -79,13 +79,13 @@ async fn replace_control_plane(testbed: &mut Testbed, binary: PathBuf) -> Result
     // versions.
     testbed.control_plane.set_roles(Some(API_ROLE));
     testbed.control_plane.start().await?;
-    let recorded = answers::record(&testbed.client, &stopped_at).await?;
+    let recorded = api_snapshot::record(&testbed.client, &stopped_at).await?;
     let incidents = incident_states(testbed).await?;
     testbed.control_plane.terminate().await?;
 
     testbed.control_plane.set_binary(binary);
     testbed.control_plane.start().await?;
-    let differences = answers::find_differences(&testbed.client, &recorded).await?;
+    let differences = api_snapshot::find_differences(&testbed.client, &recorded).await?;
     ensure!(differences.is_empty(), "today's API answers differ:\n{}", differences.join("\n"));
     print_line(&format!("today's control plane gives the same {} answers", recorded.len()));
     testbed.control_plane.terminate().await?;
@@ -105,9 +105,9 @@ async fn check_results(testbed: &Testbed, database: &Database, label: &str) -> R
     testbed.wait_for_results(&monitor, &REGIONS, REPORTING_PERIOD, REPORTING_TIMEOUT).await?;
     let monitors: Value = testbed.client.get("monitors").await?;
     let monitor_count = monitors["items"].as_array().map_or(0, Vec::len);
-    account::wait_for_no_gaps(database, monitor_count * REGIONS.len(), TIMEOUT).await?;
-    let result_count = account::verify_acknowledged_results(testbed, database.slot_counts()).await?;
-    account::verify_lane_counters(database).await?;
+    consistency::wait_for_no_gaps(database, monitor_count * REGIONS.len(), TIMEOUT).await?;
+    let result_count = consistency::verify_acknowledged_results(testbed, database.slot_counts()).await?;
+    consistency::verify_lane_counters(database).await?;
     print_line(&format!("{label}: {result_count} results acknowledged so far, each stored once"));
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! Helpers that wait for monitors, incidents and notifications to reach an expected state.
 
-use crate::bed::{Testbed, RECIPIENT, WEBHOOK_CHANNEL};
+use crate::testbed::{Testbed, RECIPIENT, WEBHOOK_CHANNEL};
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::{Incident, MonitorRegions};
 use hyperverge_cli::wait::{PollStatus, poll_until, poll_api_until};

@@ -24,7 +24,7 @@
 //! [`CLOCK_JUMP_THRESHOLD_MS`], the affected slots run again, so that monitoring does not pause.
 
 mod admission;
-mod burst;
+mod confirmation;
 mod entry;
 mod set;
 mod slot;
@@ -36,8 +36,8 @@ use crate::limits::{MAX_SLOT_WAIT_MS, CLOCK_JUMP_THRESHOLD_MS, LATE_STARTS_PER_S
 use crate::missed::{MissedRange, MissedReason};
 pub use admission::ConcurrencyLimits;
 use admission::{Admission, StartDecision};
-use burst::Confirmations;
-pub use burst::{ConfirmationRound, ConfirmationCheck, ConfirmationError};
+use confirmation::Confirmations;
+pub use confirmation::{ConfirmationRound, ConfirmationCheck, ConfirmationError};
 pub use slot::{AssignedMonitor, DueCheck, Effect, Now, ResumeState, Ticket};
 
 use entry::{Entry, Queue, WaitingSlot};

@@ -1,6 +1,6 @@
 //! Inputs and outputs of the schedule.
 
-use super::burst::ConfirmationCheck;
+use super::confirmation::ConfirmationCheck;
 use crate::missed::MissedRange;
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -6,7 +6,7 @@
 //! To add a protocol, implement [`Client`] and [`Dialogue`] in a new module, and register it in
 //! [`super::factory_for`].
 
-mod answer;
+mod response;
 mod imap;
 mod mysql;
 mod postgres;
@@ -28,7 +28,7 @@ use super::conversation::Conversation;
 use super::deadline::{Deadline, timed};
 use super::failure::Failure;
 use super::{CheckId, ProbeOutput, Probe, ProbeContext};
-use answer::{has_greeted, find_line, login_rejected, unexpected_response, unsupported};
+use response::{has_greeted, find_line, login_rejected, unexpected_response, unsupported};
 use hyperverge_protocol::monitor::{MonitorSpec, Security, StartTls};
 use hyperverge_protocol::outcome::Observation;
 use server::Server;

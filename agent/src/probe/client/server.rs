@@ -10,7 +10,7 @@ use crate::probe::http::Tunnel;
 use crate::probe::route::Route;
 use crate::probe::tcp::{TlsParams, tls_params};
 use crate::probe::{ProbeContext, starttls};
-use hyperverge_agent_core::judge::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{MonitorSpec, Security, StartTls};
 use hyperverge_protocol::outcome::{Observation, Reason};

@@ -11,7 +11,7 @@
 mod answer;
 mod https;
 mod message;
-mod own;
+mod system;
 mod query;
 mod quic;
 mod server;
@@ -31,7 +31,7 @@ use super::wire::TimedTcpStream;
 use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
 use crate::clock;
 use answer::Reply;
-use hyperverge_agent_core::judge::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{DnsTransport, Family, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -72,7 +72,7 @@ impl Probe for DnsProbe {
             Question::new(&spec.target, &spec.dns).map_err(|error| invalid_spec(error.to_string()))?;
         let server = Server::new(&spec.dns, &context.0.egress)?;
         if let Server::System = server {
-            own::check_query_allowed(&question, &context.0.egress)?;
+            system::check_query_allowed(&question, &context.0.egress)?;
         }
 
         let expects_edns_rejection =

@@ -9,7 +9,7 @@ pub(super) use registries::Registries;
 use super::deadline::{Deadline, timed};
 use super::failure::Failure;
 use super::{CheckId, ProbeOutput, Probe, ProbeContext};
-use hyperverge_agent_core::judge::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
 use hyperverge_protocol::egress::parse_endpoint;
 use hyperverge_protocol::monitor::{Expect, HttpOptions, Kind, MonitorSpec, Warn};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};

@@ -8,7 +8,7 @@ use super::dial::add_duration;
 use super::failure::Failure;
 use super::http::Session;
 use super::{CheckId, ProbeOutput, Probe, ProbeContext, limits};
-use hyperverge_agent_core::judge::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::monitor::MonitorSpec;

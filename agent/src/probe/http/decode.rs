@@ -16,7 +16,7 @@ use super::unbrotli::BrotliDecoder;
 use crate::probe::limits;
 use ::http::HeaderMap;
 use ::http::header::{CONTENT_ENCODING, CONTENT_TYPE};
-use hyperverge_agent_core::judge::BodyReader;
+use hyperverge_agent_core::evaluator::BodyReader;
 use std::io::{self, Write};
 use std::mem;
 use zstd::stream::write::Decoder as ZstdDecoder;

@@ -9,7 +9,7 @@ use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use ::http::header::CONTENT_TYPE;
 use ::http::response::Parts;
-use hyperverge_agent_core::judge::{ResponseData, BodyCapture};
+use hyperverge_agent_core::evaluator::{ResponseData, BodyCapture};
 use hyperverge_protocol::failure::Context;
 use hyperverge_protocol::outcome::{Observation, Reason};
 

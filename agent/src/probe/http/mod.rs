@@ -5,8 +5,8 @@
 //! and TLS, and `exchange/` sends the request using the negotiated HTTP version. The body is
 //! decoded by `decode.rs` before it is evaluated.
 
-mod answer;
-mod ask;
+mod response;
+mod send;
 mod cookies;
 mod decode;
 mod derived;
@@ -25,7 +25,7 @@ mod stream;
 mod target;
 mod tunnel;
 mod unbrotli;
-mod way;
+mod connector;
 
 pub(super) use derived::derive_request_spec;
 pub(super) use placeholders::RawRequest;
@@ -39,7 +39,7 @@ use super::failure::Failure;
 use super::{CheckId, ProbeOutput, Probe, ProbeContext};
 use ::http::HeaderValue;
 use ::http::response::Parts;
-use hyperverge_agent_core::judge::Evaluator;
+use hyperverge_agent_core::evaluator::Evaluator;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::UrlPrefix;
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
@@ -48,7 +48,7 @@ use redirect::Hop;
 use request::RequestTemplate;
 use std::sync::Arc;
 use target::Target;
-use way::Connector;
+use connector::Connector;
 
 /// A probe that sends an HTTP request and evaluates the response.
 #[derive(Debug)]

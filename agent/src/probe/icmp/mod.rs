@@ -16,7 +16,7 @@ pub mod packet;
 mod round;
 mod shared;
 pub(super) mod socket;
-mod stamps;
+mod timestamps;
 
 use super::deadline::{Deadline, Phase, timed};
 use super::dial::add_duration;
@@ -26,7 +26,7 @@ use super::order::interleave_families;
 use super::route::Route;
 use super::{CheckId, ProbeOutput, Probe, ProbeContext};
 use crate::clock;
-use hyperverge_agent_core::judge::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::{EgressViolation, Destination, parse_endpoint};
 use hyperverge_protocol::monitor::{IcmpOptions, MonitorSpec};

@@ -9,7 +9,7 @@ use super::fault::IcmpError;
 use super::packet::{self, Message, QuotedRequest, MAX_REQUEST_BYTES, Token, Version};
 use super::round::{PingResponse, ResponseCollector};
 use super::socket::{self, Datagram, SocketConfig, RecvBuffer};
-use super::stamps::TimestampConverter;
+use super::timestamps::TimestampConverter;
 use crate::clock;
 use crate::probe::limits::{PING_READ_BATCH_SIZE, MAX_PING_SEND_ATTEMPTS, MAX_PING_SOCKETS};
 use nix::errno::Errno;

@@ -1,6 +1,6 @@
 //! The client side of MySQL authentication.
 
-use super::proof::{self, CACHING_SHA2_PLUGIN, ED25519_PLUGIN, NATIVE_PLUGIN, SHA256_PLUGIN};
+use super::auth::{self, CACHING_SHA2_PLUGIN, ED25519_PLUGIN, NATIVE_PLUGIN, SHA256_PLUGIN};
 use super::{CLIENT_SSL, Greeting, OK, encode_packet, split_at_nul};
 use hyperverge_protocol::monitor::{LoginOptions, Security};
 
@@ -113,7 +113,7 @@ impl<'a> Login<'a> {
             (CACHING_SHA2_PLUGIN, [AUTH_MORE_DATA, FAST_AUTH_SUCCESS]) => return LoginStep::Wait,
             (CACHING_SHA2_PLUGIN, [AUTH_MORE_DATA, PERFORM_FULL_AUTH]) => Some(self.password_or_key_request(CACHING_SHA2_REQUEST_KEY)),
             (CACHING_SHA2_PLUGIN | SHA256_PLUGIN, [AUTH_MORE_DATA, key @ ..]) => {
-                proof::encrypt_password(self.password, self.trimmed_challenge(), key)
+                auth::encrypt_password(self.password, self.trimmed_challenge(), key)
             }
             _ => None,
         };
@@ -123,10 +123,10 @@ impl<'a> Login<'a> {
     /// Returns the current plugin's initial response, or `None` if the plugin is unsupported.
     fn auth_response(&self) -> Option<Vec<u8>> {
         match self.plugin.as_str() {
-            ED25519_PLUGIN => Some(proof::sign_ed25519(self.password, &self.challenge)),
+            ED25519_PLUGIN => Some(auth::sign_ed25519(self.password, &self.challenge)),
             NATIVE_PLUGIN | CACHING_SHA2_PLUGIN if self.password.is_empty() => Some(Vec::new()),
-            NATIVE_PLUGIN => Some(proof::scramble_native(self.password, self.trimmed_challenge())),
-            CACHING_SHA2_PLUGIN => Some(proof::scramble_sha256(self.password, self.trimmed_challenge())),
+            NATIVE_PLUGIN => Some(auth::scramble_native(self.password, self.trimmed_challenge())),
+            CACHING_SHA2_PLUGIN => Some(auth::scramble_sha256(self.password, self.trimmed_challenge())),
             SHA256_PLUGIN => Some(self.password_or_key_request(SHA256_REQUEST_KEY)),
             _ => None,
         }

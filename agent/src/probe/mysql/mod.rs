@@ -5,7 +5,7 @@
 //! cleanly.
 
 mod login;
-mod proof;
+mod auth;
 
 pub use login::{Login, LoginStep, tls_request};
 

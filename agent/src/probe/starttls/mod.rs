@@ -8,7 +8,7 @@
 //! with a `negotiate` function and a match arm below. `close.rs` closes connections cleanly.
 
 mod ldap;
-mod leave;
+mod close;
 mod lines;
 mod mysql;
 mod postgres;
@@ -19,7 +19,7 @@ use super::failure::Failure;
 use super::tcp::TlsParams;
 use hyperverge_protocol::monitor::StartTls;
 use hyperverge_protocol::outcome::{Observation, Reason};
-pub use leave::{close_session, close_mysql_after_greeting, close_mysql, send_quit};
+pub use close::{close_session, close_mysql_after_greeting, close_mysql, send_quit};
 
 /// Upgrades the connection to TLS, negotiating STARTTLS first if `protocol` is set.
 pub(super) async fn upgrade(

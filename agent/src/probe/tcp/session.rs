@@ -10,7 +10,7 @@ use crate::probe::route::Route;
 use crate::probe::starttls;
 use crate::probe::tls::TlsClient;
 use crate::probe::{ProbeOutput, ProbeContext};
-use hyperverge_agent_core::judge::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{MonitorSpec, StartTls, Step};
 use hyperverge_protocol::outcome::{Observation, Reason};

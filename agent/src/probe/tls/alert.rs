@@ -1,7 +1,7 @@
 //! Describes handshake failures that aren't caused by the server's certificate, based on the alert
 //! received or how the connection closed.
 
-use super::witness::HandshakeRecorder;
+use super::recorder::HandshakeRecorder;
 use crate::probe::failure::Failure;
 use crate::probe::wire::ReadLimitExceeded;
 use hyperverge_protocol::outcome::Reason;

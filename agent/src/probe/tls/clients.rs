@@ -8,7 +8,7 @@ use super::algorithms;
 use super::groups;
 use super::handshake::Handshake;
 use super::options::{self, TlsOptionsError};
-use super::recent::ChainCache;
+use super::cache::ChainCache;
 use super::verifier::{VerificationPolicy, TrustStore};
 use crate::control_time::ControlTime;
 use crate::probe::limits;

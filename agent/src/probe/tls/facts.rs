@@ -1,7 +1,7 @@
 //! Extracts the certificate and handshake details that are reported in an observation.
 
 use super::certificate;
-use super::refusal::Chain;
+use super::rejection::Chain;
 use crate::probe::limits;
 use hyperverge_protocol::outcome::{Observation, TlsFacts};
 use rustls::{ClientConnection, ProtocolVersion};

@@ -4,7 +4,7 @@ use super::alert;
 use super::clients::SharedConfig;
 use super::facts;
 use super::verifier::Verifier;
-use super::witness::{RecordingCertResolver, HandshakeRecorder};
+use super::recorder::{RecordingCertResolver, HandshakeRecorder};
 use crate::probe::failure::Failure;
 use hyperverge_protocol::outcome::TlsFacts;
 use rustls::client::ClientConfig;

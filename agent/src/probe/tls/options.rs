@@ -1,7 +1,7 @@
 //! Builds a rustls client configuration from a monitor's `tls` section.
 
 use super::verifier::{VerificationPolicy, Verifier};
-use super::witness::HandshakeRecorder;
+use super::recorder::HandshakeRecorder;
 use crate::control_time::ControlTime;
 use crate::probe::endpoint;
 use hyperverge_protocol::egress::parse_endpoint;

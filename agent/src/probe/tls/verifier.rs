@@ -5,9 +5,9 @@ use super::certificate;
 use super::options::TlsOptionsError;
 use super::path::{self, CertPath, PathBuilder};
 use super::raw_key;
-use super::recent::ChainCache;
-use super::refusal::{Chain, CertRejection};
-use super::witness::HandshakeRecorder;
+use super::cache::ChainCache;
+use super::rejection::{Chain, CertRejection};
+use super::recorder::HandshakeRecorder;
 use hyperverge_trust::Roots;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{

@@ -1,7 +1,7 @@
 //! Runs the agent under test, either in-process with a fake prober or as a real process that can be
 //! killed.
 
-use crate::link::plane::MockControlPlane;
+use crate::link::control_plane::MockControlPlane;
 use ed25519_dalek::SigningKey;
 use hyperverge_agent::config::Config;
 use hyperverge_agent::probe::CheckId;

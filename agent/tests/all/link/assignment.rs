@@ -2,7 +2,7 @@
 //! newer than its current set.
 
 use crate::link::agent::TestHost;
-use crate::link::plane::MockControlPlane;
+use crate::link::control_plane::MockControlPlane;
 use crate::link::world::{healthy_monitor, monitor};
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;

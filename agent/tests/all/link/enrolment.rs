@@ -1,7 +1,7 @@
 //! Tests that a token enrols an agent only with the control plane that issued it.
 
 use crate::link::agent::TestHost;
-use crate::link::plane::MockControlPlane;
+use crate::link::control_plane::MockControlPlane;
 use ed25519_dalek::SigningKey;
 use hyperverge_agent::enroll::{self, EnrollError};
 use hyperverge_agent::link::connect::ConnectError;

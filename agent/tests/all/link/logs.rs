@@ -1,7 +1,7 @@
 //! Tests that a failing or blocked stderr neither crashes nor blocks the agent.
 
 use crate::link::agent::TestHost;
-use crate::link::plane::MockControlPlane;
+use crate::link::control_plane::MockControlPlane;
 use crate::link::world::closed_port_monitor;
 use rustix::fs::{OFlags, fcntl_getfl, fcntl_setfl};
 use rustix::process::{Pid, Signal, kill_process};

@@ -3,10 +3,10 @@
 
 mod agent;
 mod assignment;
-mod bursts;
+mod confirmations;
 mod enrolment;
 mod logs;
-mod plane;
+mod control_plane;
 mod restart;
 mod session;
 mod time;

@@ -2,7 +2,7 @@
 //! reused for different data, and every slot must be accounted for.
 
 use crate::link::agent::{TestHost, wait_for};
-use crate::link::plane::{MockControlPlane, MockState, now_ms};
+use crate::link::control_plane::{MockControlPlane, MockState, now_ms};
 use crate::link::world::closed_port_monitor;
 use hyperverge_protocol::wire::{Assignment, ResultBatch};
 use std::collections::BTreeSet;

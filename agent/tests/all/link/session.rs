@@ -1,7 +1,7 @@
 //! Tests for broken sessions and mismatched sequence numbers.
 
 use crate::link::agent::{TestHost, wait_for};
-use crate::link::plane::MockControlPlane;
+use crate::link::control_plane::MockControlPlane;
 use crate::link::world::healthy_monitor;
 use hyperverge_protocol::wire::RefusalCode;
 

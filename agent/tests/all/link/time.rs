@@ -1,7 +1,7 @@
 //! Tests that the prober uses the control plane's time rather than the host's clock.
 
 use crate::link::agent::{TestHost, wait_for};
-use crate::link::plane::{MockControlPlane, now_ms};
+use crate::link::control_plane::{MockControlPlane, now_ms};
 use hyperverge_agent::clock;
 use hyperverge_agent::probe::CheckId;
 use hyperverge_agent::runner::Prober;

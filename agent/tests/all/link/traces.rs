@@ -2,7 +2,7 @@
 //! `testing/harness/fleet/test_paths.py`.
 
 use crate::link::agent::TestHost;
-use crate::link::plane::{MockControlPlane, now_ms, trace_frame};
+use crate::link::control_plane::{MockControlPlane, now_ms, trace_frame};
 use ed25519_dalek::SigningKey;
 use hyperverge_protocol::wire::TraceOrder;
 

@@ -1,7 +1,7 @@
 //! Tests that a test run of an unsaved monitor executes once and produces only a direct response.
 
 use crate::link::agent::TestHost;
-use crate::link::plane::{MockControlPlane, now_ms, trial_frame};
+use crate::link::control_plane::{MockControlPlane, now_ms, trial_frame};
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_protocol::wire::{ResultRow, TrialOrder};

@@ -1,7 +1,7 @@
 //! Tests that the agent binary trusts CAs from `[tls] ca_file` and from the system trust store.
 
 use crate::link::agent::TestHost;
-use crate::link::plane::MockControlPlane;
+use crate::link::control_plane::MockControlPlane;
 use crate::link::world::monitor;
 use hyperverge_protocol::wire::Outcome;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};

@@ -1,6 +1,6 @@
 //! Monitor fixtures for the link tests.
 
-use crate::link::plane::now_ms;
+use crate::link::control_plane::now_ms;
 use bytes::Bytes;
 use hyperverge_protocol::wire::Assignment;
 

@@ -1,24 +1,24 @@
 //! Tests the probes against local servers, most of which misbehave deliberately.
 
-mod answers;
+mod responses;
 mod bodies;
 mod codings;
 mod contracts;
 mod cookies;
-mod datagrams;
+mod http3;
 mod digest;
 mod dns;
-mod dns_own;
+mod dns_system;
 mod dns_secure;
 mod domain;
 mod each_address;
 mod flow;
 mod flow_links;
 mod flow_steps;
-mod frames;
+mod http2;
 mod headers;
 mod hostile;
-mod judging;
+mod evaluation;
 mod mysql;
 mod name_server;
 mod names;

@@ -1,7 +1,7 @@
 //! Generates the OpenAPI document. Most of it comes from the handlers' attributes, and this module
 //! adds the parts common to all operations.
 
-mod answers;
+mod responses;
 mod parameters;
 mod requests;
 mod schemas;
@@ -49,11 +49,11 @@ pub fn openapi() -> OpenApi {
     );
     document.security = Some(vec![SecurityRequirement::new("bearer", Vec::<String>::new())]);
 
-    answers::add_shared(components);
+    responses::add_shared(components);
     for (path, item) in &mut document.paths.paths {
         for (is_write, operation) in operations(item) {
             parameters::complete_parameters(path, operation);
-            answers::complete_responses(path, is_write, operation, components);
+            responses::complete_responses(path, is_write, operation, components);
         }
     }
     document

@@ -13,7 +13,7 @@ use axum::response::{Html, IntoResponse, Response};
 use axum::routing::get;
 use http::StatusCode;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
-use hyperverge_control_services::look::DESIGN_TOKENS;
+use hyperverge_control_services::theme::DESIGN_TOKENS;
 use maud::{DOCTYPE, Markup, html};
 
 const STYLESHEET: &str = include_str!("pages.css");

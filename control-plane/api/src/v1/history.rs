@@ -12,7 +12,7 @@ use hyperverge_control_core::series::max_slowdown_ratios;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use hyperverge_control_services::reports::{CheckCounts, TimeByVerdict};
-use hyperverge_control_store::{charts, monitors, pasts, uptime};
+use hyperverge_control_store::{charts, monitors, uptime_history, uptime};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -123,7 +123,7 @@ async fn history(
     let requested = query.resolve_period(now)?;
 
     let earliest = requested.first_day.min(requested.range.start).min(now - 365 * DAY);
-    let mut histories = pasts::load(&mut tx, organisation, &ids, &(earliest..now)).await?;
+    let mut histories = uptime_history::load(&mut tx, organisation, &ids, &(earliest..now)).await?;
     let monitored_since = uptime::monitored_since(&mut tx, organisation, ids.clone()).await?;
     let compute_stats = |timeline: &Timeline| UptimeStats {
         uptime: UPTIME_WINDOW_DAYS

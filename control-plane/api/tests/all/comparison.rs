@@ -2,7 +2,7 @@
 
 use hyperverge_control_core::time::Micros;
 use hyperverge_control_core::time_text::format_utc;
-use hyperverge_test_fixtures::checked::{LatencyFixture, CHECK_INTERVAL};
+use hyperverge_test_fixtures::latency_fixture::{LatencyFixture, CHECK_INTERVAL};
 use hyperverge_test_fixtures::editor::timestamp_json;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;

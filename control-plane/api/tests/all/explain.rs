@@ -7,7 +7,7 @@ use hyperverge_control_core::people::Role;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::Store;
 use hyperverge_test_fixtures::app::TestApp;
-use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! Tests for ungrouped components and response time charts on status pages.
 
-use hyperverge_test_fixtures::checked::LatencyFixture;
+use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
 use hyperverge_test_fixtures::editor::{EditorClient, status_page_json};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;

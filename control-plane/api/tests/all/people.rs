@@ -3,7 +3,7 @@
 mod accounts;
 mod linking;
 mod providers;
-mod standing;
+mod account_changes;
 
 use crate::support::people::{NEW_PASSWORD, sign_in, token_from_link};
 use http::Method;

@@ -4,7 +4,7 @@ use hyperverge_control_core::ids::ProcessId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::compaction;
 use hyperverge_control_store::Store;
-use hyperverge_test_fixtures::checked::{LatencyFixture, CHECK_INTERVAL};
+use hyperverge_test_fixtures::latency_fixture::{LatencyFixture, CHECK_INTERVAL};
 use hyperverge_test_fixtures::editor::{HOUR, status_page_json};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};

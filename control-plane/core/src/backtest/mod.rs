@@ -9,20 +9,20 @@
 //! a monitor's history. [`list_caveats`] describes these limitations to the user.
 
 mod compare;
-mod line;
+mod simulator;
 mod report;
-mod unknown;
+mod caveats;
 
 use crate::correlation::{Scope, Verdict};
 use crate::history::{History, Replay, ReplayPolicy};
 use crate::notification::NoticeKind;
 use crate::time::{TimeDelta, Timestamp};
-use line::IncidentSimulator;
+use simulator::IncidentSimulator;
 use serde::{Deserialize, Serialize};
 
 pub use compare::{OutageComparison, Difference, compare};
 pub use report::{BacktestParams, Report, count_differences, build_report};
-pub use unknown::{InputStats, list_caveats};
+pub use caveats::{InputStats, list_caveats};
 
 /// An incident, either simulated by a backtest or loaded from storage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,7 +11,7 @@
 //! The quorum is based on all voting regions (see [`vote_exclusions`]), including those without
 //! data, so a faulty agent never makes it easier to reach.
 
-mod ballot;
+mod voting;
 pub mod confirmation;
 mod marks;
 mod streak;
@@ -22,7 +22,7 @@ use crate::time::TimeDelta;
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-pub use ballot::{VoteEligibility, VoteExclusion, can_check_target, vote_exclusions};
+pub use voting::{VoteEligibility, VoteExclusion, can_check_target, vote_exclusions};
 pub use marks::{ConfirmationCheckId, ConfirmationDedup};
 pub use streak::{
     CheckReport, MAX_REPORT_AGE, LatestCheck, SlotReport, StateRow, StreakCounter, TOKEN_SERVER_REASON,

@@ -12,9 +12,9 @@
 mod backlog;
 mod confirm;
 mod count;
-mod end_wait;
+mod resolve_flapping;
 mod evaluate;
-mod lasting;
+mod ongoing;
 mod recheck;
 mod restart;
 mod spread;
@@ -37,9 +37,9 @@ pub use confirm::{
     confirm,
 };
 pub use count::{RegionUpdate, update_failure_rate, count_reports};
-pub use end_wait::{ResolveFlappingError, resolve_flapping};
+pub use resolve_flapping::{ResolveFlappingError, resolve_flapping};
 pub use evaluate::evaluate;
-pub use lasting::OngoingOutage;
+pub use ongoing::OngoingOutage;
 pub use recheck::{Recheck, RecheckAvailability, plan_recheck};
 pub use spread::wait_for_regions;
 pub use unchanged::{MAX_EVALUATION_INTERVAL, unchanged_until};

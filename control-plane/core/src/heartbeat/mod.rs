@@ -4,7 +4,7 @@
 //! The job is modelled as the monitor's only region, so that verdicts, incidents and notifications
 //! work as they do for other monitors.
 
-mod absence;
+mod downtime;
 mod carryover;
 mod crontab;
 mod description;
@@ -26,7 +26,7 @@ use hyperverge_protocol::redaction::Redactor;
 use schedule::span_to;
 use std::ops::Range;
 
-pub use absence::REPORT_LOST;
+pub use downtime::REPORT_LOST;
 pub use carryover::Carryover;
 pub use crontab::Crontab;
 pub use flood::{StoredFault, RecoveryLimiter};
@@ -192,7 +192,7 @@ pub fn job_status(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> Jo
 /// Returns the job's status without applying any delay to recoveries.
 fn immediate_status(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> JobStatus {
     let mut status = status_from_pings(spec, pings, now);
-    if let Some((assumed_pings, no_data)) = absence::assume_lost_pings(spec, pings) {
+    if let Some((assumed_pings, no_data)) = downtime::assume_lost_pings(spec, pings) {
         let assumed_status = status_from_pings(spec, &assumed_pings, now);
         if no_data.since <= now {
             let Description { message, summary } = overdue_message(pings, assumed_status.due_at);

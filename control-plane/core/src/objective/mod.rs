@@ -12,13 +12,13 @@
 mod budget;
 pub mod burn;
 pub mod incident;
-mod past;
+mod history;
 pub mod slow;
 mod target;
 mod window;
 
 pub use budget::{Budget, ObjectiveStatus};
-pub use past::{MemberHistory, ObjectiveHistory};
+pub use history::{MemberHistory, ObjectiveHistory};
 pub use target::{InvalidTarget, Target};
 pub use window::{InvalidWindow, Window};
 

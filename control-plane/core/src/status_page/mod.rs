@@ -16,12 +16,12 @@ pub mod logo;
 pub mod markdown;
 mod page;
 mod password;
-mod places;
+mod scheduling;
 mod post;
-mod present;
+mod live_state;
 mod renames;
 mod response_times;
-mod standing;
+mod snapshot;
 mod subscriber;
 
 pub use announcement::MaintenanceNotice;
@@ -31,12 +31,12 @@ pub use page::{
     MAX_GROUPS, ComponentGroup, MAX_NETWORKS, MAX_MONITORS_PER_COMPONENT, MAX_COMPONENTS, Component, ComponentStateOverride, StatusPage, MAX_TITLE_CHARS,
 };
 pub use password::{PagePassword, PasswordChange};
-pub use places::{PageKey, DeliveryLimits};
+pub use scheduling::{PageKey, DeliveryLimits};
 pub use post::{Post, PostKind, PostState, MAX_UPDATE_CHARS, MAX_UPDATES, Update};
-pub use present::MonitorFacts;
+pub use live_state::MonitorFacts;
 pub use renames::renamed_components;
 pub use response_times::{PublicRegion, RegionResponseTimes, ResponseTimes, MAX_CHARTED_COMPONENTS};
-pub use standing::{HISTORY_DAYS, DailyUptime, ComponentStatus, ComponentState, PageSnapshot, build_snapshot};
+pub use snapshot::{HISTORY_DAYS, DailyUptime, ComponentStatus, ComponentState, PageSnapshot, build_snapshot};
 pub use subscriber::{SubscriberKind, build_post_email, find_update};
 
 use crate::notification::suppression::validate_single_line;

@@ -3,12 +3,12 @@
 //! Every verdict change is stored with its time. Time in a maintenance window counts as maintenance
 //! regardless of the verdict, and time during which the monitor wasn't checked is ignored.
 
-mod mark;
-mod past;
+mod coverage;
+mod history;
 mod timeline;
 
-pub use mark::HistoryCoverage;
-pub use past::{CorrectionKind, ManualCorrection, MonitorHistory, OutageIncident};
+pub use coverage::HistoryCoverage;
+pub use history::{CorrectionKind, ManualCorrection, MonitorHistory, OutageIncident};
 pub use timeline::{State, StateCounts, Timeline};
 
 use crate::correlation::Verdict;

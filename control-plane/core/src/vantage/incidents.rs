@@ -2,7 +2,7 @@
 //!
 //! These incidents only notify routes that explicitly match agents or regions.
 
-use super::concern::belongs_to_subject;
+use super::evidence::belongs_to_subject;
 use super::{AgentFault, TrustInput};
 use crate::correlation::{DISTRUSTED, Scope};
 use crate::incident::{Resolution, Condition, Failure, NotifyPolicy};

@@ -35,7 +35,7 @@
 //! that no other agent sees and that don't predate the fault.
 
 mod compare;
-mod concern;
+mod evidence;
 mod decide;
 mod incidents;
 
@@ -268,7 +268,7 @@ fn incident_subjects(input: &TrustInput, faulty: &BTreeSet<&str>) -> BTreeSet<(S
 }
 
 fn summarise_fault(input: &TrustInput, (subject, id): &(SubjectKind, String), comparison: &FleetComparison<'_>) -> AgentFault {
-    let members = input.agents.iter().filter(|agent| concern::belongs_to_subject(agent, *subject, id));
+    let members = input.agents.iter().filter(|agent| evidence::belongs_to_subject(agent, *subject, id));
     let agent_results: Vec<_> = members.filter_map(|agent| comparison.results_by_agent.get(agent.id.as_str())).collect();
     let contradicted: Vec<&ComparedResult<'_>> = agent_results
         .iter()

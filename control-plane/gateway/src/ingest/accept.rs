@@ -3,7 +3,7 @@
 use super::abilities::AbilityChanges;
 use super::redact::redact_rows;
 use super::reports::PendingReports;
-use super::sealed::VerifiedBatch;
+use super::verify::VerifiedBatch;
 use hyperverge_control_core::correlation::SlotReport;
 use hyperverge_control_core::ids::{BootId, ConfirmationId};
 use hyperverge_control_core::record::LATE_RESULT_THRESHOLD;

@@ -1,7 +1,7 @@
 //! Uses sequence numbers to decide whether each batch is new, a duplicate or out of order.
 
 use super::reports::PendingReports;
-use super::sealed::VerifiedBatch;
+use super::verify::VerifiedBatch;
 use super::{IngestResult, BatchOutcome, IngestRejection, write};
 use crate::quarantine::quarantine;
 use hyperverge_control_core::time::Timestamp;

@@ -29,10 +29,10 @@ mod accept;
 mod commit;
 mod group;
 mod lanes;
-mod lasting;
+mod ongoing_outages;
 mod redact;
 mod reports;
-mod sealed;
+mod verify;
 mod write;
 
 use crate::limits::{INGEST_QUEUE_CAPACITY, INGEST_RETRY_AFTER};
@@ -48,7 +48,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use hyperverge_control_core::ids::{AgentSessionId, OrganisationId, RegionId};
-use sealed::VerifiedBatch;
+use verify::VerifiedBatch;
 
 /// The agent that sent a batch. Its identity is derived from its enrolled key, never from the
 /// batch.

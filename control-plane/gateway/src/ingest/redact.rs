@@ -1,6 +1,6 @@
 //! Redacts the secrets that older agents leave in their results.
 
-use super::sealed::VerifiedBatch;
+use super::verify::VerifiedBatch;
 use hyperverge_control_core::secrets::redact_cut_message;
 use hyperverge_control_store::{StoreError, Tx, agents};
 use hyperverge_protocol::REDACTION_CAPABILITY;

@@ -4,7 +4,7 @@
 //! that is steadily up, so one query per region filters those monitors out. Only the remaining
 //! monitors are evaluated. They are locked in ID order to avoid deadlocks.
 
-use super::{Source, lasting};
+use super::{Source, ongoing_outages};
 use hyperverge_control_core::correlation::{CheckReport, LatestCheck, SlotReport};
 use hyperverge_control_core::evaluation::{OutdatedHistory, RegionReports, MonitorWithRegions, evaluate};
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId, OrganisationId, RegionId};
@@ -191,7 +191,7 @@ impl PendingReports {
         if candidates.is_empty() {
             return Ok(Vec::new());
         }
-        lasting::lock_and_apply_repeats(tx, organisation_id, candidates.into_iter().collect(), by_region, now)
+        ongoing_outages::lock_and_apply_repeats(tx, organisation_id, candidates.into_iter().collect(), by_region, now)
             .await
     }
 

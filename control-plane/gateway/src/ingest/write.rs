@@ -3,7 +3,7 @@
 
 use super::accept::validate_rows;
 use super::reports::PendingReports;
-use super::sealed::VerifiedBatch;
+use super::verify::VerifiedBatch;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId, RegionId};
 use hyperverge_control_core::results::MAX_CLOCK_SKEW;
 use hyperverge_control_core::time::Timestamp;

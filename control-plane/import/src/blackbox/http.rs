@@ -1,10 +1,10 @@
 //! Converts the `blackbox_exporter` `http` and `websocket` probers.
 
-use super::answer::{self, HeaderMatch};
-use super::dialogue::{self, QueryResponse};
+use super::assertions::{self, HeaderMatch};
+use super::query_response::{self, QueryResponse};
 use super::module::{TlsConfig, ip_family};
 use crate::draft::Draft;
-use crate::loose;
+use crate::lenient;
 use hyperverge_protocol::monitor::{Auth, Basic, HttpVersion, Kind, Method, StatusRange};
 use serde::Deserialize;
 use serde_json::Value;
@@ -120,7 +120,7 @@ impl HttpProber {
             spec.expect.status.clone_from(&self.valid_status_codes);
         }
 
-        answer::add_assertions(self, &mut draft);
+        assertions::add_assertions(self, &mut draft);
         draft
     }
 }
@@ -131,7 +131,7 @@ impl WebsocketProber {
         draft.spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         for (name, header) in &self.headers {
             let values = if header.is_object() { &header["values"] } else { header };
-            match loose::from_value::<Vec<String>>(values).filter(|values| !values.is_empty()) {
+            match lenient::from_value::<Vec<String>>(values).filter(|values| !values.is_empty()) {
                 Some(values) => {
                     drop(draft.spec.websocket.headers.insert(name.clone(), values.join(", ")))
                 }
@@ -139,7 +139,7 @@ impl WebsocketProber {
             }
         }
         self.http_config.tls_config.apply_to(&mut draft);
-        dialogue::add_websocket_messages(&self.query_response, &mut draft);
+        query_response::add_websocket_messages(&self.query_response, &mut draft);
         draft
     }
 }

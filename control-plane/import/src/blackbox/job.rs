@@ -2,7 +2,7 @@
 
 use super::files;
 use super::modules::ModuleRegistry;
-use super::periods::ScrapeTiming;
+use super::timing::ScrapeTiming;
 use super::relabel::{Labels, RelabelRules};
 use crate::documents::Document;
 use crate::draft::{Draft, DurationValue, has_variable};

@@ -2,7 +2,7 @@
 
 use crate::documents::{array_items, merge};
 use crate::imported::string_field_or;
-use crate::loose;
+use crate::lenient;
 use serde_json::{Value, json};
 
 /// Returns the scrape jobs that a Kubernetes resource defines, if any.
@@ -66,5 +66,5 @@ fn jobs_from_helm_values(service_monitor: &Value) -> Vec<Value> {
         })
     };
     let targets = array_items(&service_monitor["targets"]).iter();
-    targets.filter(|target| !loose::is_empty(&target["url"])).map(to_job).collect()
+    targets.filter(|target| !lenient::is_empty(&target["url"])).map(to_job).collect()
 }

@@ -1,8 +1,8 @@
 //! Imports `blackbox_exporter` configuration, creating a monitor for each target of the Prometheus
 //! jobs that use the exporter.
 
-mod answer;
-mod dialogue;
+mod assertions;
+mod query_response;
 mod dns;
 mod files;
 mod http;
@@ -10,17 +10,17 @@ mod job;
 mod kubernetes;
 mod module;
 mod modules;
-mod periods;
+mod timing;
 mod relabel;
 #[cfg(test)]
 mod tests;
 
 use super::documents::{Document, ConfigSearch, array_items};
 use super::imported::{ImportOutput, string_field_or};
-use super::loose;
+use super::lenient;
 use job::ScrapeJob;
 use modules::ModuleRegistry;
-use periods::ScrapeTiming;
+use timing::ScrapeTiming;
 use serde_json::Value;
 
 const MODULE_SEARCH: ConfigSearch = ConfigSearch {
@@ -98,7 +98,7 @@ pub(super) fn import(documents: &[Document], imported: &mut ImportOutput) {
 
 fn collect_jobs<'a>(section: &Value, document: &'a Document, imported: &mut ImportOutput) -> Vec<RawJob<'a>> {
     let scrape_configs = |section: &Value| -> Vec<Value> {
-        loose::from_value(&section["scrape_configs"]).unwrap_or_default()
+        lenient::from_value(&section["scrape_configs"]).unwrap_or_default()
     };
     let mut jobs = scrape_configs(section);
     jobs.extend(kubernetes::extract_jobs(section));

@@ -1,10 +1,10 @@
 //! Converts `blackbox_exporter` modules, including the `tcp`, `icmp` and `grpc` probers.
 
-use super::dialogue::{self, QueryResponse};
+use super::query_response::{self, QueryResponse};
 use super::dns::DnsProber;
 use super::http::{HttpProber, WebsocketProber};
 use crate::draft::{Draft, DurationValue, join_host_port, unsupported_type_message};
-use crate::loose;
+use crate::lenient;
 use hyperverge_protocol::egress::parse_endpoint;
 use hyperverge_protocol::monitor::{Family, Kind, TlsVersion};
 use serde::Deserialize;
@@ -67,9 +67,9 @@ pub(super) struct TlsConfig {
 /// default value.
 pub(super) fn is_ignorable(key: &str, value: &Value) -> bool {
     match key {
-        "enable_http2" | "follow_redirects" => loose::from_value(value) == Some(true),
+        "enable_http2" | "follow_redirects" => lenient::from_value(value) == Some(true),
         "query_class" => value == "IN",
-        "proxy_from_environment" => loose::from_value(value) == Some(false),
+        "proxy_from_environment" => lenient::from_value(value) == Some(false),
         // Our checks always leave DNS resolution to the proxy.
         "skip_resolve_phase_with_proxy" => true,
         _ => false,
@@ -121,7 +121,7 @@ impl TcpProber {
         let mut draft = Draft::new(Kind::Tcp, target);
         draft.spec.network.family = ip_family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.tcp.tls = self.tls;
-        draft.spec.tcp.steps = dialogue::to_tcp_steps(&self.query_response)?;
+        draft.spec.tcp.steps = query_response::to_tcp_steps(&self.query_response)?;
         self.tls_config.apply_to(&mut draft);
         Ok(draft)
     }

@@ -3,7 +3,7 @@
 use super::module::{self, Module};
 use crate::draft::Draft;
 use crate::imported::ImportOutput;
-use crate::loose;
+use crate::lenient;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -62,7 +62,7 @@ impl ModuleRegistry {
         })?;
 
         // Keep only the selected prober's section, because the exporter ignores the others.
-        let prober = loose::from_value::<String>(&entry["prober"]).unwrap_or_default().to_lowercase();
+        let prober = lenient::from_value::<String>(&entry["prober"]).unwrap_or_default().to_lowercase();
         let mut relevant_config = json!({ "prober": prober, "timeout": entry["timeout"] });
         relevant_config[&prober] = entry[&prober].clone();
 

@@ -52,7 +52,7 @@ pub(super) struct RelabelRules(Vec<(RelabelRule, Regex)>);
 impl RelabelRules {
     pub(super) fn parse(rules: &[serde_json::Value]) -> Result<Self, String> {
         let parse_rule = |raw: &serde_json::Value| {
-            let (mut rule, _): (RelabelRule, _) = crate::loose::deserialize(raw, |_, _| true)?;
+            let (mut rule, _): (RelabelRule, _) = crate::lenient::deserialize(raw, |_, _| true)?;
             // Restore empty strings, because for these fields an empty value differs from an
             // omitted one.
             for (key, field) in [

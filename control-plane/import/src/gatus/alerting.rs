@@ -5,7 +5,7 @@ use super::variables;
 use crate::channel::{Channel, ProviderMapping};
 use crate::draft::Draft;
 use crate::imported::ImportOutput;
-use crate::loose;
+use crate::lenient;
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 use serde_json::Value;
@@ -59,10 +59,10 @@ impl AlertProviders {
                 Ok(channel)
             });
             let name = imported.add_channel(&provider, &title, channel);
-            if name.is_some() && !loose::is_empty(&settings["overrides"]) {
+            if name.is_some() && !lenient::is_empty(&settings["overrides"]) {
                 imported.add_omission(&title, "its overrides: create a route for each group");
             }
-            let default_alert = loose::from_value(&settings["default-alert"]).unwrap_or_default();
+            let default_alert = lenient::from_value(&settings["default-alert"]).unwrap_or_default();
             providers.insert(provider, (name, default_alert));
         }
         Self(providers)
@@ -71,7 +71,7 @@ impl AlertProviders {
     /// Applies an endpoint's alerts to its monitor. A monitor has a single policy, so the lowest
     /// thresholds are used.
     pub(super) fn apply_alerts(&self, alerts: &Value, draft: &mut Draft) {
-        let Some(alerts) = loose::from_value::<Vec<Alert>>(alerts) else {
+        let Some(alerts) = lenient::from_value::<Vec<Alert>>(alerts) else {
             return draft.add_omission("its alerts: name channels in `notify`, or create a route");
         };
 

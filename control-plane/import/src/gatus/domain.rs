@@ -3,7 +3,7 @@
 use super::condition::{parse_days, split_condition};
 use crate::draft::Draft;
 use crate::imported::string_field_or;
-use crate::loose;
+use crate::lenient;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::Kind;
 use serde_json::Value;
@@ -27,7 +27,7 @@ pub(super) fn extract_monitor(endpoint: &mut Value) -> Option<Draft> {
     let mut draft = Draft::new(Kind::Domain, host);
     draft.has_variables = true;
     draft.spec.interval = DOMAIN_CHECK_INTERVAL;
-    draft.spec.enabled = loose::from_value(&endpoint["enabled"]).unwrap_or(true);
+    draft.spec.enabled = lenient::from_value(&endpoint["enabled"]).unwrap_or(true);
     (draft.spec.domain.expect_days, draft.spec.domain.warn_days) = (max_days?, max_days?);
     Some(draft)
 }

@@ -15,7 +15,7 @@ mod variables;
 use super::documents::{self, Document, ConfigSearch, array_items};
 use super::draft::Draft;
 use super::imported::{ImportOutput, string_field_or};
-use super::loose;
+use super::lenient;
 use alerting::AlertProviders;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -116,7 +116,7 @@ impl EntryImporter<'_> {
             self.providers.apply_alerts(&entry["alerts"], &mut draft);
             draft
         };
-        if domain_monitor.is_none() || !loose::is_empty(&entry["conditions"]) {
+        if domain_monitor.is_none() || !lenient::is_empty(&entry["conditions"]) {
             self.imported.add_entry(title, &entry, is_ignorable, |parsed| convert(parsed).map(with_alerts));
         }
         if let Some(domain) = domain_monitor {
@@ -129,5 +129,5 @@ impl EntryImporter<'_> {
 /// only affects the Gatus dashboard, and heartbeat pings need no `token`.
 fn is_ignorable(key: &str, value: &Value) -> bool {
     ["alerts", "name", "token", "ui"].contains(&key)
-        || (key == "store-cookies" && loose::from_value(value) == Some(false))
+        || (key == "store-cookies" && lenient::from_value(value) == Some(false))
 }

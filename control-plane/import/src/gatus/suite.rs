@@ -4,7 +4,7 @@ use super::assertion;
 use super::endpoint::{self, group_label};
 use crate::draft::{Draft, DurationValue, for_each_string};
 use crate::imported::string_field_or;
-use crate::loose;
+use crate::lenient;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::Deserialize;
@@ -38,7 +38,7 @@ pub(super) fn convert(mut suite: Suite) -> Result<Draft, String> {
     for mut entry in suite.endpoints {
         for_each_string(&mut entry, &mut |text| *text = substitute_context(text, &suite.context));
         let name = string_field_or(&entry, "name", "step");
-        let stored: BTreeMap<String, String> = loose::from_value(&entry["store"]).unwrap_or_default();
+        let stored: BTreeMap<String, String> = lenient::from_value(&entry["store"]).unwrap_or_default();
         suite.context.extend(stored.keys().map(|key| (key.clone(), format!("{{{{{key}}}}}"))));
         add_step(&name, &entry, &stored, &mut draft)
             .map_err(|error| format!("the whole suite, because of `{name}`: {error}"))?;
@@ -68,7 +68,7 @@ fn add_step(
     let is_ignorable = |key: &str, value: &Value| {
         ["store", "always-run"].contains(&key) || super::is_ignorable(key, value)
     };
-    let (parsed, unused_keys) = loose::deserialize(entry, is_ignorable)?;
+    let (parsed, unused_keys) = lenient::deserialize(entry, is_ignorable)?;
     let request = endpoint::convert(parsed)?;
     let MonitorSpec { kind, target, http, expect, mut assert, enabled, .. } = request.spec;
     if kind != Kind::Http {
@@ -83,7 +83,7 @@ fn add_step(
     if conditions_use_stored_value || entry.to_string().contains(CONTEXT_PREFIX) {
         flow.pause(&format!("`{name}`: a use of `[CONTEXT]`. An assertion reads `values.name`"));
     }
-    if expect.certificate_days.is_some() || !loose::is_empty(&entry["alerts"]) {
+    if expect.certificate_days.is_some() || !lenient::is_empty(&entry["alerts"]) {
         flow.add_omission(format!("`{name}`: its alerts and limits for the certificate"));
     }
 
@@ -104,7 +104,7 @@ fn add_step(
         "name": name, (if path.is_some() { "path" } else { "url" }): path.unwrap_or(&target),
         "method": http.method, "headers": http.headers, "body": http.body, "auth": http.auth,
         "status": expect.status, "assert": assert, "take": captures,
-        "cleanup": loose::from_value(&entry["always-run"]) == Some(true),
+        "cleanup": lenient::from_value(&entry["always-run"]) == Some(true),
     });
     flow.spec.flow.steps.push(serde_json::from_value(step).map_err(|_| "it is no valid step")?);
     Ok(())

@@ -35,7 +35,7 @@ fn search(document: Document<'_>, fields: &Value, depth: usize) -> Option<Value>
         .chain(array_items(&fields["examples"]))
         .chain([&fields["default"], &fields["const"]])
         .chain(single_element(&fields["enum"]))
-        .find(|value| !crate::loose::is_empty(value));
+        .find(|value| !crate::lenient::is_empty(value));
     if direct_value.is_some() {
         return direct_value.cloned();
     }

@@ -42,7 +42,7 @@ pub(super) fn apply_expectations(
         let is_vague = |body: &ResponseBody<'_>| {
             body.media_type.contains('*')
                 || (base_media_type(body).ends_with("json")
-                    && (crate::loose::is_empty(body.schema) || !is_json(document, body)))
+                    && (crate::lenient::is_empty(body.schema) || !is_json(document, body)))
         };
         let is_known = !representations.is_empty() && !representations.iter().any(is_vague);
         if !is_known {

@@ -2,7 +2,7 @@
 
 use super::Options;
 use super::document::{Operation, array_items};
-use crate::effects;
+use crate::side_effects;
 
 /// Returns the selection flags that match no operation, formatted as on the command line.
 pub(super) fn unmatched_filters(options: &Options, operations: &[Operation<'_>]) -> Vec<String> {
@@ -32,12 +32,12 @@ pub(super) fn is_selected(options: &Options, operation: &Operation<'_>) -> bool 
 /// selected explicitly with `--operation`.
 pub(super) fn ensure_importable(options: &Options, operation: &Operation<'_>) -> Result<(), String> {
     let titles = [operation.id(), operation.fields["summary"].as_str()];
-    let verb = effects::mutating_verb_in_path(operation.path)
-        .or_else(|| titles.into_iter().flatten().find_map(effects::mutating_verb_in_title));
+    let verb = side_effects::mutating_verb_in_path(operation.path)
+        .or_else(|| titles.into_iter().flatten().find_map(side_effects::mutating_verb_in_title));
     let reason = match verb {
         _ if options.operations.iter().any(|id| matches_name(operation, id)) => return Ok(()),
         Some(verb) => format!("it seems to {verb} something, and each check would repeat that"),
-        None if effects::issues_credentials(operation.path) => {
+        None if side_effects::issues_credentials(operation.path) => {
             "it seems to issue credentials, and each check would get new ones".to_owned()
         }
         None if operation.fields["deprecated"] == true => "it is deprecated".to_owned(),

@@ -3,7 +3,7 @@
 
 use super::request::ConvertedRequest;
 use crate::draft::Draft;
-use crate::effects;
+use crate::side_effects;
 use crate::imported::display_title;
 use crate::name::UniqueNames;
 use hyperverge_protocol::duration::Span;
@@ -104,7 +104,7 @@ fn describe_side_effect(ConvertedRequest { step, .. }: &ConvertedRequest) -> Opt
         return Some(format!("send a {}", step.method.as_str()));
     }
     let path = step.url.as_deref()?.splitn(4, '/').nth(3)?;
-    effects::mutating_verb_in_path(path).map(|verb| format!("seem to {verb} something"))
+    side_effects::mutating_verb_in_path(path).map(|verb| format!("seem to {verb} something"))
 }
 
 fn build_http_monitor(ConvertedRequest { step, draft: request_draft, .. }: &ConvertedRequest) -> Draft {

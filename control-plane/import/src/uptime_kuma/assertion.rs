@@ -1,7 +1,7 @@
 //! Converts Uptime Kuma's JSON queries and conditions to CEL expressions.
 
 use super::entry::KumaMonitor;
-use crate::loose;
+use crate::lenient;
 use hyperverge_protocol::monitor::RecordType;
 use serde::Deserialize;
 use serde_json::json;
@@ -52,7 +52,7 @@ pub(super) fn convert_json_query(entry: &KumaMonitor) -> Option<String> {
 
 /// Returns an expression that requires at least one DNS record to satisfy the monitor's conditions.
 pub(super) fn convert_dns_conditions(entry: &KumaMonitor) -> Option<String> {
-    let predicate = join_conditions(&loose::from_value::<Vec<Condition>>(&entry.conditions)?)?;
+    let predicate = join_conditions(&lenient::from_value::<Vec<Condition>>(&entry.conditions)?)?;
     match entry.dns_resolve_type {
         RecordType::A | RecordType::Aaaa => Some(format!("dns.answers.exists(record, {predicate})")),
         RecordType::Txt => {

@@ -1,6 +1,6 @@
 //! Uptime Kuma's stored monitor format, in which every monitor has the fields of all monitor types.
 
-use crate::loose;
+use crate::lenient;
 use hyperverge_protocol::monitor::{Method, RecordType};
 use serde::Deserialize;
 use serde_json::Value;
@@ -147,10 +147,10 @@ pub(super) fn normalise(mut entry: Value) -> Value {
     }
 
     // Hand-written lists omit the type of HTTP monitors, and use `url` for every monitor type.
-    if entry.is_object() && loose::is_empty(&entry["type"]) && entry["url"].is_string() {
+    if entry.is_object() && lenient::is_empty(&entry["type"]) && entry["url"].is_string() {
         entry["type"] = "http".into();
     }
-    if entry["type"] == "ping" && loose::is_empty(&entry["hostname"]) {
+    if entry["type"] == "ping" && lenient::is_empty(&entry["hostname"]) {
         entry["hostname"] = entry["url"].clone();
     }
 
@@ -166,9 +166,9 @@ pub(super) fn normalise(mut entry: Value) -> Value {
 
 pub(super) fn is_ignorable(key: &str, value: &Value) -> bool {
     let key = key.to_lowercase().replace('_', "");
-    let text = match loose::from_value::<bool>(value) {
+    let text = match lenient::from_value::<bool>(value) {
         Some(enabled) => u8::from(enabled).to_string(),
-        None => loose::from_value(value).unwrap_or_default(),
+        None => lenient::from_value(value).unwrap_or_default(),
     };
     text == "0"
         || INTERNAL_KEYS.split(' ').any(|internal_key| key == internal_key)

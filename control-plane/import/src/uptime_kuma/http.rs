@@ -2,7 +2,7 @@
 
 use super::entry::KumaMonitor;
 use crate::draft::Draft;
-use crate::loose;
+use crate::lenient;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyperverge_protocol::monitor::{Auth, Basic, Kind, Oauth2};
@@ -93,7 +93,7 @@ pub(super) fn convert_websocket(entry: &KumaMonitor) -> Draft {
 }
 
 fn convert_headers(entry: &KumaMonitor, draft: &mut Draft) -> BTreeMap<String, String> {
-    loose::from_value(&entry.headers).unwrap_or_else(|| {
+    lenient::from_value(&entry.headers).unwrap_or_else(|| {
         draft.add_omission("its headers, which are not a JSON object of texts");
         BTreeMap::new()
     })

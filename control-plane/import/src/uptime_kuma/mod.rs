@@ -12,7 +12,7 @@ mod tests;
 
 use super::file::read_document;
 use super::imported::{ImportOutput, slugify, string_field_or};
-use super::loose;
+use super::lenient;
 use super::resource::{Group, Component, StatusPage};
 use anyhow::{Context, Result};
 use hyperverge_control_core::status_page::{MAX_COMPONENTS, MAX_TITLE_CHARS};
@@ -119,13 +119,13 @@ fn to_backup_format(file: &Value) -> Value {
 }
 
 fn is_paused(entry: &Value) -> bool {
-    loose::from_value(&entry["active"]) == Some(false)
+    lenient::from_value(&entry["active"]) == Some(false)
 }
 
 /// Returns the IDs of all descendants of paused groups.
 fn paused_group_descendants(entries: &[Value]) -> BTreeSet<String> {
     let mut children: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for entry in entries.iter().filter(|entry| !loose::is_empty(&entry["id"])) {
+    for entry in entries.iter().filter(|entry| !lenient::is_empty(&entry["id"])) {
         children.entry(string_field_or(entry, "parent", "")).or_default().push(string_field_or(entry, "id", ""));
     }
     children.remove("");

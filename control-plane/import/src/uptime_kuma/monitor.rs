@@ -5,7 +5,7 @@ use super::notification::Channels;
 use super::{assertion, connection, http};
 use crate::draft::{Draft, join_host_port, unsupported_type_message};
 use crate::imported::{slugify, string_field_or};
-use crate::loose;
+use crate::lenient;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::limits::TIMEOUT_MAX;
 use hyperverge_protocol::monitor::{Family, Kind, Security, StartTls};
@@ -63,7 +63,7 @@ pub(super) fn convert(entry: KumaMonitor, channels: &Channels) -> Result<Draft, 
 /// left over from a type change, and are ignored.
 fn add_conditions(entry: &KumaMonitor, draft: &mut Draft) {
     let kind = draft.spec.kind;
-    if loose::is_empty(&entry.conditions)
+    if lenient::is_empty(&entry.conditions)
         || !matches!(kind, Kind::Dns | Kind::Mysql | Kind::Postgres)
     {
         return;

@@ -2,7 +2,7 @@
 
 use crate::channel::{Channel, ProviderMapping};
 use crate::imported::{ImportOutput, string_field_or};
-use crate::loose;
+use crate::lenient;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -54,14 +54,14 @@ impl Channels {
             let name = string_field_or(entry, "name", "channel");
             let channel = Channel::new(&SERVICES, &string_field_or(&settings, "type", ""), &settings);
             let channel = channel.map(|mut channel| {
-                channel.enabled = loose::from_value(&entry["active"]).unwrap_or(true);
+                channel.enabled = lenient::from_value(&entry["active"]).unwrap_or(true);
                 channel
             });
             let Some(channel) = imported.add_channel(&name, &name, channel) else {
                 continue;
             };
 
-            for key in SIGNIFICANT_SETTINGS.iter().filter(|key| !loose::is_empty(&settings[key])) {
+            for key in SIGNIFICANT_SETTINGS.iter().filter(|key| !lenient::is_empty(&settings[key])) {
                 imported.add_omission(&name, format!("the option `{key}`"));
             }
             names.insert(string_field_or(entry, "id", ""), channel);
@@ -72,9 +72,9 @@ impl Channels {
     /// Returns the channel names for `ids`, which is either an array or an object that maps each ID
     /// to whether it is enabled.
     pub(super) fn names_for(&self, ids: &Value) -> Vec<String> {
-        let enabled_ids = loose::from_value::<BTreeMap<String, bool>>(ids)
+        let enabled_ids = lenient::from_value::<BTreeMap<String, bool>>(ids)
             .map(|ids| ids.into_iter().filter_map(|(id, enabled)| enabled.then_some(id)).collect());
-        let ids: Vec<String> = enabled_ids.or_else(|| loose::from_value(ids)).unwrap_or_default();
+        let ids: Vec<String> = enabled_ids.or_else(|| lenient::from_value(ids)).unwrap_or_default();
         self.0.iter().filter(|(id, _)| ids.contains(id)).map(|(_, name)| name.clone()).collect()
     }
 }

@@ -7,7 +7,7 @@ mod tests;
 use crate::draft::{Draft, DurationValue};
 use crate::imported::{ImportOutput, display_title};
 use crate::name::{make_unique, with_hash_suffix, slugify, to_kebab_case};
-use crate::{effects, loose};
+use crate::{side_effects, lenient};
 use anyhow::{Result, ensure};
 use hyperverge_protocol::monitor::{Kind, StatusRange};
 use serde_json::json;
@@ -79,7 +79,7 @@ fn convert_row(row: &Row) -> Result<Draft, String> {
 
     let parse_period = |column, name: &str| match row.get(column) {
         None => Ok(None),
-        Some(cell) => match loose::from_value(&json!(cell.replace(' ', ""))) {
+        Some(cell) => match lenient::from_value(&json!(cell.replace(' ', ""))) {
             // Reject values such as `1.000`, which a spreadsheet may use for one thousand seconds.
             Some(known @ DurationValue::Literal(_)) if !has_thousands_separator(cell) => Ok(Some(known)),
             _ => Err(format!("its {name} `{cell}` must be a duration, such as 30s or 5m")),
@@ -112,7 +112,7 @@ fn convert_row(row: &Row) -> Result<Draft, String> {
         draft.spec.labels.insert(to_kebab_case(name), value.trim().to_owned());
     }
 
-    if let Some(verb) = effects::mutating_verb_in_path(url.path()) {
+    if let Some(verb) = side_effects::mutating_verb_in_path(url.path()) {
         draft.warnings.push(format!("it seems to {verb} something, and each check repeats that"));
     }
     Ok(draft)

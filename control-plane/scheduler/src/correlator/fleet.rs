@@ -7,7 +7,7 @@ use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::vantage::FleetSnapshot;
 use hyperverge_control_store::samples::{self, Sample};
-use hyperverge_control_store::{StoreError, Tx, assignments, monitors, sightings};
+use hyperverge_control_store::{StoreError, Tx, assignments, monitors, target_observations};
 
 /// A sample of monitors, with a fleet snapshot that covers at least those monitors.
 pub(super) struct SampledFleet {
@@ -55,7 +55,7 @@ pub(super) async fn load_snapshot(
     Ok(FleetSnapshot {
         private_regions: regions.iter().filter(|region| region.is_private).map(|region| region.id).collect(),
         regions: regions.into_iter().map(|region| (region.id, region.name)).collect(),
-        assignments: sightings::load_agent_regions(tx, organisation_id, monitor_ids.clone()).await?,
+        assignments: target_observations::load_agent_regions(tx, organisation_id, monitor_ids.clone()).await?,
         monitors: monitors::load_enabled(tx, organisation_id, monitor_ids).await?,
         ..FleetSnapshot::default()
     })

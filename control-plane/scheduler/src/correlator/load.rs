@@ -15,7 +15,7 @@ use hyperverge_control_services::alerts::{load_affected_monitors, load_monitor_f
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::intents::PendingIntentRow as StoredIntent;
 use hyperverge_control_store::{
-    StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, sightings, states,
+    StoreError, Tx, alerts, confirmations, incidents, monitors, objectives, target_observations, states,
     suppressions, upgrades,
 };
 use hyperverge_protocol::wire;
@@ -159,7 +159,7 @@ pub(super) async fn load_monitors(
     let mut facts_by_id = load_monitor_facts(tx, organisation_id, incidents, pending_monitors, now).await?;
     if !nothing_pending {
         let (ids, since_us) = (facts_by_id.keys().copied().collect(), (now - MAX_RESULT_AGE).to_micros());
-        let mut addresses = sightings::latest_addresses(tx, organisation_id, ids, since_us).await?;
+        let mut addresses = target_observations::latest_addresses(tx, organisation_id, ids, since_us).await?;
         let mut certificates = load_cert_fingerprints(tx, organisation_id, incidents, since_us).await?;
         for (id, facts) in &mut facts_by_id {
             facts.addresses = addresses.remove(id).unwrap_or_default();
@@ -182,7 +182,7 @@ async fn load_cert_fingerprints(
         return Ok(BTreeMap::new());
     }
 
-    let details = sightings::latest_details(tx, organisation_id, ids, since).await?;
+    let details = target_observations::latest_details(tx, organisation_id, ids, since).await?;
     let fingerprint = |(monitor_id, bytes): (MonitorId, Vec<u8>)| {
         let tls = wire::Details::decode(bytes.as_slice()).ok()?.tls?;
         (!tls.fingerprint.is_empty()).then(|| (monitor_id, hex::encode(&tls.fingerprint)))

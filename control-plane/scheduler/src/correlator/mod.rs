@@ -48,7 +48,7 @@ use hyperverge_control_services::metrics::labels::RetrySource;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::intents::{self, PendingIntentRow};
 use hyperverge_control_store::leases::Lease;
-use hyperverge_control_store::{StoreError, Tx, groups, incidents, sightings, states};
+use hyperverge_control_store::{StoreError, Tx, groups, incidents, target_observations, states};
 use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -158,7 +158,7 @@ async fn check_for_work(
 ) -> Result<Option<bool>, StoreError> {
     let mut tx = shared.store.read().await?;
     let min_failing = i64::try_from(MIN_UNRELATED_TARGETS).unwrap_or(i64::MAX);
-    let has_suspects = sightings::needs_trust_evaluation(&mut tx, organisation_id, DISTRUSTED, min_failing).await?;
+    let has_suspects = target_observations::needs_trust_evaluation(&mut tx, organisation_id, DISTRUSTED, min_failing).await?;
     if intents::any_due(&mut tx, organisation_id, now).await?
         || !groups::list_ready_to_close(&mut tx, organisation_id, 1).await?.is_empty()
     {

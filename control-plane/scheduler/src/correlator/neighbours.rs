@@ -8,7 +8,7 @@ use hyperverge_control_core::paging::{
     Cause, CauseKind, Input, MonitorPopulation, PagingSnapshot, causes_to_count, count_population,
 };
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::{StoreError, Tx, sightings};
+use hyperverge_control_store::{StoreError, Tx, target_observations};
 use std::collections::BTreeMap;
 
 /// Counts the monitors exposed to each cause that the candidate incidents have in common.
@@ -34,7 +34,7 @@ pub(super) async fn count_monitors_by_cause(
     if causes.keys().any(|cause| cause.kind != CauseKind::Region) {
         let since_us = (now - MAX_RESULT_AGE).to_micros();
         let ids = neighbours.last_healthy_at.keys().copied().collect();
-        neighbours.addresses = sightings::latest_addresses(tx, organisation_id, ids, since_us).await?;
+        neighbours.addresses = target_observations::latest_addresses(tx, organisation_id, ids, since_us).await?;
     }
     if causes.keys().any(|cause| cause.kind == CauseKind::Region) {
         neighbours.regions = fleet.regions_by_monitor();

@@ -10,7 +10,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::vantage::{FleetSnapshot, TrustPlan, TrustChanges, evaluate_trust};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, Subject};
-use hyperverge_control_store::{Store, StoreError, Tx, agents, samples, sightings, states};
+use hyperverge_control_store::{Store, StoreError, Tx, agents, samples, target_observations, states};
 use serde_json::{Value, json};
 
 /// Maximum age of a result whose IP address is used to identify a target's network.
@@ -71,7 +71,7 @@ async fn evaluate_snapshot(
 
     let failing = fleet.failing_monitors().into_iter().collect();
     let since_us = (now - MAX_ADDRESS_AGE).to_micros();
-    let addresses = sightings::latest_addresses(tx, organisation_id, failing, since_us).await?;
+    let addresses = target_observations::latest_addresses(tx, organisation_id, failing, since_us).await?;
     let networks = addresses
         .into_iter()
         .filter_map(|(monitor_id, addresses)| Some((monitor_id, network_prefix(addresses.first()?)?)));

@@ -9,7 +9,7 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
-use hyperverge_control_store::latency::{compared, slowdowns};
+use hyperverge_control_store::latency::{region_comparison, slowdowns};
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, routes, suppressions};
 use serde_json::json;
@@ -55,7 +55,7 @@ async fn update_organisation(
     let slow_monitors = slowdowns::slow_monitors(&mut tx, organisation_id, MAX_DIFFERING_MONITORS).await?;
     let input = Input {
         selectors: &selectors,
-        monitors: &compared::load_monitors(&mut tx, organisation_id, &slow_monitors, now).await?,
+        monitors: &region_comparison::load_monitors(&mut tx, organisation_id, &slow_monitors, now).await?,
         suppressions: &suppressions::list_active(&mut tx, organisation_id, now).await?,
         open_incidents: &open,
         group_wait: shared.settings().correlator.group_wait(),

@@ -11,7 +11,7 @@ use hyperverge_control_core::time::{Micros, TimeDelta, Timestamp, TimestampMicro
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::StoreError;
 use hyperverge_control_store::history::MIN_UNIX_TIME;
-use hyperverge_control_store::latency::bands::{self, DueSeries};
+use hyperverge_control_store::latency::baselines::{self, DueSeries};
 use hyperverge_control_store::latency::slowdowns;
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::results::{self, Direction, NewResult};
@@ -31,7 +31,7 @@ pub async fn run_once(shared: &Shared) -> Result<bool, StoreError> {
         let lease = LATENCY.acquire_lease(&mut tx, shared.instance_id).await?;
         let Some(lease) = lease else { return Ok(false) };
         let now = lease.held_until - LATENCY.lease;
-        let due = bands::take_due(&mut tx, is_learning, now, BASELINE_BATCH_SIZE).await?;
+        let due = baselines::take_due(&mut tx, is_learning, now, BASELINE_BATCH_SIZE).await?;
         tx.commit().await?;
 
         let has_more = due.len() as i64 >= BASELINE_BATCH_SIZE;
@@ -56,7 +56,7 @@ async fn update_baselines(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let mut updates = Vec::new();
-    let due = bands::load(&mut tx, due).await?;
+    let due = baselines::load(&mut tx, due).await?;
 
     let new_series = due.iter().filter(|entry| entry.baseline.read_until_us.is_none());
     let new_series: Vec<_> = new_series.map(|entry| (&entry.series, MIN_UNIX_TIME..=TimestampMicros::MAX)).collect();
@@ -91,7 +91,7 @@ async fn update_baselines(
     }
     let baselines: Vec<_> =
         updates.iter().map(|((_, next_due_at), due)| (due.series.id, &due.baseline, *next_due_at)).collect();
-    bands::save(&mut tx, &baselines).await?;
+    baselines::save(&mut tx, &baselines).await?;
     for ((changed, _), DueSeries { series, .. }) in updates {
         for slowdown in &changed {
             slowdowns::upsert(&mut tx, &series, slowdown, now).await?;
@@ -124,7 +124,7 @@ fn update_series(
 
     if !is_learning {
         baseline.detector = Detector::default(); baseline.read_until_us = None;
-        return (changed_slowdowns, bands::DUE_WHEN_LEARNING_ENABLED);
+        return (changed_slowdowns, baselines::DUE_WHEN_LEARNING_ENABLED);
     }
     (changed_slowdowns, if has_more { now } else { baseline.next_update_at(due.series.id, rule, now) })
 }

@@ -5,7 +5,7 @@ use hyperverge_control_core::time::{Micros, TimeDelta};
 use hyperverge_control_store::params;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_protocol::wire;
-use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use prost::Message;
 use serde_json::json;

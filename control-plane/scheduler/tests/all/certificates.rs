@@ -8,7 +8,7 @@ use hyperverge_control_scheduler::certificates;
 use hyperverge_control_store::results::{self, NewResult, Origin};
 use hyperverge_control_store::{certificates as watched, states};
 use hyperverge_protocol::wire::{Details, Outcome, TlsDetails};
-use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use prost::Message;
 use serde_json::json;

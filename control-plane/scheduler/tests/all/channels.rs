@@ -6,7 +6,7 @@ use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_scheduler::channels;
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 
 /// Marks the `hook` channel as having failed for the given time, or as healthy with `None`.

@@ -9,7 +9,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_scheduler::correlator;
 use hyperverge_control_store::suppressions::{SILENCES, StoredSuppression};
 use hyperverge_control_store::{groups, leases, params};
-use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 

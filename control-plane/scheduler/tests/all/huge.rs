@@ -13,7 +13,7 @@ use hyperverge_control_services::evaluation::evaluate_and_recheck;
 use hyperverge_control_services::limits::HUGE_OUTAGE_THRESHOLD;
 use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::{Dialect, Store, intents, leases, states};
-use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 

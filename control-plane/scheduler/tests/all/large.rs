@@ -11,7 +11,7 @@ use hyperverge_control_store::alerts::marks;
 use hyperverge_control_store::limits::{MAX_GROUP_UPDATE_DELAY, SAMPLING_THRESHOLD};
 use hyperverge_control_store::{agents, intents, params, samples};
 use hyperverge_protocol::wire::Lane;
-use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 

@@ -3,7 +3,7 @@
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::regions;
-use hyperverge_test_fixtures::checked::LatencyFixture;
+use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 

@@ -5,7 +5,7 @@ use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_control_store::params;
-use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 

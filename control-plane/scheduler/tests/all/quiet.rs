@@ -9,7 +9,7 @@ use hyperverge_control_core::notification::route::RouteMatcher;
 use hyperverge_control_core::paging::CauseKind;
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::{Store, params};
-use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 

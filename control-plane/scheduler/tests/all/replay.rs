@@ -11,7 +11,7 @@ use hyperverge_control_scheduler::liveness::{Cursor, run_once};
 use hyperverge_control_store::history::{self, MonitorSpan};
 use hyperverge_control_store::{Store, params};
 use hyperverge_test_fixtures::app::TestApp;
-use hyperverge_test_fixtures::scene::MultiRegionFixture;
+use hyperverge_test_fixtures::multi_region::MultiRegionFixture;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::{Value, json};
 

@@ -9,7 +9,7 @@ use hyperverge_control_scheduler::correlator::{self, Correlator};
 use hyperverge_control_store::agents::{self, AgentState};
 use hyperverge_control_store::incidents::Incident;
 use hyperverge_control_store::{intents, params, states};
-use hyperverge_test_fixtures::scene::{MultiRegionFixture, down_state_row};
+use hyperverge_test_fixtures::multi_region::{MultiRegionFixture, down_state_row};
 use hyperverge_test_servers::back_ends::on_both_databases;
 use serde_json::json;
 

@@ -6,7 +6,7 @@
 
 mod proxy;
 
-use super::idle::ConnectionPool;
+use super::pool::ConnectionPool;
 use crate::limits::{MAX_CONNECT_ADDRESSES, DELIVERY_CONNECT_TIMEOUT};
 use hyperverge_control_base::settings::EgressSettings;
 use hyperverge_protocol::egress::{EgressViolation, Cidr, Destination, EgressPolicy};

@@ -5,7 +5,7 @@
 //! them.
 
 mod html;
-mod letter;
+mod message;
 mod oauth;
 mod session;
 
@@ -15,7 +15,7 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_control_base::settings::smtp_url::SmtpServer;
 use hyperverge_control_core::ids::DeliveryId;
 use hyperverge_control_core::notification::{AttemptResult, OutgoingMessage};
-use letter::BuildEmailError;
+use message::BuildEmailError;
 use lettre::message::{Mailbox, Message, MultiPart};
 use oauth::OauthTokenCache;
 use std::collections::BTreeMap;
@@ -69,7 +69,7 @@ impl EmailSender {
     }
 
     pub(super) async fn send(&self, outgoing: &OutgoingMessage, progress: &SendProgress) -> AttemptResult {
-        let message = letter::build_email(outgoing, &self.from);
+        let message = message::build_email(outgoing, &self.from);
         self.deliver(message, outgoing.subscription.is_none(), progress).await
     }
 
@@ -79,7 +79,7 @@ impl EmailSender {
         headers: (DeliveryId, &str, &str),
         body: MultiPart,
     ) -> AttemptResult {
-        let message = letter::base_builder(headers, &self.from).and_then(|builder| Ok(builder.multipart(body)?));
+        let message = message::base_builder(headers, &self.from).and_then(|builder| Ok(builder.multipart(body)?));
         self.deliver(message, false, &SendProgress::default()).await
     }
 

@@ -6,7 +6,7 @@
 
 use super::config::DecryptedChannel;
 use super::connect::{Connection, Connector};
-use super::idle::{ConnectionPool, HttpConnection};
+use super::pool::{ConnectionPool, HttpConnection};
 use super::sender::SendProgress;
 use crate::limits::{CHANNEL_TEST_TIMEOUT, MAX_DELIVERY_ERROR_CHARS, MAX_FETCH_RESPONSE_BYTES, MAX_RECEIVER_RESPONSE_BYTES};
 use crate::shared::Shared;

@@ -11,7 +11,7 @@ use crate::shared::Shared;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::time::Timestamp;
 use hyperverge_control_core::watchdog::{PipelineHealth, stall_reason};
-use hyperverge_control_store::{StoreError, pulse};
+use hyperverge_control_store::{StoreError, pipeline_health};
 use hyperverge_logging::warn;
 use std::sync::Arc;
 use std::time::Duration;
@@ -65,7 +65,7 @@ async fn ping_if_healthy(shared: &Shared) -> Result<(), String> {
 async fn load_pipeline_health(shared: &Shared) -> Result<PipelineHealth, StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let health = pulse::load(&mut tx, now).await?;
+    let health = pipeline_health::load(&mut tx, now).await?;
     tx.commit().await?;
 
     let last_success = &shared.metrics.task_last_success_timestamp_seconds;

@@ -5,7 +5,7 @@ use hyperverge_control_core::selection::SelectedMonitor;
 use hyperverge_control_core::series::Histogram;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::{MonitorHistory, OutageIncident};
-use hyperverge_control_store::{Store, StoreError, durations, monitors, pasts, series};
+use hyperverge_control_store::{Store, StoreError, durations, monitors, uptime_history, series};
 use std::ops::Range;
 
 /// The data that a report needs about one monitor.
@@ -41,9 +41,9 @@ pub(super) async fn load_monitors<'a>(
     let ids = Vec::from_iter(members.iter().map(|member| member.monitor.id));
     // Read up to the current time, because an outage may end after the reporting period.
     let until_now = period.start..tx.now().await? + TimeDelta::MILLISECOND;
-    let mut histories = pasts::load(tx, organisation, &ids, &until_now).await?;
-    let mut incidents = pasts::outage_incidents(tx, organisation, &ids, period).await?;
-    let mut specs_at_end = pasts::specs_before(tx, organisation, &ids, period.end).await?;
+    let mut histories = uptime_history::load(tx, organisation, &ids, &until_now).await?;
+    let mut incidents = uptime_history::outage_incidents(tx, organisation, &ids, period).await?;
+    let mut specs_at_end = uptime_history::specs_before(tx, organisation, &ids, period.end).await?;
     let mut current_specs = monitors::latest_specs(tx, organisation, ids.clone()).await?;
     let all_series = series::list_for_monitors(tx, organisation, ids).await?;
 

@@ -2,8 +2,8 @@
 
 use super::model::{Report, ReportObjective};
 use super::text::{format_time_spent, format_coverage, format_percent, format_target};
-use crate::look::inline_css_vars;
-use crate::look::mail::{HtmlEmail, Tone, list};
+use crate::theme::inline_css_vars;
+use crate::theme::mail::{HtmlEmail, Tone, list};
 use hyperverge_control_core::objective::ObjectiveStatus;
 use maud::{Markup, html};
 

@@ -10,7 +10,7 @@ mod load;
 mod mail;
 mod model;
 mod public;
-mod sums;
+mod builder;
 mod text;
 
 pub use csv::{CsvTable, render_csv};
@@ -36,12 +36,12 @@ use hyperverge_control_core::selection::{KnownMonitor, SelectedMonitor, Selectio
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_store::charts::MIN_SUMMARY_STEP;
 use hyperverge_control_store::objectives::StoredObjective;
-use hyperverge_control_store::{Store, StoreError, definitions, organisations, pasts};
+use hyperverge_control_store::{Store, StoreError, definitions, organisations, uptime_history};
 use hyperverge_protocol::problem::FieldProblem;
 use model::ReportObjective;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use sums::ReportBuilder;
+use builder::ReportBuilder;
 use tokio::sync::Semaphore;
 
 static REPORT_PERMITS: Semaphore = Semaphore::const_new(MAX_CONCURRENT_REPORTS);
@@ -111,7 +111,7 @@ pub fn build<'a>(
     Box::pin(async move {
         let (_permit, period) = (REPORT_PERMITS.acquire().await, &request.period);
         let mut tx = store.read().await?;
-        let known_monitors = pasts::load_known_monitors(&mut tx, organisation, period.start).await?;
+        let known_monitors = uptime_history::load_known_monitors(&mut tx, organisation, period.start).await?;
         let name = organisations::name(&mut tx, organisation).await?;
         let name = name.filter(|name| name != organisations::DEFAULT_NAME).unwrap_or_default();
         let now = tx.now().await?;

@@ -1,6 +1,6 @@
 //! Propagates a changed secret to its *owners*: the monitors and channels that use it.
 
-use hyperverge_control_base::feasible;
+use hyperverge_control_base::spec_validation;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_core::ids::{ChannelId, MonitorId, OrganisationId, SecretId};
 use hyperverge_control_core::notification::resolve_channel_secrets;
@@ -91,7 +91,7 @@ async fn propagate_to_owner(
         }
         return reject_if_invalid(
             substitute_monitor_secrets(&spec, &secrets)
-                .map_or_else(|problems| problems, |resolved| feasible::validate_tls_key(&resolved)),
+                .map_or_else(|problems| problems, |resolved| spec_validation::validate_tls_key(&resolved)),
         );
     }
 

@@ -1,9 +1,9 @@
 //! An in-memory cache of rendered status pages. Each page is rendered at most once per
 //! [`STATUS_PAGE_CACHE_TTL`], regardless of traffic.
 
-use super::own_host::CustomDomains;
+use super::custom_domain::CustomDomains;
 use super::response_times::CachedResponseTimes;
-use super::{PageFormat, PagePolicy, facts, feed, html};
+use super::{PageFormat, PagePolicy, load, feed, html};
 use crate::limits::{STATUS_PAGE_CACHE_TTL, STATUS_PAGE_BUILD_TIMEOUT, MAX_CACHED_STATUS_PAGES};
 use bytes::Bytes;
 use flate2::Compression;
@@ -186,7 +186,7 @@ async fn load_and_render(
     name: &str,
     previous: Option<Arc<RenderedPage>>,
 ) -> Result<Option<Arc<RenderedPage>>, StoreError> {
-    let result = tokio::time::timeout(STATUS_PAGE_BUILD_TIMEOUT, facts::published_page(store, name)).await;
+    let result = tokio::time::timeout(STATUS_PAGE_BUILD_TIMEOUT, load::published_page(store, name)).await;
     let loaded = result.map_err(|_| StoreError::NoWritableServer("no answer in time".to_owned()))??;
     let Some((organisation, stored, status)) = loaded else { return Ok(None) };
 

@@ -4,10 +4,10 @@
 mod bar;
 mod cache;
 mod corrections;
-mod facts;
+mod load;
 mod feed;
 mod html;
-mod own_host;
+mod custom_domain;
 mod policy;
 mod post_marks;
 mod posts;
@@ -15,7 +15,7 @@ mod response_times;
 
 pub(crate) use cache::PageCache;
 pub(crate) use feed::{post_json as post_for_programs, update_json as update_for_programs};
-pub use own_host::rewrite_for_custom_domain;
+pub use custom_domain::rewrite_for_custom_domain;
 pub use policy::PagePolicy;
 
 use hyperverge_control_core::ids::OrganisationId;
@@ -58,7 +58,7 @@ pub async fn preview(
 ) -> Result<String, StoreError> {
     let stored = status_pages::find_by_name(tx, &page.name).await?;
     let page_id = stored.filter(|(owner, _)| *owner == organisation).map(|(_, stored)| stored.id);
-    let status = facts::current_status(tx, organisation, (page, page_id)).await?;
-    let times = facts::response_times(tx, organisation, page).await?;
+    let status = load::current_status(tx, organisation, (page, page_id)).await?;
+    let times = load::response_times(tx, organisation, page).await?;
     Ok(html::render_page(page, (&status, &times), public_url))
 }

@@ -1,6 +1,6 @@
 //! Renders response time sparklines for each component and region.
 
-use super::facts;
+use super::load;
 use crate::limits::{RESPONSE_TIMES_CACHE_TTL, RESPONSE_TIMES_LOAD_TIMEOUT};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::{OrganisationId, StatusPageId};
@@ -37,7 +37,7 @@ impl CachedResponseTimes {
         let mut by_component = ResponseTimes::new();
         if !stored.page.response_times.is_empty() {
             let query = async {
-                facts::response_times(&mut store.read().await?, organisation, &stored.page).await
+                load::response_times(&mut store.read().await?, organisation, &stored.page).await
             };
             match tokio::time::timeout(RESPONSE_TIMES_LOAD_TIMEOUT, query).await {
                 Ok(Ok(times)) => by_component = times,

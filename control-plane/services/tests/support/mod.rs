@@ -2,4 +2,4 @@
 
 #![allow(dead_code, reason = "each test binary uses only some of the helpers")]
 
-pub(crate) mod stage;
+pub(crate) mod fixture;

@@ -1,6 +1,6 @@
 //! Tests the `alertmanager` channel against a real Alertmanager.
 
-use crate::support::stage::{TEST_TIMINGS, Fixture, notice, wait_for};
+use crate::support::fixture::{TEST_TIMINGS, Fixture, notice, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{

@@ -1,6 +1,6 @@
 //! Tests the email channel against a real SMTP server.
 
-use crate::support::stage::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, wait_for};
+use crate::support::fixture::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_core::notification::limits::MAX_REJECTED_ATTEMPTS;

@@ -1,6 +1,6 @@
 //! Tests SMTP OAuth authentication and the SMTP connection limit.
 
-use crate::support::stage::{TEST_TIMINGS, Fixture, deliver, opened_notice, wait_for};
+use crate::support::fixture::{TEST_TIMINGS, Fixture, deliver, opened_notice, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::Secret;
 use hyperverge_test_servers::python::SmtpServer;

@@ -1,6 +1,6 @@
 //! Webhook signatures, verified with the published Standard Webhooks library.
 
-use crate::support::stage::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice};
+use crate::support::fixture::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::DeliveryState;
 use hyperverge_control_core::time::TimeDelta;

@@ -2,7 +2,7 @@
 
 mod changes;
 mod fleet;
-mod held;
+mod ingest;
 mod monitors;
 mod refusals;
 mod sets;
@@ -17,7 +17,7 @@ use hyperverge_control_core::time::{TimeDelta, Timestamp};
 
 pub use changes::{assign, unassign};
 pub use fleet::{Fleet, FleetAgent, count_for_agent, load_fleet, list_for_failing_monitors, list_active_regions};
-pub use held::{AgentAssignment, load_by_agent};
+pub use ingest::{AgentAssignment, load_by_agent};
 pub use monitors::{AssignedMonitor, PlannedMonitor, load_assigned_monitors, list_monitor_ids, load_monitors};
 pub use refusals::{mark_rejections_stale, record_rejections, list_rejections};
 pub use sets::part_encryption_context;

@@ -1,11 +1,11 @@
 //! The audit log. Each entry is committed in the same transaction as the change that it describes.
 
 mod author;
-mod many;
+mod batch;
 mod people;
 
 pub use author::Author;
-pub use many::record_all;
+pub use batch::record_all;
 pub use people::{record_user_action, record_rejected_sign_in, record_role_change, record_sign_in};
 
 use super::{Row, StoreError, Tx};

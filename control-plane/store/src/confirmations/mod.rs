@@ -13,10 +13,10 @@
 //! result locks the round's row. Without that lock, two regions responding concurrently would each
 //! miss the other's result, and neither would close the round. Rounds are locked in ID order.
 
-mod answers;
+mod responses;
 mod history;
 mod orders;
-mod person;
+mod manual;
 
 use super::{StoreError, Tx, encode_json_uuid, encode_json_rows};
 use crate::{from_row, params};
@@ -26,13 +26,13 @@ use hyperverge_control_core::time::Timestamp;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-pub use answers::{RegionTally, record_results, any_expired, close_expired, load_agent_orders};
+pub use responses::{RegionTally, record_results, any_expired, close_expired, load_agent_orders};
 pub use history::{ConfirmationHistory, ConfirmationRound, SkippedRound, RegionOrder, load_history};
 pub use hyperverge_control_core::evaluation::{
     ConfirmationTarget, NewConfirmation, SkippedConfirmation,
 };
 pub use orders::{OpenOrder, OrderKind, UnsignedOrder, list_open_orders, store_envelope, mark_sent, list_unsigned};
-pub use person::{load_round_progress, start_manual_round, count_manual_rounds};
+pub use manual::{load_round_progress, start_manual_round, count_manual_rounds};
 
 /// The reason a confirmation round was closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -8,9 +8,9 @@ mod arrivals;
 mod checks;
 mod incidents;
 mod membership;
-mod past;
+mod load;
 mod revisions;
-mod surroundings;
+mod context;
 
 use super::{StoreError, Tx};
 use crate::{from_row, params};
@@ -27,9 +27,9 @@ pub use incidents::{StoredIntent, incident_at, load_intents, load_outages};
 pub use membership::{
     IncidentDelivery, GroupMembership, incident_deliveries, load_memberships, subject_name, announces_opening,
 };
-pub use past::{LoadOptions, load_as_of, load_span, lookback_period};
+pub use load::{LoadOptions, load_as_of, load_span, lookback_period};
 pub use revisions::{load_revisions, load_revisions_by_monitor};
-pub(crate) use surroundings::{group_by_monitor, spans_to_json, load_context};
+pub(crate) use context::{group_by_monitor, spans_to_json, load_context};
 
 /// Maximum number of distrust periods to load. The most recent are kept.
 const MAX_DISTRUST_PERIODS: i64 = 1_000;

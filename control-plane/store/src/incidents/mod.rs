@@ -8,7 +8,7 @@ mod announce;
 mod change;
 mod failing;
 mod open;
-mod reach;
+mod scopes;
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -29,7 +29,7 @@ pub use change::{EventKey, NewChange, Subject, apply_condition, record_all, reco
 pub use failing::{list_grouping_candidates, list_failing, list_open_for_monitors, list_open_outages};
 pub use hyperverge_control_core::incident::Incident;
 pub use open::{lock_open, lock_open_many, load_open_by_track};
-pub use reach::newly_reached_scopes;
+pub use scopes::newly_reached_scopes;
 
 /// An event in an incident's timeline.
 #[derive(Debug, Clone, PartialEq)]

@@ -1,5 +1,5 @@
 //! Storage for response time baselines and slowdowns, and queries for comparing regions.
 
-pub mod bands;
-pub mod compared;
+pub mod baselines;
+pub mod region_comparison;
 pub mod slowdowns;

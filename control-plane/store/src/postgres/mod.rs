@@ -9,10 +9,10 @@
 
 pub(super) mod migrations;
 mod results;
-pub(crate) mod search;
+pub(crate) mod discovery;
 pub(crate) mod servers;
 
-use super::held::TxConnection;
+use super::tx_connection::TxConnection;
 use super::tx::{Tx, TxKind};
 use super::value::RowKind;
 use super::{Row, StoreError, Value};
@@ -105,7 +105,7 @@ impl Database {
 
         let ActivePool { mut pool, mut generation, .. } = self.servers.active_pool().await?;
         let mut result = begin(pool).await;
-        if result.as_ref().is_err_and(search::is_login_rejected) {
+        if result.as_ref().is_err_and(discovery::is_login_rejected) {
             self.servers.mark_suspect(generation);
             ActivePool { pool, generation, .. } = self.servers.active_pool().await?;
             result = begin(pool).await;

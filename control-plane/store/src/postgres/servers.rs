@@ -7,7 +7,7 @@
 //! While no server is usable, callers fail fast with the error from each server. If a login is
 //! rejected, the configuration is reloaded in case the password was rotated.
 
-use super::search::{DiscoveryError, display_address, find_writable};
+use super::discovery::{DiscoveryError, display_address, find_writable};
 use crate::StoreError;
 use crate::limits::{
     POSTGRES_ACQUIRE_TIMEOUT, POSTGRES_CONNECT_TIMEOUT, MAX_POSTGRES_CONNECTIONS, POSTGRES_CREDENTIALS_RELOAD_INTERVAL, POSTGRES_DISCOVERY_TTL,

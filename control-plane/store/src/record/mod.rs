@@ -14,7 +14,7 @@
 mod claims;
 mod completeness;
 mod corrections;
-mod ends;
+mod recoveries;
 mod incidents;
 mod inputs;
 mod marks;
@@ -22,7 +22,7 @@ mod marks;
 pub use claims::{finish_claims, lock_valid_claims};
 pub use completeness::{load_completeness, is_incomplete};
 pub use corrections::{correction_at, write_history};
-pub use ends::{ResolvedIncident, DeferredRecovery, defer_recoveries, expedite_recoveries, release_recoveries, load_deferred_recoveries};
+pub use recoveries::{ResolvedIncident, DeferredRecovery, defer_recoveries, expedite_recoveries, release_recoveries, load_deferred_recoveries};
 pub use incidents::{correct_incident, load_incidents, set_recovered_at};
 pub use inputs::{load_watermarks, load_inputs, retention_start};
 pub use marks::{ClaimedMark, MarkReason, any_due, claim, mark_outdated, mark_all_outdated};

@@ -1,7 +1,7 @@
 //! Stores results and missed slots.
 
 use super::{NewMissedRange, NewResult, Origin};
-use crate::latency::bands;
+use crate::latency::baselines;
 use crate::params;
 use crate::{StoreError, Tx, TxKind, encode_json_uuid, encode_json_rows, series};
 use hyperverge_control_base::clock;
@@ -74,7 +74,7 @@ pub async fn insert_all(
         }
     }
 
-    bands::request_update(tx, anomalous_series.into_iter().collect()).await?;
+    baselines::request_update(tx, anomalous_series.into_iter().collect()).await?;
     let (mut inserted_by_agent, started_at) = (HashMap::new(), clock::monotonic());
     match &mut tx.kind {
         TxKind::Sqlite(tx) => {

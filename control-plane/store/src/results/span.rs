@@ -1,7 +1,7 @@
 //! Reads the results in a time range from all result tables.
 
 use super::OutcomeSet;
-use super::old::select_legacy;
+use super::legacy::select_legacy;
 use super::recent::select_recent;
 use crate::params;
 use crate::series::{self, Series};

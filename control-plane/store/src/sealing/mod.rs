@@ -14,12 +14,12 @@
 //! | `responses` | Result messages and body samples of all series, in the background |
 
 mod addresses;
-mod answers;
+mod responses;
 mod monitors;
 mod results;
-mod texts;
+mod copies;
 
-pub use answers::RedactionStep;
+pub use responses::RedactionStep;
 
 use super::{Dialect, Store, StoreError, Tx};
 use crate::params;
@@ -88,7 +88,7 @@ macro_rules! rewritten {
 /// Encrypts or redacts the secrets that only version 0.1.0 stored in plain text.
 async fn migrate_v0_1_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     let changed = addresses::encrypt_channels(tx, keys).await?
-        + texts::redact_notice_targets(tx).await?
+        + copies::redact_notice_targets(tx).await?
         + monitors::encrypt_assignment_sets(tx, keys).await?;
     rewrite_if_changed(tx, changed, rewritten!("channels", "deliveries", "assignment_set_parts")).await
 }
@@ -97,11 +97,11 @@ async fn migrate_v0_1_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreErro
 /// idempotent.
 async fn migrate_remaining_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     let specs = monitors::encrypt_current_specs(tx, keys).await? + monitors::encrypt_revisions(tx, keys).await?;
-    let audit_entries = texts::redact_audit_log(tx).await?;
+    let audit_entries = copies::redact_audit_log(tx).await?;
     let jobs = addresses::encrypt_ping_keys(tx, keys).await?;
     let subscribers = addresses::encrypt_subscribers(tx, keys).await?;
     let (results, copies) =
-        (results::redact_results(tx).await?, texts::redact_quoted_messages(tx, redact_cut_message).await?);
+        (results::redact_results(tx).await?, copies::redact_quoted_messages(tx, redact_cut_message).await?);
 
     let rewrite_copies = rewritten!("region_states", "incidents", "incident_events", "deliveries");
     Ok(rewrite_if_changed(tx, specs, rewritten!("monitors", "monitor_revisions")).await?

@@ -11,13 +11,13 @@
 mod log;
 mod results;
 mod unused;
-mod users;
+mod file_locks;
 
 pub use unused::OverwriteProgress;
-pub use users::find_lock_holder;
+pub use file_locks::find_lock_holder;
 
 use self::log::Checkpointer;
-use super::held::TxConnection;
+use super::tx_connection::TxConnection;
 use super::tx::{Tx, TxKind};
 use super::value::RowKind;
 use super::{Row, StoreError, Value, migrator};
@@ -74,7 +74,7 @@ impl Database {
             return Err(StoreError::InvalidUrl);
         }
 
-        users::wait_for_older_processes(&options).await?;
+        file_locks::wait_for_older_processes(&options).await?;
         let database = Self::connect(options).await?;
 
         // A process that starts concurrently blocks here, and then finds the migrations already

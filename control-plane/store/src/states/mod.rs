@@ -3,11 +3,11 @@
 //! `region_states` has no row for a region that is steadily up. `monitor_states` has one row per
 //! monitor, which must be locked to change the verdict.
 
-mod behind;
+mod lagging;
 mod delays;
 mod due;
 mod failure;
-mod lasting;
+mod ongoing;
 mod new_verdicts;
 mod overview;
 mod recent;
@@ -19,11 +19,11 @@ mod worst;
 
 use hyperverge_control_core::ids::{MonitorId, RegionId};
 
-pub use behind::{LaggingMonitors, max_result_lag, apply_display_verdicts, load_display_verdicts};
+pub use lagging::{LaggingMonitors, max_result_lag, apply_display_verdicts, load_display_verdicts};
 pub use delays::{delayed_until, is_catching_up};
 pub use due::{due_for_evaluation, has_more_streaks_than, nth_id_after, find_unsteady};
 pub use hyperverge_control_core::evaluation::{MonitorState, MonitorWithRegions};
-pub use lasting::{find_failing_in_region, update_region_states, load_states_in_region};
+pub use ongoing::{find_failing_in_region, update_region_states, load_states_in_region};
 pub use new_verdicts::{set_verdict, set_verdicts, mark_unmonitored};
 pub(crate) use overview::phases_from_row;
 pub use overview::{MonitorRegions, RegionItem, load_overview, load_overviews};

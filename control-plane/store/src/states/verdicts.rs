@@ -1,6 +1,6 @@
 //! Reads and locks the stored verdicts of monitors.
 
-use super::{MonitorState, lasting};
+use super::{MonitorState, ongoing};
 use crate::{Dialect, Row, StoreError, Tx, from_row, params};
 use hyperverge_control_core::evaluation::OngoingOutage;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
@@ -60,7 +60,7 @@ pub async fn lock_with_outages(
     let select_for_update = crate::among!(tx, "SELECT * FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id FOR UPDATE");
     let sql = tx.for_update(select, select_for_update);
-    let parse_row = |row: &Row| Ok((monitor_state_from_row(row)?, lasting::outage_from_row(row, now)?));
+    let parse_row = |row: &Row| Ok((monitor_state_from_row(row)?, ongoing::outage_from_row(row, now)?));
     tx.fetch_as(sql, params![organisation_id, monitor_ids], parse_row).await
 }
 

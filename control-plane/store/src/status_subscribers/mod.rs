@@ -1,9 +1,9 @@
 //! Storage for status page subscribers. Addresses are encrypted, because a webhook URL may contain
 //! credentials.
 
-mod letters;
+mod messages;
 
-pub use letters::{QueuedUpdate, Queue, claim, list_due_pages, set_failing, finish_attempt, enqueue_update};
+pub use messages::{QueuedUpdate, Queue, claim, list_due_pages, set_failing, finish_attempt, enqueue_update};
 
 use super::{Row, StoreError, Tx, Value};
 use crate::{from_row, params};

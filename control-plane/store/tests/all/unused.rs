@@ -3,7 +3,7 @@
 
 use hyperverge_control_base::clock;
 use hyperverge_control_store::{OverwriteProgress, Store, params};
-use hyperverge_test_servers::remains::LegacyDatabase;
+use hyperverge_test_servers::legacy_db::LegacyDatabase;
 use sqlx::sqlite::SqliteAutoVacuum;
 use std::time::Duration;
 use uuid::Uuid;

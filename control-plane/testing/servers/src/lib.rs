@@ -9,7 +9,7 @@
 #![expect(missing_debug_implementations, reason = "no test prints them")]
 
 pub mod back_ends;
-pub mod gate;
+pub mod db_proxy;
 pub mod python;
 pub mod receiver;
-pub mod remains;
+pub mod legacy_db;

@@ -1,7 +1,7 @@
 //! Tests that erasing deleted data from the database file resumes after SIGKILL.
 
 use crate::support::program::{TestInstallation, ServerProcess};
-use hyperverge_test_servers::remains::LegacyDatabase;
+use hyperverge_test_servers::legacy_db::LegacyDatabase;
 use rustix::process::Signal;
 use sqlx::sqlite::SqliteAutoVacuum;
 use std::time::Duration;

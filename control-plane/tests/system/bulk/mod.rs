@@ -1,13 +1,13 @@
 //! Tests that a process limited to 512 MiB serves or rejects every bulk request and stays ready.
 //! `make campaign NAME=bulk` runs these tests with maximum-size bodies.
 
-mod shapes;
+mod payloads;
 
 use crate::support::client::{RawResponse, Client, TestSite};
 use crate::support::program::{ServerProcess, with_ulimit};
 use hyperverge_control_base::clock;
 use serde_json::{Value, json};
-use shapes::Payload;
+use payloads::Payload;
 use std::io::Write;
 use std::net::TcpStream;
 use std::sync::mpsc::{RecvTimeoutError, channel};
@@ -96,12 +96,12 @@ fn assert_survives(payloads: Vec<Payload>, clients_per_org: usize, monitor_count
 
 #[test]
 fn server_stays_ready_under_heavy_apply_requests() {
-    assert_survives(shapes::apply_payloads(pick_size(300_000, 32 << 20)), pick_size(1, 4), 0);
+    assert_survives(payloads::apply_payloads(pick_size(300_000, 32 << 20)), pick_size(1, 4), 0);
 }
 
 #[test]
 fn server_stays_ready_under_other_heavy_requests() {
-    assert_survives(shapes::other_payloads(), pick_size(2, 16), pick_size(1, 1_000));
+    assert_survives(payloads::other_payloads(), pick_size(2, 16), pick_size(1, 1_000));
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn server_stays_ready_during_large_valid_apply() {
     let server = serve_with_memory_limit(&site);
     let owner = site.create_organisation(&server, "first");
     // This is the largest body that a debug build can apply within the request timeout.
-    let body = shapes::valid_monitors(pick_size(1 << 20, 6 << 20));
+    let body = payloads::valid_monitors(pick_size(1 << 20, 6 << 20));
     let response =
         assert_ready_during(&server, "valid monitors", || owner.send("POST", APPLY_PATH, body.as_bytes()));
     let result = response.json();
@@ -161,7 +161,7 @@ fn stalled_anonymous_uploads_do_not_starve_authenticated_requests() {
     };
 
     let uploads: Vec<_> = assert_ready_during(&server, "uploads", || (0..600).map(upload).collect());
-    let body = shapes::valid_monitors(200_000);
+    let body = payloads::valid_monitors(200_000);
     assert_eq!(owner.send("POST", APPLY_PATH, body.as_bytes()).status, 200);
     assert!(!server.get("/metrics").1.contains("limited_total{limit=\"memory\"} 0\n"));
     drop(uploads);

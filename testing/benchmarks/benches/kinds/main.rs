@@ -12,7 +12,7 @@ mod cpu;
 mod datagrams;
 mod grpc;
 mod ssh;
-mod talks;
+mod tcp_protocols;
 mod tls;
 
 use cpu::{current_thread_runtime, thread_cpu_time};
@@ -134,7 +134,7 @@ fn main() {
     rustls::crypto::ring::default_provider().install_default().ok();
     let filters: Vec<String> =
         std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
-    let cases = talks::cases().into_iter().chain(datagrams::cases()).chain([
+    let cases = tcp_protocols::cases().into_iter().chain(datagrams::cases()).chain([
         tls::case(),
         grpc::case(),
         ssh::case(),

@@ -13,10 +13,10 @@
 #![expect(clippy::unwrap_used, reason = "a benchmark fails by panicking")]
 #![expect(clippy::print_stdout, reason = "a benchmark's figures are its output")]
 
-mod beside;
+mod alertmanager;
 mod neighbours;
 mod receiver;
-#[path = "../../../../control-plane/services/tests/support/stage.rs"]
+#[path = "../../../../control-plane/services/tests/support/fixture.rs"]
 #[expect(dead_code, reason = "it does more than this needs")]
 mod stage;
 
@@ -93,7 +93,7 @@ fn main() {
     println!("| | accepted/s | median, ms | p99, ms | slowest, ms |\n|---|---|---|---|---|");
     let mut missed_goals = Vec::new();
     if is_selected("beside") {
-        missed_goals.extend(runtime.block_on(beside::run()));
+        missed_goals.extend(runtime.block_on(alertmanager::run()));
     }
     if is_selected("neighbours") {
         missed_goals.extend(runtime.block_on(neighbours::run()));

@@ -1,6 +1,6 @@
 //! Measures delivery latency to healthy receivers while other receivers misbehave.
 
-use crate::beside::commit_events;
+use crate::alertmanager::commit_events;
 use crate::receiver::{start_faulty_receivers, start_healthy_receiver};
 use crate::stage::Stage;
 use crate::{LoadGenerator, LatencyStats};

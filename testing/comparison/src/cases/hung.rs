@@ -2,7 +2,7 @@
 
 use super::Fixture;
 use super::requests::{http_spec, summarise_run};
-use crate::known::{self, DelayServer};
+use crate::delay_server::{self, DelayServer};
 use crate::monitors::{Workload, address};
 use crate::table::{Table, format_decimal};
 use crate::tally::quantile;
@@ -18,7 +18,7 @@ fn spec(index: u32) -> Value {
     if is_healthy(index) {
         return http_spec(index);
     }
-    json!({ "target": format!("http://{}:{}/hang/m{index}", address(index), known::PORT) })
+    json!({ "target": format!("http://{}:{}/hang/m{index}", address(index), delay_server::PORT) })
 }
 
 fn is_healthy(index: u32) -> bool {

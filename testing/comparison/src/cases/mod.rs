@@ -5,8 +5,8 @@ mod hung;
 mod icmp;
 mod overload;
 mod requests;
-mod times;
-mod truth;
+mod phase_timings;
+mod accuracy;
 
 use crate::agent::Agent;
 use crate::nginx::Nginx;
@@ -103,8 +103,8 @@ impl Fixture {
             "https" => requests::https(self).await,
             "tcp" => requests::tcp(self).await,
             "icmp" => icmp::run(self).await,
-            "times" => times::run(self).await,
-            "truth" => truth::run(self).await,
+            "times" => phase_timings::run(self).await,
+            "truth" => accuracy::run(self).await,
             "overload" => overload::run(self).await,
             "hung" => hung::run(self).await,
             "fleet" => fleet::run(self).await,

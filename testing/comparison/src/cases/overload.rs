@@ -2,8 +2,8 @@
 
 use super::Fixture;
 use super::requests::{http_spec, summarise_run};
-use super::truth::{self, measure_accuracy, mixed_spec};
-use crate::known::DelayServer;
+use super::accuracy::{self, measure_accuracy, mixed_spec};
+use crate::delay_server::DelayServer;
 use crate::monitors::Workload;
 use crate::table::{Table, format_decimal};
 use crate::tally::{AgentResults, quantile};
@@ -23,7 +23,7 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     let workload = Workload::new(offered, 1_000, mixed_spec);
     let seconds = fixture.window_secs * 3;
     let run = fixture.agent.run(workload, &fixture.nginx, Duration::from_secs(4), seconds).await?;
-    let accuracy = measure_accuracy(&run, &server.stop().await?, truth::processing_ms);
+    let accuracy = measure_accuracy(&run, &server.stop().await?, accuracy::processing_ms);
 
     let rows = run.rows();
     let mut checks_per_monitor: BTreeMap<u32, f64> = (0..offered).map(|monitor| (monitor, 0.0)).collect();
@@ -78,7 +78,7 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
         check_count_at(1.0) - check_count_at(0.0) <= 2.0,
     );
     let goal_name = "overload: processing within 1 ms or 2 %";
-    table.add_goal(goal_name, truth::ACCURACY_GOAL, accuracy.describe(), accuracy.meets_goal());
+    table.add_goal(goal_name, accuracy::ACCURACY_GOAL, accuracy.describe(), accuracy.meets_goal());
     table.add_note(summarise_run(&run));
     Ok(table)
 }

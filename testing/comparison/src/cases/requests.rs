@@ -7,7 +7,7 @@
 use super::Fixture;
 use crate::agent::AgentRun;
 use crate::blackbox::{self, Blackbox, ExporterRun, Probe};
-use crate::floor::{self, Mode};
+use crate::baseline::{self, Mode};
 use crate::measure::Window;
 use crate::monitors::{Workload, address};
 use crate::nginx;
@@ -112,8 +112,8 @@ async fn measure_rounds(fixture: &Fixture, comparison: &Comparison) -> anyhow::R
         let workload = Workload::new(comparison.rate, 1_000, comparison.spec);
         measurements.agent.push(fixture.agent.run(workload, &fixture.nginx, WARM_UP, fixture.window_secs).await?);
         let rate = Some(f64::from(comparison.rate));
-        measurements.paced_baseline.push(floor::measure(&fixture.nginx, comparison.mode, rate, fixture.window_secs).await?);
-        measurements.unthrottled_baseline.push(floor::measure(&fixture.nginx, comparison.mode, None, fixture.window_secs).await?);
+        measurements.paced_baseline.push(baseline::measure(&fixture.nginx, comparison.mode, rate, fixture.window_secs).await?);
+        measurements.unthrottled_baseline.push(baseline::measure(&fixture.nginx, comparison.mode, None, fixture.window_secs).await?);
 
         let blackbox = Blackbox::start(&fixture.dir, &fixture.nginx).await?;
         let exporter_run = blackbox.measure(&fixture.nginx, comparison.exporter_probe, 8, fixture.window_secs).await?;

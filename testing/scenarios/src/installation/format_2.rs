@@ -3,7 +3,7 @@
 
 use super::{RECOVERED_MONITOR, REGIONS};
 use crate::Testbed;
-use crate::bed::OWNER_CREDENTIALS;
+use crate::testbed::OWNER_CREDENTIALS;
 use anyhow::{Context, Result};
 use hyperverge_cli::client::Client;
 use hyperverge_cli::wait::{PollStatus, poll_until};

@@ -1,7 +1,7 @@
 //! Restores a packed installation.
 
 use super::{DUMP_FILE, RECORDING_FILE, REGIONS, Recording, SETTINGS};
-use crate::bed::{self, TestbedConfig};
+use crate::testbed::{self, TestbedConfig};
 use crate::postgres::ScratchDatabase;
 use crate::receiver::Receiver;
 use crate::{Testbed, WEBHOOK_CHANNEL};
@@ -29,7 +29,7 @@ pub async fn open(archive: &Path) -> Result<(Testbed, Recording)> {
 
     let control_plane_env = SETTINGS.into_iter().chain([UPTIME_RETENTION_ENV]).collect();
     let setup = TestbedConfig { control_plane_env, ..TestbedConfig::default() };
-    let mut workspace = bed::build_workspace(&setup, dir.path())?;
+    let mut workspace = testbed::build_workspace(&setup, dir.path())?;
     workspace.agent_env.push((AGENT_EGRESS_ENV.0.to_owned(), AGENT_EGRESS_ENV.1.to_owned()));
 
     let dump = dir.path().join(DUMP_FILE);
@@ -45,7 +45,7 @@ pub async fn open(archive: &Path) -> Result<(Testbed, Recording)> {
     let control_plane = ControlPlane::prepare(&workspace, &receiver.smtp_address())?;
     let agents = REGIONS.iter().map(|region| restore_agent(&workspace, region, &control_plane.link_address()));
     let agents = agents.collect::<Result<_>>()?;
-    let client = bed::owner_client(&control_plane)?;
+    let client = testbed::owner_client(&control_plane)?;
     let target = Target::start().await?;
     let (gateways, receiver, dir) = (Vec::new(), Some(receiver), Some(dir));
     let testbed = Testbed { control_plane, gateways, postgres, agents, client, target, receiver, dir };

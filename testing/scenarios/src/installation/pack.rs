@@ -1,7 +1,7 @@
 //! Saves an installation and its API responses to a directory.
 
 use super::{API_ROLE, Credentials, DUMP_FILE, RECORDING_FILE, Recording, RecordedToken};
-use crate::{Testbed, WEBHOOK_CHANNEL, answers, clock};
+use crate::{Testbed, WEBHOOK_CHANNEL, api_snapshot, clock};
 use anyhow::{Context, Result, ensure};
 use std::path::Path;
 use std::process::Command;
@@ -30,7 +30,7 @@ pub async fn pack(
 
     testbed.control_plane.set_roles(Some(API_ROLE));
     testbed.control_plane.start().await?;
-    let responses = answers::record(&testbed.client, &control_plane_stopped_at).await?;
+    let responses = api_snapshot::record(&testbed.client, &control_plane_stopped_at).await?;
     testbed.control_plane.terminate().await?;
 
     let webhook_secret = testbed.receiver()?.secret(WEBHOOK_CHANNEL)?;

@@ -6,7 +6,7 @@
 use anyhow::{Result, ensure};
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::{Database, expire_leases, insert_old_checks};
-use hyperverge_e2e::{Testbed, TestbedConfig, account, print_line};
+use hyperverge_e2e::{Testbed, TestbedConfig, consistency, print_line};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
@@ -74,7 +74,7 @@ async fn kills_during_compaction_do_not_lose_or_duplicate_results() -> Result<()
         ensure!(lost.is_none(), "slot {lost:?} of {series:?} is not there once");
     }
     let generated = before.values().map(|slots| slots.len()).max().unwrap_or(0);
-    let checked = account::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
+    let checked = consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
     print_line(&format!(
         "{killed} kills, {backlog:?} left after them, {generated} made up twice, {checked} acknowledged"
     ));

@@ -4,7 +4,7 @@
 use anyhow::{Result, ensure};
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::Database;
-use hyperverge_e2e::{Testbed, TestbedConfig, account};
+use hyperverge_e2e::{Testbed, TestbedConfig, consistency};
 use serde_json::json;
 use std::time::Duration;
 
@@ -43,11 +43,11 @@ async fn backlog_is_delivered_after_control_plane_outage() -> Result<()> {
     })
     .await?;
 
-    account::wait_for_no_gaps(&database, REGIONS.len(), TIMEOUT).await?;
+    consistency::wait_for_no_gaps(&database, REGIONS.len(), TIMEOUT).await?;
     let missed = database.missed_slots().await?;
     ensure!(missed.is_empty(), "the agents ran all the time, yet slots were missed: {missed:?}");
-    account::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
-    account::verify_lane_counters(&database).await?;
+    consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
+    consistency::verify_lane_counters(&database).await?;
     drop(database);
     testbed.finish().await
 }

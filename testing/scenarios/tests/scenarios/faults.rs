@@ -8,7 +8,7 @@ use hyperverge_cli::client::RegionState;
 use hyperverge_e2e::clock::now;
 use hyperverge_e2e::database::Database;
 use hyperverge_e2e::failover::PostgresPair;
-use hyperverge_e2e::{Testbed, TestbedConfig, account, print_line};
+use hyperverge_e2e::{Testbed, TestbedConfig, consistency, print_line};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::json;
 use std::path::Path;
@@ -60,10 +60,10 @@ async fn results_resume_after_disk_faults() -> Result<()> {
     }
 
     let database = Database::open(&testbed.control_plane.database_path()).await?;
-    account::wait_for_no_gaps(&database, REGIONS.len() * monitors.len(), TIMEOUT).await?;
+    consistency::wait_for_no_gaps(&database, REGIONS.len() * monitors.len(), TIMEOUT).await?;
     let stored = database.slot_counts();
-    let checked = account::verify_acknowledged_results(&testbed, stored).await?;
-    account::verify_lane_counters(&database).await?;
+    let checked = consistency::verify_acknowledged_results(&testbed, stored).await?;
+    consistency::verify_lane_counters(&database).await?;
     print_line(&format!("{checked} acknowledged results are stored once"));
     drop(database);
     testbed.finish_after_faults().await
@@ -86,7 +86,7 @@ async fn results_resume_after_postgres_failover() -> Result<()> {
     wait_for_recovery(&testbed, &monitors[0], "switched PostgreSQL").await?;
 
     let stored = servers.slots();
-    let checked = account::verify_acknowledged_results(&testbed, stored).await?;
+    let checked = consistency::verify_acknowledged_results(&testbed, stored).await?;
     print_line(&format!("{checked} acknowledged results are stored once"));
     testbed.finish_after_faults().await
 }

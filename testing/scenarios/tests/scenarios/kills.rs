@@ -10,7 +10,7 @@ use hyperverge_cli::demo::target::TargetMode;
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::database::{Database, IncidentRow};
 use hyperverge_e2e::receiver::{Email, Webhook};
-use hyperverge_e2e::{Testbed, TestbedConfig, account, print_line};
+use hyperverge_e2e::{Testbed, TestbedConfig, consistency, print_line};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
@@ -73,9 +73,9 @@ async fn random_kills_lose_no_results_or_alerts() -> Result<()> {
     }
     wait_until_settled(&database).await?;
     testbed.wait_for_results(&monitors[0], &REGIONS, REPORTING_PERIOD, TIMEOUT).await?;
-    account::wait_for_no_gaps(&database, REGIONS.len() * MONITORS.len(), SETTLE_TIMEOUT).await?;
-    let checked = account::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
-    account::verify_lane_counters(&database).await?;
+    consistency::wait_for_no_gaps(&database, REGIONS.len() * MONITORS.len(), SETTLE_TIMEOUT).await?;
+    let checked = consistency::verify_acknowledged_results(&testbed, database.slot_counts()).await?;
+    consistency::verify_lane_counters(&database).await?;
     let alert_count = verify_alerts_delivered(&testbed, &database).await?;
     print_line(&format!("seed {seed}: {KILL_COUNT} kills, {checked} results acknowledged, {alert_count} pages"));
     drop(database);

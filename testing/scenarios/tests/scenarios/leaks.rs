@@ -5,7 +5,7 @@ use anyhow::{Context, Result, ensure};
 use hyperverge_cli::client::MonitorRegions;
 use hyperverge_cli::wait::{PollStatus, poll_until};
 use hyperverge_e2e::search::find_files_containing;
-use hyperverge_e2e::{Testbed, answers, clock};
+use hyperverge_e2e::{Testbed, api_snapshot, clock};
 use std::time::Duration;
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
@@ -30,7 +30,7 @@ pub(crate) async fn wait_for_alerts(testbed: &Testbed, monitors: &[(String, Stri
 
 /// Fails if the response of any GET endpoint contains one of `secrets`.
 pub(crate) async fn ensure_no_api_leaks(testbed: &Testbed, secrets: &[&str]) -> Result<()> {
-    for (path, response) in &answers::record(&testbed.client, &clock::timestamp()).await? {
+    for (path, response) in &api_snapshot::record(&testbed.client, &clock::timestamp()).await? {
         for secret in secrets {
             ensure!(!response.to_string().contains(secret), "GET {path}: {response}");
         }

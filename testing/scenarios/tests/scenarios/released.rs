@@ -10,7 +10,7 @@ use hyperverge_e2e::installation::{
     self, ADMIN_EMAIL, API_ROLE, Credentials, RECOVERED_MONITOR, REGIONS, Recording, Release,
 };
 use hyperverge_e2e::search::find_files_containing;
-use hyperverge_e2e::{Testbed, WEBHOOK_CHANNEL, answers, clock};
+use hyperverge_e2e::{Testbed, WEBHOOK_CHANNEL, api_snapshot, clock};
 use jiff::SignedDuration;
 use serde_json::{Value, json};
 use std::path::Path;
@@ -126,7 +126,7 @@ async fn check_upgrade(format: u8, archive: &str) -> Result<()> {
 
 /// Checks that the upgraded API returns the recorded responses.
 async fn compare_responses(testbed: &Testbed, recorded: &Recording) -> Result<()> {
-    let mut differences = answers::find_differences(&testbed.client, &recorded.responses).await?;
+    let mut differences = api_snapshot::find_differences(&testbed.client, &recorded.responses).await?;
     differences.retain(|diff| !EXPECTED_DIFFERENCES.lines().any(|line| line == diff.as_str()));
 
     let age = clock::now().duration_since(recorded.agents_stopped_at.parse()?);

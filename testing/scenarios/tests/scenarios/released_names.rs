@@ -3,7 +3,7 @@
 
 use anyhow::{Context, Result, ensure};
 use hyperverge_e2e::installation::{self, Release};
-use hyperverge_e2e::{answers, contract, required_env};
+use hyperverge_e2e::{api_snapshot, contract, required_env};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
@@ -15,7 +15,7 @@ fn api_is_compatible_with_released_versions() -> Result<()> {
     let current = serde_json::from_slice(&std::fs::read(OPENAPI_FILE)?)?;
     for release in Release::all()? {
         let recorded = installation::read_recording(&release.dir.join("sqlite.tar.gz"))?;
-        let changes = contract::breaking_changes(&recorded.responses[answers::OPENAPI_PATH], &current);
+        let changes = contract::breaking_changes(&recorded.responses[api_snapshot::OPENAPI_PATH], &current);
         ensure!(changes.is_empty(), "clients rely on this:\n{}", changes.join("\n"));
     }
     Ok(())

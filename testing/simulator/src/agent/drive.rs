@@ -3,9 +3,9 @@
 use super::process::Process;
 use super::spool::SealContext;
 use super::{Action, Agent, AgentSet, Boot, Check, Disk, DownlinkMessage, UplinkMessage};
-use crate::world::cast::{Topology, MonitorIndex};
+use crate::world::topology::{Topology, MonitorIndex};
 use crate::world::truth::CheckResponse;
-use bytes_of::to_result_row;
+use result_row::to_result_row;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::limits::CLOCK_JUMP_THRESHOLD_MS;
 use hyperverge_agent_core::missed::MissedRange;
@@ -13,7 +13,7 @@ use hyperverge_agent_core::schedule::{AssignedMonitor, Effect, Ticket};
 use hyperverge_agent_core::session::Effect as Asked;
 use std::sync::Arc;
 
-mod bytes_of;
+mod result_row;
 
 /// How often the clock offset is saved to disk.
 const PERSIST_INTERVAL_MS: i64 = 30_000;

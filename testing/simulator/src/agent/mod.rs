@@ -9,7 +9,7 @@ mod process;
 mod spool;
 
 use crate::scenario::FaultKind;
-use crate::world::cast::{AgentIndex, MonitorIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::clock::SavedOffset;
 use hyperverge_agent_core::schedule::{ConfirmationRound, ConfirmationCheck, Ticket};

@@ -1,7 +1,7 @@
 //! An agent's in-memory state, which is lost in a crash.
 
 use super::{Agent, Boot, Disk, saved_offset};
-use crate::world::cast::MonitorIndex;
+use crate::world::topology::MonitorIndex;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::Batcher;
 use hyperverge_agent_core::clock::ControlClock;

@@ -17,7 +17,7 @@
 //! mode here and in `shown.rs`.
 
 use super::case::{Case, ProbeConfig};
-use super::judge::{SentAlert, hyperverge_alerts, rule_alerts};
+use super::scoring::{SentAlert, hyperverge_alerts, rule_alerts};
 use super::shown::AttachedRules;
 use crate::rule::Rule;
 use crate::rules::{ProbeAgreement, HalfOfRegions, ConsecutiveFailures, Prometheus, ReportingMajority};

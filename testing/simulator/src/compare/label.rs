@@ -10,7 +10,7 @@
 
 use crate::scenario::{FaultKind, Component, to_millis};
 use crate::world::World;
-use crate::world::cast::{MonitorConfig, MonitorIndex};
+use crate::world::topology::{MonitorConfig, MonitorIndex};
 use crate::world::truth::{FaultEffect, FailureLevel};
 
 /// Longest outage that a user would mistake for packet loss.

@@ -8,10 +8,10 @@
 //! `testing/simulator/RULES.md` contains the results table and explains its columns.
 
 pub mod case;
-pub mod judge;
+pub mod scoring;
 pub mod kind;
 pub mod label;
-pub mod punctual;
+pub mod timeliness;
 pub mod summary;
 
 mod agents;
@@ -27,7 +27,7 @@ mod tests;
 use crate::scenario::ScenarioError;
 use case::Case;
 use contenders::{ContenderRun, run_competitors, run_hyperverge};
-use judge::score;
+use scoring::score;
 use label::Label;
 use serde::Serialize;
 use std::sync::Mutex;

@@ -5,7 +5,7 @@
 //! rule is therefore charged for the checks it evaluated, rather than for all checks that ran.
 
 use super::contenders::ContenderRun;
-use super::judge::rule_alerts;
+use super::scoring::rule_alerts;
 use crate::control::note::StoredResult;
 use crate::rule::{Fleet, Rule, RuleAlert};
 use crate::rules::{ProbeAgreement, ResultFilter, HalfOfRegions, ConsecutiveFailures, Prometheus, ReportingMajority};

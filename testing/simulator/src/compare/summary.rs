@@ -1,9 +1,9 @@
 //! Aggregates the scores of many comparison cases.
 
-use super::judge::Score;
+use super::scoring::Score;
 use super::kind::Kind;
 use super::label::{AlertExpectation, Label};
-use super::punctual::Timeliness;
+use super::timeliness::Timeliness;
 use serde::Serialize;
 use std::collections::BTreeMap;
 

@@ -2,7 +2,7 @@
 
 use super::goals::MissedGoal;
 use super::kind::Kind;
-use super::punctual::DelayStats;
+use super::timeliness::DelayStats;
 use super::summary::{RuleSummary, ratio};
 use super::table::{format_percent, format_seconds};
 use std::collections::BTreeMap;
@@ -96,7 +96,7 @@ fn write_delays(text: &mut String, summary: &RuleSummary) -> Result {
 }
 
 /// Returns the delay statistics for one fault kind, or for all faults if `kind` is `None`.
-fn delay_stats(summary: &RuleSummary, kind: Option<Kind>) -> Option<&super::punctual::Timeliness> {
+fn delay_stats(summary: &RuleSummary, kind: Option<Kind>) -> Option<&super::timeliness::Timeliness> {
     let tally = match kind {
         Some(kind) => summary.by_kind.get(kind.name())?,
         None => &summary.total,

@@ -113,7 +113,7 @@ fn attached_rules_count_only_results_they_use() {
     assert_eq!(baseline.observation_source, None);
 }
 
-fn scored_case(number: u64, score: judge::Score) -> ScoredCase {
+fn scored_case(number: u64, score: scoring::Score) -> ScoredCase {
     let label = Label {
         expectation: label::AlertExpectation::Required,
         failing: vec![0],
@@ -135,10 +135,10 @@ fn scored_case(number: u64, score: judge::Score) -> ScoredCase {
 #[test]
 fn table_shows_range_across_seeds() {
     let detected_after =
-        |delay| judge::Score { correct_alerts: 1, notices: 1, delay: Some(delay), ..Default::default() };
+        |delay| scoring::Score { correct_alerts: 1, notices: 1, delay: Some(delay), ..Default::default() };
     let case = |number| match number {
         ..CAMPAIGN_SIZE => scored_case(number, detected_after(4_000)),
-        CAMPAIGN_SIZE => scored_case(number, judge::Score { correct_alerts: 1, ..Default::default() }),
+        CAMPAIGN_SIZE => scored_case(number, scoring::Score { correct_alerts: 1, ..Default::default() }),
         _ => scored_case(number, detected_after(9_000)),
     };
     let cases: Vec<ScoredCase> = (0..2 * CAMPAIGN_SIZE + 1).map(case).collect();
@@ -159,7 +159,7 @@ fn table_shows_range_across_seeds() {
 
 #[test]
 fn table_shows_slow_failure_delays_by_kind() {
-    let score = |delay| judge::Score { correct_alerts: 1, delay: Some(delay), ..Default::default() };
+    let score = |delay| scoring::Score { correct_alerts: 1, delay: Some(delay), ..Default::default() };
     let cases: Vec<ScoredCase> = [(0, 9_000), (1, 8_000), (17, 13_000)]
         .map(|(number, delay)| scored_case(number, score(delay)))
         .into();

@@ -6,7 +6,7 @@ use super::database::{Database, IncidentId};
 use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::{ControlEvent, SentNotice};
 use super::paging;
-use crate::world::cast::Topology;
+use crate::world::topology::Topology;
 use hyperverge_control_core::ids;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{

@@ -4,7 +4,7 @@ use super::confirmations;
 use super::database::Database;
 use super::incidents::{lock_open_incident, store_change};
 use super::note::{MonitorAction, ControlEvent};
-use crate::world::cast::{Topology, MonitorIndex};
+use crate::world::topology::{Topology, MonitorIndex};
 use hyperverge_control_core::correlation::{Verdict, evaluate};
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::Revision;

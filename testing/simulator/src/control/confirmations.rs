@@ -4,7 +4,7 @@
 use super::database::{ConfirmationRow, Database, OrderRow};
 use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::{ControlEvent, StoredResult};
-use crate::world::cast::{AgentIndex, Topology, MonitorIndex, RegionIndex};
+use crate::world::topology::{AgentIndex, Topology, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::schedule::ConfirmationRound;
 use hyperverge_control_core::correlation::confirmation::{LastConfirmation, RECHECK_ORIGIN, RATE_LIMIT_WINDOW};
 use hyperverge_control_core::evaluation::{

@@ -5,7 +5,7 @@ use super::database::Database;
 use super::incidents::{number_to_uuid, uuid_to_number};
 use super::note::ControlEvent;
 use super::{alerts, apply, paging, trust};
-use crate::world::cast::Topology;
+use crate::world::topology::Topology;
 use hyperverge_control_core::paging::{MAX_INTENT_DELAY, DecisionContext, changes_from_plan, plan};
 use hyperverge_control_core::time::Timestamp;
 

@@ -3,7 +3,7 @@
 
 use super::table::{RedoLog, Table};
 use crate::agent::AgentSet;
-use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{

@@ -4,7 +4,7 @@
 use super::database::{Database, IncidentId};
 use super::incidents::{lock_open_incident, store_change};
 use super::note::ControlEvent;
-use crate::world::cast::{Topology, MonitorIndex, RegionIndex};
+use crate::world::topology::{Topology, MonitorIndex, RegionIndex};
 use hyperverge_control_core::correlation::{
     VoteEligibility, MonitorRegion, VoteExclusion, RegionAssignment, vote_exclusions,
 };

@@ -7,7 +7,7 @@ use super::evaluation;
 use super::incidents::apply_condition;
 use super::note::ControlEvent;
 use crate::agent::{AgentSet, SetEntry};
-use crate::world::cast::{AgentIndex, Topology, MonitorIndex};
+use crate::world::topology::{AgentIndex, Topology, MonitorIndex};
 use hyperverge_control_core::assignment::{
     self, NewAssignment, CurrentAssignment, EndedAssignment, Health, Monitor, Plan, Region,
 };

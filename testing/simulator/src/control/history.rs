@@ -3,7 +3,7 @@
 
 use super::EPOCH_MS;
 use super::database::Database;
-use crate::world::cast::{Topology, MonitorIndex};
+use crate::world::topology::{Topology, MonitorIndex};
 use hyperverge_control_core::history::{
     ReceivedReport, DistrustPeriod, History, PastAssignment, RegionHistory, BatchWatermark,
 };

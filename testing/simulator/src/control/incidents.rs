@@ -2,7 +2,7 @@
 
 use super::database::{Database, IncidentId, IncidentRow, IntentRow, Subject};
 use super::note::ControlEvent;
-use crate::world::cast::Topology;
+use crate::world::topology::Topology;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::ids::Id;
 use hyperverge_control_core::incident::{

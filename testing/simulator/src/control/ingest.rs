@@ -5,7 +5,7 @@ use super::confirmations;
 use super::database::{BatchRow, Database};
 use super::note::{ControlEvent, StoredResult};
 use super::reports::PendingReports;
-use crate::world::cast::{AgentIndex, Topology, MonitorIndex, RegionIndex};
+use crate::world::topology::{AgentIndex, Topology, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::correlation::{LatestCheck, SlotReport, can_check_target};
 use hyperverge_control_core::ids::{BootId, MonitorId};

@@ -28,7 +28,7 @@ mod transaction;
 mod trust;
 
 use crate::random::{Random, Stream};
-use crate::world::cast::{Topology, MonitorIndex};
+use crate::world::topology::{Topology, MonitorIndex};
 use database::Database;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::MonitorState;

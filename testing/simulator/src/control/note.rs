@@ -2,7 +2,7 @@
 //! background tasks.
 
 use super::database::{IncidentId, IncidentRow, Subject};
-use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::correlation::confirmation::SkipReason;
 use hyperverge_control_core::correlation::{Evaluation, Scope, Verdict};

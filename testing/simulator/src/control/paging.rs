@@ -3,7 +3,7 @@
 use super::database::{Database, IncidentId, IncidentRow};
 use super::incidents::{number_to_uuid, uuid_to_number, platform_incidents};
 use super::{confirmations, evaluation, trust};
-use crate::world::cast::{Topology, MonitorIndex};
+use crate::world::topology::{Topology, MonitorIndex};
 use hyperverge_control_core::correlation::{AGENT_OFFLINE, Scope, Verdict};
 use hyperverge_control_core::ids;
 use hyperverge_control_core::ids::{GroupId, MonitorId};

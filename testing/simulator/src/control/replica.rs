@@ -2,7 +2,7 @@
 
 use super::ingest::PendingBatch;
 use super::rounds::Task;
-use crate::world::cast::{AgentIndex, MonitorIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Maximum gap between liveness rounds, in milliseconds. After a longer gap, the replica assumes

@@ -3,7 +3,7 @@
 use super::ingest::PendingBatch;
 use super::transaction::Work;
 use super::{ControlPlane, confirmations, correlator, trust};
-use crate::world::cast::Topology;
+use crate::world::topology::Topology;
 use hyperverge_agent_core::schedule::ConfirmationRound;
 use hyperverge_control_core::time::Timestamp;
 

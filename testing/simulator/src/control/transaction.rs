@@ -6,7 +6,7 @@ use super::note::ControlEvent;
 use super::reports::PendingReports;
 use super::rounds::Task;
 use super::{ControlPlane, confirmations, correlator, fleet};
-use crate::world::cast::{AgentIndex, Topology, MonitorIndex};
+use crate::world::topology::{AgentIndex, Topology, MonitorIndex};
 use hyperverge_control_core::liveness::Settings;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 

@@ -4,7 +4,7 @@ use super::database::{Database, Subject};
 use super::incidents::{apply_condition, platform_incidents, subject_id, find_subject};
 use super::note::ControlEvent;
 use super::{confirmations, evaluation};
-use crate::world::cast::{AgentIndex, Topology, MonitorIndex};
+use crate::world::topology::{AgentIndex, Topology, MonitorIndex};
 use hyperverge_control_core::correlation::{DISTRUSTED, RegionAssignment};
 use hyperverge_control_core::ids::MonitorId;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};

@@ -22,11 +22,11 @@
 //! To add an invariant, write a method in the relevant module, call it from [`ReferenceModel::handle_event`],
 //! [`ReferenceModel::tick`] or [`ReferenceModel::finish`], and add a test to `tests.rs` that violates it.
 
-mod believed;
-mod course;
+mod trust;
+mod timeliness;
 mod notices;
 mod observed;
-mod promises;
+mod guarantees;
 mod rates;
 mod related;
 mod results;
@@ -42,21 +42,21 @@ use crate::control::database::IncidentId;
 use crate::control::note::ControlEvent;
 use crate::limits::MAX_REPORTED_VIOLATIONS;
 use crate::scenario::{FaultKind, Scenario, to_millis};
-use crate::world::cast::{AgentIndex, Topology, MonitorIndex};
+use crate::world::topology::{AgentIndex, Topology, MonitorIndex};
 use crate::world::truth::GroundTruth;
-use believed::TrustChecker;
-use course::{TimelinessChecker, slow_detection_limit};
+use trust::TrustChecker;
+use timeliness::{TimelinessChecker, slow_detection_limit};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_protocol::wire::ResultBatch;
 use notices::NoticeChecker;
 use observed::{MaxVoteAge, Observations};
-use promises::GuaranteeChecker;
+use guarantees::GuaranteeChecker;
 use results::ResultChecker;
 use silence::MissingDataChecker;
 use verdicts::VerdictChecker;
 
-pub use course::CheckCoverage;
+pub use timeliness::CheckCoverage;
 
 /// How long votes may still be affected after a control plane outage or clock step, in
 /// milliseconds. Covers the grace period and a lease expiry.

@@ -4,7 +4,7 @@
 use super::CheckContext;
 use crate::control::database::{IncidentId, Subject};
 use crate::control::note::{GroupRole, SentNotice};
-use crate::world::cast::MonitorIndex;
+use crate::world::topology::MonitorIndex;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::notification::NoticeKind;

@@ -1,10 +1,10 @@
 //! Recounts region votes and quorums from the results that reached the control plane.
 
-use super::believed::TrustChecker;
+use super::trust::TrustChecker;
 use super::related::count_unrelated;
 use super::{CheckContext, min_voters_and_quorum};
 use crate::control::note::StoredResult;
-use crate::world::cast::{AgentIndex, Topology, MonitorIndex, RegionIndex};
+use crate::world::topology::{AgentIndex, Topology, MonitorIndex, RegionIndex};
 use hyperverge_control_core::time::TimeDelta;
 use hyperverge_protocol::outcome::Outcome;
 

@@ -1,10 +1,10 @@
 //! Checks that a target with persistent partial failures is not reported as up, and that no other
 //! target has a failure rate.
 
-use super::course::TimelinessChecker;
+use super::timeliness::TimelinessChecker;
 use super::{CheckContext, was_recently_changed};
 use crate::scenario::FaultKind;
-use crate::world::cast::MonitorIndex;
+use crate::world::topology::MonitorIndex;
 use crate::world::truth::{FaultEffect, FailureLevel};
 use hyperverge_control_core::correlation::Verdict;
 

@@ -1,6 +1,6 @@
 //! Determines whether targets share a site or network, independently of the production code.
 
-use crate::world::cast::{Topology, MonitorIndex};
+use crate::world::topology::{Topology, MonitorIndex};
 use std::collections::BTreeSet;
 
 /// Number of unrelated failing targets needed to distinguish an agent fault from target faults.

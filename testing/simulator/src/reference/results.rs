@@ -3,7 +3,7 @@
 use super::CheckContext;
 use crate::control::database::ResultKey;
 use crate::control::note::StoredResult;
-use crate::world::cast::AgentIndex;
+use crate::world::topology::AgentIndex;
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::ids::{ConfirmationId, MonitorId};
 use hyperverge_protocol::wire::ResultBatch;

@@ -1,7 +1,7 @@
 //! Checks that the system returns to a steady state after the faults end.
 
 use super::CheckContext;
-use crate::world::cast::AgentIndex;
+use crate::world::topology::AgentIndex;
 use hyperverge_control_core::correlation::Verdict;
 
 /// Maximum number of unacknowledged batches that a healthy agent can have.

@@ -3,7 +3,7 @@
 
 use super::{CheckContext, min_voters_and_quorum};
 use crate::scenario::FaultKind;
-use crate::world::cast::{AgentIndex, Topology, MonitorIndex};
+use crate::world::topology::{AgentIndex, Topology, MonitorIndex};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time::TimeDelta;
 

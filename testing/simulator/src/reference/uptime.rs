@@ -5,11 +5,11 @@
 //! an outage and a late end lengthens it, so the two errors never add up.
 
 use super::CheckContext;
-use super::believed::{disrupts_reporting, causes_false_failures};
+use super::trust::{disrupts_reporting, causes_false_failures};
 use super::rates::may_have_failure_rate;
 use crate::control::{EPOCH_MS, history};
 use crate::scenario::{FaultKind, Component};
-use crate::world::cast::{MonitorConfig, MonitorIndex, RegionIndex};
+use crate::world::topology::{MonitorConfig, MonitorIndex, RegionIndex};
 use crate::world::truth::{FaultEffect, FailureLevel};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::time::Timestamp;

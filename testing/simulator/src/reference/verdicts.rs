@@ -1,11 +1,11 @@
 //! Checks that each verdict agrees with the received results at all times, and never gets stuck.
 
-use super::course::{TimelinessChecker, MAX_TRANSACTIONS, slow_detection_limit};
+use super::timeliness::{TimelinessChecker, MAX_TRANSACTIONS, slow_detection_limit};
 use super::observed::{MaxVoteAge, Observations};
 use super::silence::MissingDataChecker;
 use super::{CheckContext, min_voters_and_quorum, rates, was_recently_changed};
 use crate::scenario::FaultKind;
-use crate::world::cast::{Topology, MonitorIndex};
+use crate::world::topology::{Topology, MonitorIndex};
 use crate::world::truth::FailureLevel;
 use hyperverge_control_core::correlation::Verdict;
 

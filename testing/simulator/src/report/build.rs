@@ -8,7 +8,7 @@ use crate::control::EPOCH_MS;
 use crate::control::database::{IncidentId, IncidentRow, Subject};
 use crate::control::note::ControlEvent;
 use crate::world::World;
-use crate::world::cast::Topology;
+use crate::world::topology::Topology;
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;

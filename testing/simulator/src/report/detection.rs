@@ -3,7 +3,7 @@
 use super::Detection;
 use crate::control::note::ControlEvent;
 use crate::world::World;
-use crate::world::cast::MonitorIndex;
+use crate::world::topology::MonitorIndex;
 use crate::world::truth::{FaultEffect, FailureLevel};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::notification::NoticeKind;

@@ -15,7 +15,7 @@
 use super::{counts_as_failure, immediate_alert};
 use crate::control::note::StoredResult;
 use crate::rule::{Fleet, Rule, RuleAlert};
-use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_control_core::notification::NoticeKind;
 use std::collections::{BTreeMap, BTreeSet};
 

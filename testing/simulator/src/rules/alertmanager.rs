@@ -8,7 +8,7 @@
 //! The documented example groups by cluster and alert name. The simulation has only one of each, so
 //! there is a single group.
 
-use crate::world::cast::{AgentIndex, MonitorIndex};
+use crate::world::topology::{AgentIndex, MonitorIndex};
 use std::collections::BTreeMap;
 
 const GROUP_WAIT_MS: i64 = 30_000;

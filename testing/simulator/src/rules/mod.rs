@@ -13,20 +13,20 @@
 
 mod agreement;
 mod alertmanager;
-mod half;
-mod in_a_row;
+mod half_of_regions;
+mod consecutive_failures;
 mod prometheus;
 mod reporting;
 
 pub use agreement::ProbeAgreement;
-pub use half::HalfOfRegions;
-pub use in_a_row::ConsecutiveFailures;
+pub use half_of_regions::HalfOfRegions;
+pub use consecutive_failures::ConsecutiveFailures;
 pub use prometheus::Prometheus;
 pub use reporting::ReportingMajority;
 
 use crate::control::note::StoredResult;
 use crate::rule::{Fleet, RuleAlert};
-use crate::world::cast::MonitorIndex;
+use crate::world::topology::MonitorIndex;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_protocol::outcome::Outcome;
 

@@ -4,7 +4,7 @@ use super::*;
 use crate::random::Random;
 use crate::rule::{Fleet, Rule, RuleAlert};
 use crate::scenario::read;
-use crate::world::cast::{Topology, RegionIndex};
+use crate::world::topology::{Topology, RegionIndex};
 use NoticeKind::{Opened, Resolved};
 
 /// Returns five regions with one agent each, and a monitor with a 30-second interval.

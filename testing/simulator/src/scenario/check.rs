@@ -4,7 +4,7 @@
 use super::problems::ValidationErrors;
 use super::{ExpectedCount, Scenario, faults, to_millis};
 use crate::limits::{MAX_AGENTS_PER_REGION, MAX_CHANNELS, MAX_DURATION_MS, MAX_FAULTS, MAX_REGIONS, MAX_REPLICAS};
-use crate::world::cast::build_suppression;
+use crate::world::topology::build_suppression;
 use hyperverge_control_core::ids::SuppressionId;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_core::time::Timestamp;

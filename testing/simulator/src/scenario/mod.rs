@@ -15,7 +15,7 @@ mod fault;
 mod faults;
 mod problems;
 mod read;
-mod rest;
+mod settle_time;
 mod simulated;
 mod unused_settings;
 

@@ -2,7 +2,7 @@
 
 use super::problems::closest_match;
 use super::{
-    ScenarioFile, Monitor, Region, RegionEntry, Scenario, changes, check, to_millis, rest, unused_settings,
+    ScenarioFile, Monitor, Region, RegionEntry, Scenario, changes, check, to_millis, settle_time, unused_settings,
 };
 use crate::limits::MAX_MONITORS;
 use hyperverge_protocol::json;
@@ -69,7 +69,7 @@ fn resolve(file: ScenarioFile, name: &str) -> Result<Scenario, ScenarioError> {
         file,
     };
 
-    scenario.settle_ms = scenario.file.settle.map_or_else(|| rest::default_settle_ms(&scenario), to_millis);
+    scenario.settle_ms = scenario.file.settle.map_or_else(|| settle_time::default_settle_ms(&scenario), to_millis);
     scenario.duration = match scenario.file.duration {
         Some(duration) => to_millis(duration),
         None => scenario.last_disruption_at().saturating_add(scenario.settle_ms),

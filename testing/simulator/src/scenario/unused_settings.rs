@@ -5,8 +5,8 @@
 //! that validation and the run can't disagree.
 
 use super::problems::ValidationErrors;
-use super::{Fault, FaultKind, ScenarioFile, Monitor, Scenario, Component, to_millis, rest, last_disruption_at, simulated};
-use crate::world::cast::{Topology, MonitorIndex};
+use super::{Fault, FaultKind, ScenarioFile, Monitor, Scenario, Component, to_millis, settle_time, last_disruption_at, simulated};
+use crate::world::topology::{Topology, MonitorIndex};
 use crate::world::truth::{FaultEffect, GroundTruth, selects_monitor};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::route::{IncidentAttributes, RouteMatcher};
@@ -245,7 +245,7 @@ fn check_settle(scenario: &Scenario, errors: &mut ValidationErrors) {
         );
         errors.ensure(scenario.settle_ms <= remaining_ms, "settle", rule);
 
-        let minimum = rest::min_settle_time(scenario);
+        let minimum = settle_time::min_settle_time(scenario);
         let rule = format!("must be at least {}: {}", span_from_millis(minimum.duration_ms), minimum.reason);
         errors.ensure(to_millis(settle) >= minimum.duration_ms, "settle", rule);
     }

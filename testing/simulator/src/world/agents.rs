@@ -4,7 +4,7 @@ use super::link::{Links, Direction};
 use super::{Connection, Event, World};
 use crate::agent::{Action, DownlinkMessage, UplinkMessage};
 use crate::reference::CheckContext;
-use crate::world::cast::AgentIndex;
+use crate::world::topology::AgentIndex;
 use hyperverge_protocol::backoff::Backoff;
 use std::time::Duration;
 

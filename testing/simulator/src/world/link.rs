@@ -3,7 +3,7 @@
 //! Links behave like QUIC: messages within a connection are never lost or reordered, and packet
 //! loss only delays them. A partition that outlasts the idle timeout closes the connection.
 
-use super::cast::{AgentIndex, Topology};
+use super::topology::{AgentIndex, Topology};
 use super::truth::GroundTruth;
 use crate::random::{Random, Stream};
 use crate::scenario::{FaultKind, Scenario, to_millis};

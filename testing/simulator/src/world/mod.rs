@@ -4,15 +4,15 @@
 //! agents and control plane run production code for that, and [`truth`] models how the targets
 //! really behave.
 
-pub mod cast;
+pub mod topology;
 pub mod link;
 pub mod truth;
 
 mod agents;
 mod changes;
-mod controls;
+mod control_plane;
 mod retries;
-mod trouble;
+mod faults;
 
 use crate::agent::{Agent, Check, DownlinkMessage, UplinkMessage};
 use crate::control::ingest::PendingBatch;
@@ -23,7 +23,7 @@ use crate::random::{Random, Stream};
 use crate::reference::{CheckContext, ReferenceModel};
 use crate::rule::{Fleet, Rule, RuleAlert};
 use crate::scenario::Scenario;
-use cast::{AgentIndex, Topology};
+use topology::{AgentIndex, Topology};
 use hyperverge_agent_core::schedule::Ticket;
 use link::Links;
 use truth::{CheckResponse, GroundTruth};

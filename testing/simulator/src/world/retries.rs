@@ -2,7 +2,7 @@
 //! HyperVerge agents don't.
 
 use super::World;
-use super::cast::{AgentIndex, MonitorIndex};
+use super::topology::{AgentIndex, MonitorIndex};
 use super::truth::CheckResponse;
 use hyperverge_protocol::outcome::Outcome;
 

@@ -3,7 +3,7 @@
 //! This module is independent of HyperVerge's alerting logic. A target fails if its response
 //! doesn't meet the monitor's expectations.
 
-use super::cast::{AgentIndex, Topology, MonitorConfig, MonitorIndex, RegionIndex};
+use super::topology::{AgentIndex, Topology, MonitorConfig, MonitorIndex, RegionIndex};
 use crate::random::Random;
 use crate::scenario::{Fault, FaultKind, Scenario, Component, to_millis};
 use hyperverge_protocol::monitor::Kind;

@@ -4,7 +4,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-use hyperverge_agent_core::judge::{ResponseData, Evaluator};
+use hyperverge_agent_core::evaluator::{ResponseData, Evaluator};
 use hyperverge_agent_core::secrets::Secrets;
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{

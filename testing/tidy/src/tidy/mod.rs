@@ -14,7 +14,7 @@ mod layers;
 mod links;
 mod metric_names;
 mod migrations;
-mod module_head;
+mod module_docs;
 mod promql;
 mod pure_dependencies;
 mod pure_imports;
@@ -38,7 +38,7 @@ type CheckFn = fn(&Tree) -> Vec<Finding>;
 pub(crate) const RULES: [(&str, CheckFn); 14] = [
     ("file-length", file_length::check),
     ("file-names", file_names::check),
-    ("module-head", module_head::check),
+    ("module-head", module_docs::check),
     ("pure-dependencies", pure_dependencies::check),
     ("pure-imports", pure_imports::check),
     ("layers", layers::check),

@@ -1,8 +1,8 @@
 //! Example-based and property tests for the schedule.
 
 mod admission;
-mod any_order;
-mod bursts;
+mod properties;
+mod confirmations;
 mod time;
 
 use super::*;

@@ -1,7 +1,7 @@
 //! The WebSocket client (RFC 6455), for `kind: websocket`.
 
 mod frames;
-mod opening;
+mod upgrade;
 mod probe;
 
 pub use probe::WebsocketProbe;
@@ -15,7 +15,7 @@ use frames::MessageStream;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Outcome, Reason};
 use memchr::memmem;
-use opening::UpgradeRequest;
+use upgrade::UpgradeRequest;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 use url::Url;

@@ -6,7 +6,7 @@
 use super::super::meter::{Meter, MeteredStream};
 use super::super::stream::Stream;
 use super::drive::drive;
-use super::fault::{FailureBuilder, ResponseProgress};
+use super::errors::{FailureBuilder, ResponseProgress};
 use crate::probe::deadline::{Deadline, Phase};
 use crate::probe::failure::Failure;
 use crate::probe::limits;

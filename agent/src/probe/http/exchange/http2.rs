@@ -16,7 +16,7 @@ use super::super::stream::Stream;
 use super::super::target::Target;
 use super::RemainingBytes;
 use super::drive::drive;
-use super::fault::{FailureBuilder, ResponseProgress};
+use super::errors::{FailureBuilder, ResponseProgress};
 use crate::clock;
 use crate::probe::deadline::{Deadline, Phase};
 use crate::probe::dial::elapsed_since;

@@ -8,7 +8,7 @@
 //! To support a new version, add a module, an `Exchange` variant and its match arms.
 
 mod drive;
-mod fault;
+mod errors;
 mod http1;
 mod http2;
 mod http3;
@@ -24,8 +24,8 @@ use ::http::header::CONTENT_LENGTH;
 use ::http::response::Parts;
 use ::http::{HeaderMap, Method, Request, StatusCode, Version};
 use bytes::Bytes;
-use fault::FailureBuilder;
-use hyperverge_agent_core::judge::BodyReader;
+use errors::FailureBuilder;
+use hyperverge_agent_core::evaluator::BodyReader;
 use hyperverge_protocol::limits::MAX_SAMPLE_BYTES;
 use std::time::Duration;
 

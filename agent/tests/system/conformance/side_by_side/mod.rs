@@ -8,7 +8,7 @@
 //! `verdicts.rs` and a server to `world.rs`.
 
 mod blackbox;
-mod known;
+mod delay_servers;
 mod phases;
 mod verdicts;
 mod world;

@@ -6,7 +6,7 @@
 //! comparison table to that path.
 
 use super::blackbox::Blackbox;
-use super::known::{self, Delays, delay};
+use super::delay_servers::{self, Delays, delay};
 use crate::conformance::network::Network;
 use crate::conformance::servers::echo::{EchoReply, spawn_responder};
 use crate::conformance::servers::roots_with_pem;
@@ -63,8 +63,8 @@ fn every_phase_is_measured() {
     Network::new(&[NETWORK]).run("side_by_side::phases::every_phase_is_measured", || async {
         let table_path = std::env::var_os(TABLE_PATH_ENV);
         let rounds = if table_path.is_some() { 15 } else { 1 };
-        known::start_name_server();
-        let (tls, root) = known::tls_config(DELAYS.map(Delays::hostname).into());
+        delay_servers::start_name_server();
+        let (tls, root) = delay_servers::tls_config(DELAYS.map(Delays::hostname).into());
         let dir = tempfile::tempdir().expect("a folder");
         std::fs::write(dir.path().join("root.pem"), &root).expect("written");
         let (blackbox, _exporter) = Blackbox::start(&dir.path().join("root.pem"));
@@ -73,7 +73,7 @@ fn every_phase_is_measured() {
         let mut samples = Vec::new();
         for delays in DELAYS {
             let (http, https) =
-                (known::start_http_server(delays, None), known::start_http_server(delays, Some(Arc::clone(&tls))));
+                (delay_servers::start_http_server(delays, None), delay_servers::start_http_server(delays, Some(Arc::clone(&tls))));
             for scenario in [http_scenario(delays, "http", http), http_scenario(delays, "https", https), dns_scenario(delays)] {
                 samples.extend(measure(&scenario, &context, blackbox, rounds).await);
             }

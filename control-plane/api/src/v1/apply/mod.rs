@@ -2,7 +2,7 @@
 //!
 //! To support a new kind of resource, implement [`ManagedResource`] for it and add it to `kind.rs`.
 
-mod answer;
+mod response;
 mod batch;
 mod kind;
 mod one;
@@ -10,14 +10,14 @@ mod order;
 mod prune;
 mod request;
 mod unchanged;
-mod work;
+mod execute;
 
 use crate::admission::RequestMemory;
 use crate::caller::Viewer;
 use crate::input::JsonBody;
 use crate::limits::{MAX_APPLY_BYTES, SOURCE_PATH_LIMITS};
 use crate::{Api, Problem, body};
-use answer::ResponseBuilder;
+use response::ResponseBuilder;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use hyperverge_api_types as types;
@@ -109,7 +109,7 @@ async fn apply(
 
     let (_bulk_guard, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let ctx = one::ApplyContext { api: &api, caller, options: &options, secret_values: &secret_values, unchanged };
-    work::apply_all(&mut tx, ctx, &resources, &mut response).await?;
+    execute::apply_all(&mut tx, ctx, &resources, &mut response).await?;
 
     let should_commit = !options.dry_run && !response.has_errors();
     if should_commit {

@@ -1,6 +1,6 @@
 //! Deletes resources that are no longer defined by their source.
 
-use super::answer::ResponseBuilder;
+use super::response::ResponseBuilder;
 use super::one::repository_conflict;
 use super::{ApplyOptions, ResourceKind};
 use crate::Problem;

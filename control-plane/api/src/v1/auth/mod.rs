@@ -1,22 +1,22 @@
 //! Authentication endpoints.
 
 mod cookie;
-mod factor;
+mod two_factor;
 mod forgot;
 mod invitation;
 mod join;
 mod login;
 mod logout;
 mod oidc;
-mod recognise;
+mod authenticate;
 mod refresh;
 mod register;
 mod reset;
 mod setup;
 
-pub(super) use factor::{CodeOutcome, record_code_attempt, verify_code as require_code};
+pub(super) use two_factor::{CodeOutcome, record_code_attempt, verify_code as require_code};
 pub(super) use oidc::start_sign_in;
-pub(super) use recognise::{password_block_reason, authenticate_user};
+pub(super) use authenticate::{password_block_reason, authenticate_user};
 
 use crate::limits;
 use crate::{Api, Problem};

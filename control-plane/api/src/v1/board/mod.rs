@@ -4,7 +4,7 @@
 
 mod checks;
 mod items;
-mod kept;
+mod cache;
 mod page;
 mod read;
 mod refresh;

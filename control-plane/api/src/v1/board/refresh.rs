@@ -1,7 +1,7 @@
 //! Refreshes a cached dashboard when a request finds it stale. Only one task refreshes a dashboard
 //! at a time.
 
-use super::kept::CachedDashboard;
+use super::cache::CachedDashboard;
 use super::read::BoardReader;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::OrganisationId;

@@ -12,8 +12,8 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::differences::{ComparedMonitor, Difference, differences};
 use hyperverge_control_core::ids::{OrganisationId, RegionId};
 use hyperverge_control_core::time::Timestamp;
-use hyperverge_control_store::latency::compared;
-use hyperverge_control_store::monitors_found::has_labels;
+use hyperverge_control_store::latency::region_comparison;
+use hyperverge_control_store::monitor_search::has_labels;
 use hyperverge_control_store::{Store, StoreError};
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -120,8 +120,8 @@ impl DifferenceCache {
         let now = tx.now().await?;
         if entry.monitors.len() <= DIFFERENCE_CACHE_THRESHOLD || !entry.validity.contains(&now) {
             let started_at = hyperverge_control_base::clock::wall();
-            let ids = compared::find_divergent_monitors(&mut tx, organisation, MAX_DIFFERING_MONITORS).await?;
-            entry.monitors = compared::load_monitors(&mut tx, organisation, &ids, now).await?.into();
+            let ids = region_comparison::find_divergent_monitors(&mut tx, organisation, MAX_DIFFERING_MONITORS).await?;
+            entry.monitors = region_comparison::load_monitors(&mut tx, organisation, &ids, now).await?.into();
             entry.validity = now..now + 10 * (hyperverge_control_base::clock::wall() - started_at);
         }
         Ok(entry.monitors.clone())

@@ -1,6 +1,6 @@
 //! `GET /region-comparison`.
 
-use super::figures;
+use super::stats;
 use crate::caller::Viewer;
 use crate::input::Params;
 use crate::limits::COMPARISON_SERIES_PER_PAGE;
@@ -12,8 +12,8 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
-use hyperverge_control_store::latency::compared;
-use hyperverge_control_store::monitors_found::{self, Filter};
+use hyperverge_control_store::latency::region_comparison;
+use hyperverge_control_store::monitor_search::{self, Filter};
 use hyperverge_control_store::{Tx, monitors, states};
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
@@ -77,7 +77,7 @@ pub(super) async fn compare(
 
     let matches = query.find_monitors(&mut tx, organisation).await?;
     let ranks = match matches.len() > 1 || !after.is_empty() {
-        true => compared::rank_affected_monitors(&mut tx, organisation, &range, as_of).await?,
+        true => region_comparison::rank_affected_monitors(&mut tx, organisation, &range, as_of).await?,
         false => Default::default(),
     };
     let with_sort_key = |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&HEALTHY_RANK)), id);
@@ -96,7 +96,7 @@ pub(super) async fn compare(
     }
 
     let next_cursor = (consumed < remaining.len()).then(|| format!("{as_of} {}", remaining[consumed - 1].0));
-    Ok(Paged::with_next_key(figures::load(&mut tx, organisation, &page_monitors, &range, now).await?, next_cursor))
+    Ok(Paged::with_next_key(stats::load(&mut tx, organisation, &page_monitors, &range, now).await?, next_cursor))
 }
 
 fn parse_cursor(key: &str, now: Timestamp) -> Result<(Timestamp, String), Problem> {
@@ -132,7 +132,7 @@ impl ComparisonQuery {
             return Ok(monitor.map(|monitor| (id, monitor.spec.name)).into_iter().collect());
         }
 
-        let mut matches = monitors_found::list_names(tx, organisation, &filter, "", usize::MAX).await?;
+        let mut matches = monitor_search::list_names(tx, organisation, &filter, "", usize::MAX).await?;
         matches.retain(|(id, _)| requested_id.is_none_or(|requested_id| requested_id == *id));
         Ok(matches)
     }

@@ -1,7 +1,7 @@
 //! Endpoints for comparing regions, covering both historical statistics and current differences.
 
 mod differences;
-mod figures;
+mod stats;
 mod list;
 
 pub(crate) use differences::DifferenceCache;

@@ -12,7 +12,7 @@ use hyperverge_control_core::selection::Selection;
 use hyperverge_control_core::time::{TimeDelta, Timestamp};
 use hyperverge_control_core::uptime::ManualCorrection;
 use hyperverge_control_store::manual_corrections::{self, CORRECTIONS, StoredCorrection};
-use hyperverge_control_store::{StoreError, Table, pasts};
+use hyperverge_control_store::{StoreError, Table, uptime_history};
 use hyperverge_protocol::problem::FieldProblem;
 use std::convert::Infallible;
 
@@ -38,7 +38,7 @@ impl CrudResource for Correction {
         } else {
             end
         };
-        let known_monitors = pasts::load_known_monitors(ctx.tx, ctx.caller.organisation, period.start).await?;
+        let known_monitors = uptime_history::load_known_monitors(ctx.tx, ctx.caller.organisation, period.start).await?;
         let members = Selection { monitors: &monitors, labels: &labels }.select(&known_monitors, &period);
 
         // A monitor created after the period had no labels during it, so it can only be selected by

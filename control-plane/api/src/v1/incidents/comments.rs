@@ -1,6 +1,6 @@
 //! `GET` and `POST /incidents/{id}/comments`.
 
-use super::people::UserEmails;
+use super::participants::UserEmails;
 use crate::caller::{Editor, Viewer};
 use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::input::{Id, JsonBody, Params};

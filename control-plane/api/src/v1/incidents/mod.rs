@@ -8,7 +8,7 @@ mod follow_ups;
 mod get;
 mod lanes;
 mod list;
-mod people;
+mod participants;
 mod post_mortem;
 mod timeline;
 
@@ -21,7 +21,7 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::incidents::Incident;
 use hyperverge_control_store::{Tx, alerts};
-use people::UserEmails;
+use participants::UserEmails;
 use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;

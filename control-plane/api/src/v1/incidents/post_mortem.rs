@@ -1,6 +1,6 @@
 //! `GET /incidents/{id}/post-mortem`.
 
-use super::people::UserEmails;
+use super::participants::UserEmails;
 use crate::caller::Viewer;
 use crate::input::Id;
 use crate::limits;

@@ -1,6 +1,6 @@
 //! `POST /monitors/{id}/check`: runs an immediate check from each region and stores the results.
 
-use super::asked::missing_region;
+use super::pending_check::missing_region;
 use super::results::result_view;
 use super::trial::{MINUTE, millis};
 use crate::caller::Editor;

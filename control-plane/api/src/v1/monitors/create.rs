@@ -1,6 +1,6 @@
 //! `POST /monitors`.
 
-use super::{ability, heartbeat, validate_draft, map_name_conflict, references, secrets, wake_background_tasks};
+use super::{capabilities, heartbeat, validate_draft, map_name_conflict, references, secrets, wake_background_tasks};
 use crate::caller::Editor;
 use crate::create::{BeginOutcome, CreateOperation, CreateRequest};
 use crate::from_stored::FromStored;
@@ -50,7 +50,7 @@ pub(super) async fn create(
     };
 
     let monitor = insert(&mut create.tx, &api, caller, draft).await?;
-    let warnings = ability::collect_warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
+    let warnings = capabilities::collect_warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
     let view = types::Monitor { warnings, ..FromStored::from_stored(monitor) };
     let response = create.finish(&api, &view).await?;
     wake_background_tasks(&api);

@@ -7,7 +7,7 @@ use crate::v1::named;
 use hyperverge_control_core::ids::OrganisationId;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::monitors::{self, Monitor};
-use hyperverge_control_store::monitors_found::{self, Filter, State};
+use hyperverge_control_store::monitor_search::{self, Filter, State};
 use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 
@@ -57,7 +57,7 @@ impl MonitorsQuery {
 
         let mut matches = match filter.is_empty() {
             true => monitors::list_page(tx, organisation, &after, rows).await?,
-            false => monitors_found::list_page(tx, organisation, &filter, &after, rows).await?,
+            false => monitor_search::list_page(tx, organisation, &filter, &after, rows).await?,
         };
         hyperverge_control_store::states::apply_display_verdicts(tx, organisation, &mut matches).await?;
         Ok((page, matches))

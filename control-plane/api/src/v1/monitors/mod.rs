@@ -1,8 +1,8 @@
 //! Endpoints for managing monitors, reading their states and results, and running on-demand checks.
 
-mod ability;
+mod capabilities;
 mod applied;
-mod asked;
+mod pending_check;
 mod check;
 mod create;
 mod delete;
@@ -38,7 +38,7 @@ use crate::{Api, Problem, Timestamp as ApiTimestamp};
 use http::HeaderValue;
 use hyperverge_api_types as types;
 use hyperverge_api_types::OpenEnum;
-use hyperverge_control_base::feasible;
+use hyperverge_control_base::spec_validation;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::secrets::named::validate_monitor;
 use hyperverge_control_core::secrets::restore;
@@ -119,7 +119,7 @@ fn validate_draft(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Dr
         Err(errors) => (spec, merge_problems(problems, errors)),
     };
     let problems = validate_monitor(&value, stored, problems);
-    let problems = merge_problems(problems, feasible::validate(&value, stored));
+    let problems = merge_problems(problems, spec_validation::validate(&value, stored));
     Draft { problems, value }
 }
 

@@ -11,7 +11,7 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_store::monitors;
-use hyperverge_control_store::monitors_found::{self, Filter};
+use hyperverge_control_store::monitor_search::{self, Filter};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -134,7 +134,7 @@ impl MonitorSelector {
             let filter = Filter { labels, ..Filter::default() };
             let limit = i64::try_from(max_monitors + 1).unwrap_or(i64::MAX);
             let mut tx = api.shared.store.read().await?;
-            let matches = monitors_found::list_page(&mut tx, organisation, &filter, "", limit).await?;
+            let matches = monitor_search::list_page(&mut tx, organisation, &filter, "", limit).await?;
             ids = matches.into_iter().map(|monitor| monitor.id).collect();
         }
 

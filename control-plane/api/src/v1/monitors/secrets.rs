@@ -2,7 +2,7 @@
 
 use crate::v1::secrets::{ResolvedSecrets, load_referenced_secrets};
 use crate::{Api, Problem};
-use hyperverge_control_base::feasible;
+use hyperverge_control_base::spec_validation;
 use hyperverge_control_core::ids::{MonitorId, SecretId};
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::named::{
@@ -63,7 +63,7 @@ pub(super) async fn resolve_with_overrides(
     {
         return Err(Problem::forbidden_field(problem));
     }
-    match feasible::validate_tls_key(&resolved) {
+    match spec_validation::validate_tls_key(&resolved) {
         problems if problems.is_empty() => Ok(ResolvedSpec { spec: resolved, secret_ids: ids }),
         problems => Err(Problem::invalid(problems)),
     }

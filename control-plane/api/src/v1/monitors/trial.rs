@@ -3,7 +3,7 @@
 //! A scheduler signs the request, and the gateway that holds the agent's session forwards it. This
 //! lets any API process reach any agent.
 
-use super::asked::{PendingCheck, NDJSON_CONTENT_TYPE, missing_region, accepts_ndjson};
+use super::pending_check::{PendingCheck, NDJSON_CONTENT_TYPE, missing_region, accepts_ndjson};
 use super::preview::{PreviewQuery, PreviewReader};
 use super::{validate_draft, references, secrets};
 use crate::caller::Editor;

@@ -7,12 +7,12 @@ mod delete;
 mod read;
 mod references;
 mod revision;
-mod unstored;
+mod ephemeral;
 
 pub(super) use applied::Secrets;
 pub(super) use references::{ResolvedSecrets, load_referenced_secrets};
 pub(super) use revision::propagate_changes;
-pub(super) use unstored::resolve_ephemeral_secrets;
+pub(super) use ephemeral::resolve_ephemeral_secrets;
 
 use crate::limits::MAX_LISTED_SECRET_USES;
 use crate::precondition::{short_hash, etag_with_state};

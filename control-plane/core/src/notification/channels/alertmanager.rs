@@ -5,7 +5,7 @@
 //! them all. It also routes by label, so the members of a group are sent separately.
 
 use super::webhook::validate_url;
-use super::words::{alert_resolved_at, format_lists, page_url, format_summary};
+use super::formatting::{alert_resolved_at, format_lists, page_url, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key, validate_password};
 use crate::notification::limits::MAX_ALERTMANAGER_TEXT_CHARS;
 use crate::notification::{

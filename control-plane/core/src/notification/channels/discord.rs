@@ -1,7 +1,7 @@
 //! The `discord` channel, which posts to a Discord channel through a webhook.
 
 use super::webhook::validate_url;
-use super::words::{escape_markdown, escape_and_truncate, format_lists, display_urgency, page_url, footer_text, format_summary};
+use super::formatting::{escape_markdown, escape_and_truncate, format_lists, display_urgency, page_url, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
 use crate::notification::limits::{
     MAX_DISCORD_FOOTER_CHARS, MAX_DISCORD_POST_CHARS, MAX_DISCORD_TEXT_CHARS, MAX_DISCORD_TITLE_CHARS,

@@ -2,7 +2,7 @@
 //! thread per incident.
 
 use super::webhook::validate_url;
-use super::words::{escape_and_truncate, message_links, format_lists, footer_text, format_summary};
+use super::formatting::{escape_and_truncate, message_links, format_lists, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
 use crate::notification::limits::{MAX_CHAT_TEXT_CHARS, MAX_CHAT_TITLE_CHARS};
 use crate::notification::{AttemptResult, Content, HttpResponse, HttpRequest, OutgoingMessage, Payload};

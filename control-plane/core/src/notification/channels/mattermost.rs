@@ -1,7 +1,7 @@
 //! The `mattermost` channel, which posts to a Mattermost channel through an incoming webhook.
 
 use super::webhook::validate_url;
-use super::words::{escape_markdown, escape_and_truncate, message_links, format_lists, display_urgency, footer_text, format_summary};
+use super::formatting::{escape_markdown, escape_and_truncate, message_links, format_lists, display_urgency, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
 use crate::notification::limits::{MAX_CHAT_TEXT_CHARS, MAX_CHAT_TITLE_CHARS};
 use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};

@@ -13,7 +13,7 @@ mod discord;
 mod email;
 mod google_chat;
 mod mattermost;
-mod named;
+mod named_secrets;
 mod ntfy;
 mod opsgenie;
 mod pagerduty;
@@ -26,7 +26,7 @@ mod telegram;
 mod twilio;
 mod webhook;
 mod webhook_body;
-mod words;
+mod formatting;
 
 pub use alertmanager::AlertmanagerConfig;
 pub use custom::CustomConfig;
@@ -35,7 +35,7 @@ pub use email::EmailConfig;
 pub(crate) use email::{validate_recipients, is_email_address};
 pub use google_chat::GoogleChatConfig;
 pub use mattermost::MattermostConfig;
-pub use named::{channel_secret_names, resolve_channel_secrets, with_dummy_secrets};
+pub use named_secrets::{channel_secret_names, resolve_channel_secrets, with_dummy_secrets};
 pub use ntfy::NtfyConfig;
 pub use opsgenie::OpsgenieConfig;
 pub use pagerduty::PagerDutyConfig;
@@ -49,8 +49,8 @@ pub use twilio::TwilioConfig;
 pub use webhook::WebhookConfig;
 pub(crate) use webhook::validate_url as check_webhook_url;
 pub(super) use webhook::webhook_data;
-pub use words::{Urgency, message_links, display_urgency};
-pub(super) use words::{format_lists, format_plain_body, format_summary};
+pub use formatting::{Urgency, message_links, display_urgency};
+pub(super) use formatting::{format_lists, format_plain_body, format_summary};
 
 use super::limits::MAX_CHANNEL_KEY_CHARS;
 use super::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};
@@ -373,7 +373,7 @@ impl ChannelConfig {
             let message = format!("must be {} for a channel of kind {kind}", kind.info().example);
             vec![FieldProblem::new("config", message)]
         })?;
-        let problems = named::validate(&config);
+        let problems = named_secrets::validate(&config);
         if problems.is_empty() { Ok(config) } else { Err(problems) }
     }
 }

@@ -1,7 +1,7 @@
 //! The `ntfy` channel, which sends push notifications through ntfy.sh or a self-hosted server.
 
 use super::webhook::validate_url;
-use super::words::{Urgency, escape_and_truncate, format_lists, display_urgency, page_url, format_summary};
+use super::formatting::{Urgency, escape_and_truncate, format_lists, display_urgency, page_url, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
 use crate::notification::limits::{MAX_NTFY_TEXT_CHARS, MAX_NTFY_TITLE_CHARS};
 use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};

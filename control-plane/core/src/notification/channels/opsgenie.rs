@@ -2,7 +2,7 @@
 //! Opsgenie. Both use the same API.
 
 use super::webhook::validate_url;
-use super::words::{Urgency, alert_resolved_at, escape_and_truncate, format_lists, page_url, footer_text, format_summary, urgency};
+use super::formatting::{Urgency, alert_resolved_at, escape_and_truncate, format_lists, page_url, footer_text, format_summary, urgency};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
 use crate::notification::limits::{MAX_OPSGENIE_MESSAGE_CHARS, MAX_OPSGENIE_TEXT_CHARS};
 use crate::notification::{

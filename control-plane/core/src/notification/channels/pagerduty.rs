@@ -2,7 +2,7 @@
 //! API v2.
 
 use super::webhook::validate_url;
-use super::words::{Urgency, alert_resolved_at, escape_and_truncate, page_url, page_label, urgency};
+use super::formatting::{Urgency, alert_resolved_at, escape_and_truncate, page_url, page_label, urgency};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
 use crate::notification::limits::MAX_PAGERDUTY_SUMMARY_CHARS;
 use crate::notification::{AttemptResult, Content, HttpResponse, HttpRequest, OutgoingMessage, Payload};

@@ -1,7 +1,7 @@
 //! The `pushover` channel, which sends push notifications to a Pushover user or group.
 
 use super::webhook::validate_url;
-use super::words::{Urgency, escape_and_truncate, format_lists, page_url, page_label, format_summary, urgency};
+use super::formatting::{Urgency, escape_and_truncate, format_lists, page_url, page_label, format_summary, urgency};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key};
 use crate::notification::limits::{MAX_PUSHOVER_TEXT_CHARS, MAX_PUSHOVER_TITLE_CHARS, MAX_PUSHOVER_URL_CHARS};
 use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};

@@ -4,7 +4,7 @@
 //! prevents a monitor name or a target's response from injecting mentions or links.
 
 use super::webhook::validate_url;
-use super::words::{escape_and_truncate, message_links, format_lists, page_url, footer_text, format_summary};
+use super::formatting::{escape_and_truncate, message_links, format_lists, page_url, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
 use crate::notification::limits::{MAX_SLACK_HEADER_CHARS, MAX_SLACK_SECTION_CHARS, MAX_SLACK_TEXT_CHARS};
 use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};

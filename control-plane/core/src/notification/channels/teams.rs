@@ -2,7 +2,7 @@
 //! webhook.
 
 use super::webhook::validate_url;
-use super::words::{Urgency, message_links, format_lists, display_urgency, footer_text, format_summary};
+use super::formatting::{Urgency, message_links, format_lists, display_urgency, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText};
 use crate::notification::limits::MAX_TEAMS_CARD_BYTES;
 use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};

@@ -1,7 +1,7 @@
 //! The `telegram` channel, which posts to a Telegram chat as a bot.
 
 use super::webhook::validate_url;
-use super::words::{escape_and_truncate, message_links, format_lists, footer_text, format_summary};
+use super::formatting::{escape_and_truncate, message_links, format_lists, footer_text, format_summary};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key, string_or_number};
 use crate::notification::limits::MAX_TELEGRAM_CHARS;
 use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};

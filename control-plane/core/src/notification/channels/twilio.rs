@@ -2,7 +2,7 @@
 //! phone call.
 
 use super::webhook::validate_url;
-use super::words::{Urgency, escape_and_truncate, page_url, urgency};
+use super::formatting::{Urgency, escape_and_truncate, page_url, urgency};
 use super::{Channel, ConfigFieldType, KindInfo, SecretText, validate_key, string_or_list};
 use crate::notification::limits::{MAX_PHONE_RECIPIENTS, MAX_SMS_TEXT_CHARS};
 use crate::notification::{AttemptResult, HttpResponse, HttpRequest, OutgoingMessage, Payload};

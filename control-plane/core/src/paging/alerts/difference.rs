@@ -10,7 +10,7 @@
 //! | The failure became global or recurred | `widened`, skipped on human-facing channels within a minute of another message |
 //! | The channel's reminder is due | `reminder` |
 
-use super::wanted::MuteState;
+use super::desired::MuteState;
 use super::{AlertKey, AlertMessage, Reconciler, AlertMembership, AlertLevel};
 use crate::incident::{Finding, Incident};
 use crate::notification::{NoticeFollowUp, NoticeKind};

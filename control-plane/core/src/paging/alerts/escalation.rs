@@ -3,8 +3,8 @@
 //! A step is complete once its channel has a message created at or after the step's due time. The
 //! escalation timer is paused while a silence or maintenance window covers the incident.
 
-use super::held::SentAlerts;
-use super::wanted::{MuteState, UNSTABLE_RECHECK_DELAY};
+use super::sent::SentAlerts;
+use super::desired::{MuteState, UNSTABLE_RECHECK_DELAY};
 use super::{AlertKey, Reconciler};
 use crate::ids::{ChannelId, IncidentId, MonitorId};
 use crate::incident::{Incident, IncidentState};

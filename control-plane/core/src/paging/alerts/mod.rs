@@ -21,9 +21,9 @@
 mod difference;
 mod escalation;
 mod forecast;
-mod held;
+mod sent;
 mod old_rows;
-mod wanted;
+mod desired;
 mod wording;
 
 use super::{PagingSnapshot, RecipientResolver, StoredGroup, TimelineNote};
@@ -39,7 +39,7 @@ use uuid::Uuid;
 
 pub use escalation::RESUME_GRACE_PERIOD;
 pub use forecast::{FORECAST_HORIZON, FollowUp, Forecast, forecast};
-pub use held::{AlertKey, AlertMembership, AlertLevel, ReconcileRequest, Outbox};
+pub use sent::{AlertKey, AlertMembership, AlertLevel, ReconcileRequest, Outbox};
 
 /// The state needed to reconcile a set of incidents, including all other incidents that share a
 /// group or alert with them.
@@ -120,7 +120,7 @@ pub fn reconcile_alerts(
 ) -> AlertChanges {
     let mut changes = AlertChanges::default();
     let mut sent = old_rows::reconstruct_sent_alerts(&mut snapshot, recipients, &mut changes);
-    changes.severity_changes = wanted::update_severities(&mut snapshot, &sent, now);
+    changes.severity_changes = desired::update_severities(&mut snapshot, &sent, now);
 
     let mut reconciler = Reconciler::new(&snapshot, recipients, public_url, now, changes);
     reconciler.add_desired_alerts(&mut sent);

@@ -2,7 +2,7 @@
 //!
 //! This also covers rolling upgrades, during which an older replica may open and resolve alerts.
 
-use super::held::SentAlerts;
+use super::sent::SentAlerts;
 use super::{AlertChanges, AlertKey, AlertSnapshot, AlertMembership, AlertLevel};
 use crate::ids::IncidentId;
 use crate::incident::{Announcement, Finding};

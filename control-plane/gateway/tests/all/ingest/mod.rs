@@ -3,14 +3,14 @@
 //! Every test runs against real SQLite and PostgreSQL databases.
 
 mod backtest;
-mod behind;
+mod lagging;
 mod confirmations;
 mod correlation;
 mod explain;
 mod failure_rate;
 mod fleet;
-mod lasting;
-mod numbers;
+mod ongoing_outages;
+mod batch_numbers;
 mod record;
 mod secrets;
 mod traces;

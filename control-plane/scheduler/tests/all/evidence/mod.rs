@@ -1,15 +1,15 @@
 //! Tests that a failing subject is never shown as healthy just because its data stops arriving,
 //! whatever the reason.
 
-mod places;
+mod views;
 mod subjects;
-mod ways;
+mod data_loss;
 
-use hyperverge_test_fixtures::checked::LatencyFixture;
+use hyperverge_test_fixtures::latency_fixture::LatencyFixture;
 use hyperverge_test_fixtures::editor::HOUR;
 use hyperverge_test_servers::back_ends::on_both_databases;
 use subjects::Subject;
-use ways::DataLoss;
+use data_loss::DataLoss;
 
 const NO_VIEWS: [String; 0] = [];
 
@@ -21,9 +21,9 @@ async fn assert_never_shown_healthy(subject: Subject) {
             let incident = env.regions.incidents().await.pop().expect("an incident");
             assert!(incident.paged || incident.stays_warning, "{subject:?}: {incident:?}");
 
-            places::publish(&env, subject.monitor_name()).await;
+            views::publish(&env, subject.monitor_name()).await;
             loss.apply(&mut env, subject, monitor).await;
-            let healthy_views = places::showing_healthy(&mut env, subject, loss, monitor).await;
+            let healthy_views = views::showing_healthy(&mut env, subject, loss, monitor).await;
             assert_eq!(healthy_views, NO_VIEWS, "{subject:?} after {loss:?}");
 
             let resolution = env.get(&format!("incidents/{}", incident.id)).await["end"].take();
@@ -73,11 +73,11 @@ async fn monitor_is_shown_healthy_only_while_results_arrive() {
             for index in 0..2 {
                 env.set_verdicts(index, &[(env.now().await - 8 * HOUR, "up")]).await;
             }
-            places::publish(&env, "cart").await;
+            views::publish(&env, "cart").await;
             if has_downtime {
                 loss.apply(&mut env, Subject::Outage, monitor).await;
             }
-            let healthy_views = places::showing_healthy(&mut env, Subject::Outage, loss, monitor).await;
+            let healthy_views = views::showing_healthy(&mut env, Subject::Outage, loss, monitor).await;
             assert_eq!(healthy_views.len(), expected_count, "{healthy_views:?}");
         })
         .await;

@@ -9,7 +9,7 @@ use hyperverge_control_services::evaluation::evaluate_jobs;
 use hyperverge_control_store::results::NewResult;
 use hyperverge_control_store::{params, states};
 use hyperverge_protocol::outcome::Outcome;
-use hyperverge_test_fixtures::checked::{LatencyFixture, CHECK_INTERVAL};
+use hyperverge_test_fixtures::latency_fixture::{LatencyFixture, CHECK_INTERVAL};
 use hyperverge_test_fixtures::editor::HOUR;
 use serde_json::{Value, json};
 

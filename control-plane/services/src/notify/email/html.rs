@@ -1,6 +1,6 @@
 //! Renders notification, subscriber and account emails as HTML.
 
-use crate::look::mail::{HtmlEmail, Tone, buttons, details_table, list};
+use crate::theme::mail::{HtmlEmail, Tone, buttons, details_table, list};
 use hyperverge_control_core::notification::{OutgoingMessage, Urgency, message_links, display_urgency};
 use hyperverge_control_core::status_page::markdown;
 use maud::{Markup, PreEscaped, html};

@@ -6,7 +6,7 @@ mod tables;
 
 use super::model::Report;
 use super::text::{format_time_spent, format_duration, format_latency, format_percent};
-use crate::look::inline_css_vars;
+use crate::theme::inline_css_vars;
 use hyperverge_control_core::calendar::Calendar;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use std::sync::LazyLock;

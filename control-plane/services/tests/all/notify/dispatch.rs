@@ -1,6 +1,6 @@
 //! Tests guarantees common to all channels: ordering, crash recovery, shutdown and isolation.
 
-use crate::support::stage::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, wait_for, escalated_notice};
+use crate::support::fixture::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, wait_for, escalated_notice};
 use axum::Router;
 use axum::extract::ConnectInfo;
 use axum::routing::post;

@@ -2,9 +2,9 @@
 //! in `tests/system/`.
 
 mod dispatch;
-mod many;
+mod stress;
 mod providers;
 mod receipts;
 mod slack_webhook;
-mod ways_out;
+mod egress;
 mod webhook;

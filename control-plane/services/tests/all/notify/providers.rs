@@ -1,6 +1,6 @@
 //! Tests chat, push and paging channels against mock receivers that imitate each provider.
 
-use crate::support::stage::{TEST_TIMINGS, Fixture, notice, opened_notice};
+use crate::support::fixture::{TEST_TIMINGS, Fixture, notice, opened_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::IncidentId;
 use hyperverge_control_core::notification::{

@@ -1,11 +1,11 @@
 //! Tests providers that accept a request even though the message is never delivered.
 
-use crate::support::stage::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, escalated_notice};
+use crate::support::fixture::{TEST_TIMINGS, Fixture, opened_notice, resolved_notice, escalated_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::ids::ChannelId;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, DeliveryState, Notice};
 use hyperverge_control_core::time::TimeDelta;
-use hyperverge_control_store::{params, pulse};
+use hyperverge_control_store::{params, pipeline_health};
 use hyperverge_test_servers::receiver::{MockResponse, MockReceiver};
 use serde_json::{Value, json};
 
@@ -101,7 +101,7 @@ async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
     let is_delivery_failing = async |offset: TimeDelta| {
         let mut tx = fixture.shared.store.read().await.unwrap();
         let now = tx.now().await.unwrap();
-        pulse::load(&mut tx, now + offset).await.unwrap().all_deliveries_failing
+        pipeline_health::load(&mut tx, now + offset).await.unwrap().all_deliveries_failing
     };
     let (broken, working) =
         (MockReceiver::start(vec![MockResponse::status(500); 99]).await, MockReceiver::start([]).await);

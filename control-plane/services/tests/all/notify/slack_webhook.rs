@@ -1,6 +1,6 @@
 //! Tests the `slack_webhook` channel against a mock Slack server.
 
-use crate::support::stage::{TEST_TIMINGS, Fixture, notice, opened_notice};
+use crate::support::fixture::{TEST_TIMINGS, Fixture, notice, opened_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind};
 use hyperverge_control_core::time::TimeDelta;

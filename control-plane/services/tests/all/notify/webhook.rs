@@ -1,6 +1,6 @@
 //! Tests the webhook channel against well-behaved and misbehaving receivers.
 
-use crate::support::stage::{TEST_TIMINGS, Fixture, notice, opened_notice};
+use crate::support::fixture::{TEST_TIMINGS, Fixture, notice, opened_notice};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind, NoticeRegion};
 use hyperverge_control_core::time::{TimeDelta, Timestamp};

@@ -10,9 +10,9 @@
 //! `upkeep.position` stores the index into [`PASSES`] in its upper 32 bits, and the cursor within
 //! that pass in its lower 32 bits.
 
-mod free;
+mod freelist;
 mod pages;
-mod trees;
+mod btree;
 
 use super::Database;
 use crate::limits::{MAX_SCRUB_SCAN_TIME, WAL_TRUNCATE_TIMEOUT, MAX_SCRUB_WRITE_TIME};
@@ -135,8 +135,8 @@ impl Database {
     async fn scan_pages(&self, pass: Pass, cursor: u32) -> Result<ScanResult, StoreError> {
         let (mut tx, deadline) = (self.begin_read_only().await?, Deadline::after(MAX_SCRUB_SCAN_TIME));
         match pass {
-            Pass::Freelist => free::scan(&mut tx, cursor, deadline).await,
-            Pass::BTree => trees::scan(&mut tx, cursor, deadline).await,
+            Pass::Freelist => freelist::scan(&mut tx, cursor, deadline).await,
+            Pass::BTree => btree::scan(&mut tx, cursor, deadline).await,
         }
     }
 
@@ -146,8 +146,8 @@ impl Database {
         let mut tx = self.begin().await?;
         let deadline = Deadline::after(MAX_SCRUB_WRITE_TIME);
         let overwritten = match pass {
-            Pass::Freelist => free::overwrite(&mut tx, dirty_pages, deadline).await?,
-            Pass::BTree => trees::overwrite(&mut tx, dirty_pages, deadline).await?,
+            Pass::Freelist => freelist::overwrite(&mut tx, dirty_pages, deadline).await?,
+            Pass::BTree => btree::overwrite(&mut tx, dirty_pages, deadline).await?,
         };
         tx.commit().await?;
 

@@ -3,7 +3,7 @@
 //! Version 0.4.0 wrote the whole command, including the token, to the audit log. An upgrade must
 //! remove the token from the database without revoking it.
 
-use crate::bed::{self, TestbedConfig};
+use crate::testbed::{self, TestbedConfig};
 use crate::installation::REGIONS;
 use crate::installation::api::{TIMEOUT, list_items};
 use crate::installation::format_2::string_field;
@@ -107,7 +107,7 @@ impl RecordedToken {
         token.url = None;
 
         let directory = tempfile::tempdir()?;
-        let workspace = bed::build_workspace(&TestbedConfig::default(), directory.path())?;
+        let workspace = testbed::build_workspace(&TestbedConfig::default(), directory.path())?;
         Agent::enrol(&workspace, REGION, &token.to_text()).await?;
         Ok(())
     }

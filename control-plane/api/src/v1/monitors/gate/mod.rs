@@ -8,7 +8,7 @@ mod advice;
 mod progress;
 mod selection;
 
-use super::asked::{NDJSON_CONTENT_TYPE, accepts_ndjson};
+use super::pending_check::{NDJSON_CONTENT_TYPE, accepts_ndjson};
 use super::trial::{MINUTE, select_agents, millis};
 use super::{validate_draft, secrets};
 use crate::caller::Editor;

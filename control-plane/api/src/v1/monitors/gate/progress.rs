@@ -2,7 +2,7 @@
 //! finish.
 
 use crate::limits::{TEST_KEEPALIVE_INTERVAL, TEST_POLL_INTERVAL};
-use crate::v1::monitors::asked::build_check_response;
+use crate::v1::monitors::pending_check::build_check_response;
 use crate::{Api, Problem};
 use axum::body::Body;
 use futures_util::stream;

@@ -7,7 +7,7 @@ use hyperverge_api_types::{NewTest, MAX_TESTED_MONITORS};
 use hyperverge_control_core::ids::{MonitorId, OrganisationId};
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_store::monitors::{self, Monitor};
-use hyperverge_control_store::monitors_found::{self, Filter};
+use hyperverge_control_store::monitor_search::{self, Filter};
 use hyperverge_control_store::{Tx, names};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -53,7 +53,7 @@ pub(super) async fn select_monitors(
             .map(|(name, value)| (name, Some(value).filter(|value| value != ANY)));
         let filter = Filter { labels: labels.collect(), ..Filter::default() };
         let limit = i64::try_from(MAX_TESTED_MONITORS + 1).unwrap_or(i64::MAX);
-        let page = monitors_found::list_page(tx, organisation, &filter, "", limit).await?;
+        let page = monitor_search::list_page(tx, organisation, &filter, "", limit).await?;
         by_name.extend(page.into_iter().map(|monitor| (monitor.spec.name.clone(), monitor)));
     }
 

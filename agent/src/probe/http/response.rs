@@ -1,0 +1,90 @@
+//! Reads and evaluates the final response to a request.
+
+use super::decode::BodyDecoder;
+use super::exchange::Exchange;
+use super::{HttpProbe, Session, events, header_pairs};
+use crate::probe::deadline::Deadline;
+use crate::probe::dial::add_duration;
+use crate::probe::failure::Failure;
+use crate::probe::{ProbeContext, limits};
+use ::http::response::Parts;
+use hyperverge_agent_core::evaluator::ResponseData;
+use hyperverge_protocol::limits::{DEFAULT_BODY_LIMIT, MAX_SAMPLE_BYTES};
+use hyperverge_protocol::outcome::Observation;
+
+impl HttpProbe {
+    pub(super) async fn handle_response(
+        &self,
+        context: &ProbeContext,
+        mut exchange: Exchange<'_>,
+        head: &Parts,
+        session: &mut Session,
+        deadline: &mut Deadline<'_>,
+        observation: &mut Observation,
+    ) -> Result<(), Failure> {
+        // Hold the memory reservation until the body has been evaluated.
+        let mut reservation = context.0.body_budget.reservation();
+        let (step, status_result) = (self.step_name.as_deref(), self.evaluator.check_status(head.status.as_u16()));
+        // Fail early on an unexpected status, except when a flow step receives a 2xx. That step may
+        // have created a resource, and the clean-up steps need the values from its response.
+        if let Err(error) = status_result.clone()
+            && !(step.is_some() && head.status.is_success())
+        {
+            observation.sample = exchange.read_sample(&head.headers, &mut reservation, deadline).await;
+            session.record_preview(step, head, &observation.sample, observation.sample.len() >= MAX_SAMPLE_BYTES);
+            return Err(error.into());
+        }
+
+        exchange.raise_body_limit(self.body_limit.saturating_sub(DEFAULT_BODY_LIMIT) as u64);
+        let reader = self.evaluator.body_reader();
+        let keep_body = session.captured_response.is_some() || session.preview.is_some();
+        let reader = if keep_body { reader.buffer_all() } else { reader };
+        let mut decoder = BodyDecoder::new(&head.headers, reader, self.body_limit);
+        let headers = if self.evaluator.capture_options().headers { header_pairs(head) } else { Vec::new() };
+        let read_result = if self.measures_first_byte {
+            let body = (&mut decoder, &mut reservation);
+            let metadata = (
+                context,
+                ResponseData { headers: &headers, values: Some(&session.values), ..ResponseData::default() },
+            );
+            Box::pin(self.read_body_incrementally(&mut exchange, body, metadata, deadline, observation)).await
+        } else {
+            exchange.read_body(&mut decoder, &mut reservation, deadline).await
+        };
+        add_duration(&mut observation.phases.transfer, exchange.transfer_time(read_result.is_ok()));
+        let read_result = read_result.map_err(|failure| events::add_stream_hint(failure, head, self));
+
+        let reader = decoder.into_reader();
+        observation.body_bytes = reader.bytes_read();
+        let body = reader.response_data(&[]).body;
+        session.record_preview(step, head, body, reader.is_truncated() || read_result.is_err());
+        if let Some(http) = observation.details.as_mut().and_then(|details| details.http.as_mut()) {
+            http.body_sha256 = reader.sha256();
+        }
+        if let Some(last) = session.captured_response.as_mut()
+            && read_result.is_ok()
+        {
+            last.body = body.to_vec();
+            last.headers = head.headers.clone();
+            last.headers.extend(exchange.trailers(deadline).await?);
+        }
+
+        let result = read_result.and_then(|()| {
+            if body.len() > DEFAULT_BODY_LIMIT {
+                reservation.grow_to(body.len() * limits::JSON_MEMORY_FACTOR)?;
+            }
+            let response = ResponseData { values: Some(&session.values), ..reader.response_data(&headers) };
+            let evaluation = self.evaluator.evaluate_and_extract(observation, &response, context.0.time.unix_ms());
+            observation.details_mut().measurements = evaluation.measurements;
+            session.is_pending = evaluation.is_pending;
+            evaluation.extracted.into_iter().for_each(|(name, value)| session.store_value(name, value));
+            Ok(evaluation.result?)
+        });
+
+        let result = status_result.map_err(Failure::from).and(result);
+        if result.is_err() {
+            observation.sample = reader.into_sample();
+        }
+        result
+    }
+}

@@ -1,0 +1,139 @@
+//! Sets up the demo in the same order as a real installation: control plane, owner, agents,
+//! monitors, then everything else. The agents are only started once the history has been generated.
+
+use super::inbox::Inbox;
+use super::context::DemoContext;
+use super::screen::{print_heading, print_line};
+use super::services::{CHECKOUT, REGIONS};
+use super::target::Target;
+use super::{job, mail, notes, history, resources, subscriber, team, webhook};
+use crate::client::{Client, Login, Monitor};
+use crate::clock;
+use crate::fleet::{Agent, Binaries, ControlPlane, FleetConfig};
+use anyhow::{Context, Result};
+use hyperverge_control_core::calendar::{Calendar, CalendarUnit};
+use hyperverge_protocol::date;
+use serde::de::IgnoredAny;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// How often to check that the demo's processes are still running.
+const PROCESS_POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The processes started by the demo.
+#[derive(Debug, Default)]
+pub(super) struct DemoProcesses {
+    control_plane: Option<ControlPlane>,
+    agents: Vec<Agent>,
+}
+
+impl DemoProcesses {
+    /// Waits until a process exits unexpectedly, and returns an error message.
+    pub(super) async fn wait_for_unexpected_exit(&mut self) -> String {
+        loop {
+            let agents = self.agents.iter_mut().filter_map(Agent::process);
+            let control_plane = self.control_plane.iter_mut().filter_map(ControlPlane::process);
+            for process in agents.chain(control_plane) {
+                if let Ok(Some(status)) = process.try_wait() {
+                    return format!("a program ended ({status}); {}", process.log_tail());
+                }
+            }
+            tokio::time::sleep(PROCESS_POLL_INTERVAL).await;
+        }
+    }
+
+    /// Stops all processes, starting with the agents so that they can deliver their final results.
+    pub(super) async fn shutdown(&mut self) {
+        for agent in &mut self.agents {
+            if let Err(error) = agent.terminate().await {
+                print_line(&format!("{error:#}"));
+            }
+        }
+        if let Some(control_plane) = &mut self.control_plane
+            && let Err(error) = control_plane.terminate().await
+        {
+            print_line(&format!("{error:#}"));
+        }
+    }
+}
+
+/// Starts the demo's processes and seeds its data.
+#[derive(Debug)]
+pub(super) struct DemoSetup {
+    workspace: FleetConfig,
+}
+
+impl DemoSetup {
+    /// Prepares a demo that stores its files in `dir`.
+    pub(super) fn new(binaries: Binaries, dir: PathBuf) -> Self {
+        Self { workspace: FleetConfig::new(binaries, dir) }
+    }
+
+    /// Starts the demo, registering each process in `processes` as it starts.
+    pub(super) async fn start(self, processes: &mut DemoProcesses) -> Result<DemoContext> {
+        print_heading("Setting up");
+        let inbox = Inbox::default();
+        let target = Target::start().await?;
+        let webhook_url = webhook::start(inbox.clone()).await?;
+        let mail_dir = self.workspace.dir.join("mail");
+        let smtp_address = mail::start(inbox.clone(), &mail_dir).await?;
+
+        let control_plane = processes.control_plane.insert(ControlPlane::prepare(&self.workspace, &smtp_address)?);
+        control_plane.start().await?;
+        let url = control_plane.url();
+        print_line(&format!(
+            "A control plane runs with a temporary database in {}",
+            self.workspace.dir.display()
+        ));
+
+        let password = clock::generate_password();
+        let login = Login { email: team::OWNER_EMAIL.to_owned(), password: password.clone(), code: None };
+        let client = Client::new(&url, login)?;
+        client.register().await.context("registering the owner")?;
+
+        for region in REGIONS {
+            processes.agents.push(self.enrol_agent(&client, region).await?);
+        }
+
+        history::create_monitors(&client, &target).await?;
+        let started_at = clock::now();
+        history::generate(control_plane, &self.workspace.dir).await?;
+
+        for agent in &mut processes.agents {
+            agent.start()?;
+            print_line(&format!("An agent in {} has enrolled and connects over QUIC", agent.region()));
+        }
+
+        resources::apply_shop(&client, &target, &webhook_url).await?;
+        let editor = team::seed(&client, &password).await.context("adding people")?;
+        notes::seed(&editor).await.context("writing about the past")?;
+        job::start(&client).await?;
+        let page_url = format!("{url}/status/{}", notes::STATUS_PAGE);
+        subscriber::subscribe(&page_url, &mail_dir).await.context("subscribing to the page")?;
+        let month = send_monthly_report(&client).await.context("mailing the report")?;
+        let checkout: Monitor = client.get(&format!("monitors/{CHECKOUT}")).await?;
+
+        print_line("");
+        print_line(&format!("  Console   {url}/"));
+        print_line(&format!("  Login     {}", team::OWNER_EMAIL));
+        print_line(&format!("  Password  {password}"));
+        print_line(&format!("  Target    {}   (curl -X POST {}switch/all)", target.url(), target.url()));
+        print_line(&format!("  Status    {page_url}"));
+        print_line(&format!("  Report    {url}/ui/reports?month={month}"));
+        print_line(&format!("  Mail      {}", mail_dir.display()));
+        Ok(DemoContext { client, target, inbox, monitor_id: checkout.id.to_string(), started_at })
+    }
+
+    async fn enrol_agent(&self, client: &Client, region: &str) -> Result<Agent> {
+        let token = client.create_enrollment_token(region).await.context("creating an enrolment token")?;
+        Agent::enrol(&self.workspace, region, &token).await
+    }
+}
+
+/// Emails last month's report, and returns the month, such as `2026-03`.
+async fn send_monthly_report(client: &Client) -> Result<String> {
+    client.post::<IgnoredAny>("report-schedules/monthly/send", &()).await?;
+    let month = Calendar::new(None).previous_period(CalendarUnit::Month, clock::now().into());
+    let first_day = date::utc(month.start.as_millis());
+    Ok(format!("{}-{:02}", first_day.year(), first_day.month()))
+}

@@ -1,0 +1,115 @@
+//! Applies resources in dependency order, so that every reference can be resolved.
+
+use super::ResourceKind;
+use super::response::ResponseBuilder;
+use super::batch::Batch;
+use super::one::ApplyContext;
+use super::order::dependency_order;
+use super::prune::prune;
+use super::request::RawResource;
+use crate::Problem;
+use crate::limits::APPLY_BATCH_SIZE;
+use crate::v1::monitors::unknown_dependency_error;
+use crate::v1::secrets::propagate_changes;
+use hyperverge_control_core::ids::SecretId;
+use hyperverge_control_store::Tx;
+use hyperverge_protocol::limits::MAX_DEPENDENCIES;
+use hyperverge_protocol::problem::FieldProblem;
+use std::collections::BTreeSet;
+use strum::VariantArray;
+
+pub(super) async fn apply_all(
+    tx: &mut Tx,
+    ctx: ApplyContext<'_>,
+    resources: &[RawResource],
+    response: &mut ResponseBuilder,
+) -> Result<(), Problem> {
+    let kinds: Vec<&str> = ResourceKind::VARIANTS.iter().map(ResourceKind::as_ref).collect();
+    for (index, resource) in resources.iter().enumerate() {
+        if !kinds.contains(&resource.kind.as_str()) {
+            let message = format!("must be one of {}", kinds.join(", "));
+            response.add_rejected(index, resource, vec![FieldProblem::new("kind", message)])?;
+        }
+    }
+
+    let (mut applied, mut updated_secrets) = (BTreeSet::new(), Vec::new());
+    let mut batch = Batch::new(ctx);
+    for (kind, indices) in plan_batches(resources) {
+        batch.prefetch(tx, kind, indices.iter().map(|index| &resources[*index]).collect()).await?;
+        for index in indices {
+            if response.is_at_error_limit() {
+                return Ok(());
+            }
+            let resource = &resources[index];
+            match batch.upsert(tx, kind, index, resource).await {
+                Ok(outcome) if outcome.id.is_none_or(|id| applied.insert((kind, id))) => {
+                    if kind == ResourceKind::Secret && !outcome.is_new {
+                        updated_secrets.extend(outcome.id.map(|id| (index, id, outcome.changes.clone())));
+                    }
+                    response.add_upserted(index, kind, outcome)?;
+                }
+                Ok(_) => {
+                    let message = "is the name of another resource of this kind in these files";
+                    response.add_rejected(index, resource, vec![FieldProblem::new("name", message)])?;
+                }
+                Err(problem) => {
+                    let mut errors = problem.into_field_errors()?;
+                    clarify_parent_errors(&mut errors, resource, resources);
+                    response.add_rejected(index, resource, errors)?;
+                }
+            }
+            // Yield explicitly, because applying a resource does not always await a query.
+            tokio::task::yield_now().await;
+        }
+        batch.flush(tx).await?;
+    }
+
+    if ctx.options.prune && !response.has_errors() {
+        prune(tx, ctx.caller, ctx.options, &applied, response).await?;
+    }
+
+    // Propagate secret changes last, so that a secret and its monitors can move to a new host in
+    // the same request.
+    for (index, id, changes) in updated_secrets {
+        if let Err(problem) =
+            propagate_changes(tx, ctx.api, (ctx.caller.organisation, SecretId::from_uuid(id)), &changes)
+                .await
+        {
+            response.add_rejected(index, &resources[index], problem.into_field_errors()?)?;
+        }
+    }
+    Ok(())
+}
+
+/// Rewrites "unknown parent" errors where the parent is in the request but could not be created.
+fn clarify_parent_errors(errors: &mut [FieldProblem], resource: &RawResource, resources: &[RawResource]) {
+    for (index, parent) in resource.depends_on.iter().enumerate().take(MAX_DEPENDENCIES) {
+        let unknown = unknown_dependency_error(index);
+        if let Some(error) = errors.iter_mut().find(|error| **error == unknown)
+            && resources.iter().any(|other| other.name == *parent && other.kind == resource.kind)
+        {
+            error.rule =
+                "names a new monitor that has an error, or that depends on this one".into();
+        }
+    }
+}
+
+/// Returns the indices of all resources in apply order, split into batches of a single kind.
+fn plan_batches(resources: &[RawResource]) -> Vec<(ResourceKind, Vec<usize>)> {
+    let mut batches = Vec::new();
+    for &kind in ResourceKind::VARIANTS {
+        batches.extend(apply_order(resources, kind).chunks(APPLY_BATCH_SIZE).map(|chunk| (kind, chunk.to_vec())));
+    }
+    batches
+}
+
+/// Returns the indices of the resources of `kind`, in apply order. Renames come first, so that a
+/// new resource can reuse a name that has been freed.
+fn apply_order(resources: &[RawResource], kind: ResourceKind) -> Vec<usize> {
+    let mut matching: Vec<_> =
+        resources.iter().enumerate().filter(|(_, resource)| resource.kind == kind.as_ref()).collect();
+    matching.sort_by_key(|(_, resource)| resource.renamed_from.is_none());
+    let dependencies: Vec<_> =
+        matching.iter().map(|(_, resource)| (resource.name.as_str(), resource.depends_on.as_slice())).collect();
+    dependency_order(&dependencies).into_iter().map(|index| matching[index].0).collect()
+}

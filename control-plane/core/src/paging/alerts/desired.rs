@@ -1,0 +1,183 @@
+//! Finds the channels that should have an alert for an incident but don't have one yet.
+
+use super::sent::SentAlerts;
+use super::{AlertKey, AlertSnapshot, Reconciler, AlertMembership, AlertLevel, SeverityChange};
+use crate::correlation::{Scope, Verdict};
+use crate::ids::ChannelId;
+use crate::incident::{Finding, Incident, IncidentState, Track, severity_with_cause};
+use crate::notification::suppression::{ActiveSuppression, incident_suppression};
+use crate::time::{TimeDelta, Timestamp};
+
+/// Delay before reconciling an incident again while it flaps or narrows in scope, because no intent
+/// will trigger that reconciliation.
+pub(super) const UNSTABLE_RECHECK_DELAY: TimeDelta = TimeDelta::from_secs(15);
+
+/// Whether an incident may currently trigger a notification.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum MuteState {
+    Unmuted,
+    /// Muted until the given time or, with `None`, until the next reconciliation request.
+    Muted(Option<Timestamp>),
+}
+
+impl AlertSnapshot {
+    /// Returns `true` if the incident was announced since the last reconciliation. Such an incident
+    /// needs an alert even if it is already resolved.
+    fn is_newly_announced(&self, incident: &Incident) -> bool {
+        incident.announcement.zip(self.announced_since).is_some_and(|(announcement, since)| announcement.at >= since)
+            && !self.legacy_announcements.contains_key(&incident.id)
+    }
+
+    pub(super) fn active_suppression(
+        &self,
+        incident: &Incident,
+        now: Timestamp,
+    ) -> Option<ActiveSuppression> {
+        let (paging, ids) = (&self.paging, [incident.id, self.lead_id(incident)]);
+        incident_suppression(&paging.suppressions, &paging.routing_facts(incident), &ids, now)
+    }
+
+    pub(super) fn mute_state(&self, incident: &Incident, now: Timestamp) -> MuteState {
+        let is_open_and_idle = incident.resolved_at.is_none() && !self.pending.contains(&incident.id);
+        let Some(announcement) = incident.announcement.filter(|_| is_open_and_idle) else {
+            return MuteState::Muted(None);
+        };
+        if let Some(suppression) = self.active_suppression(incident, now) {
+            return MuteState::Muted(Some(suppression.until));
+        }
+
+        let Some(monitor) = self.paging.monitor(incident) else { return MuteState::Unmuted };
+        let recheck_at = (!self.is_frozen).then_some(now + UNSTABLE_RECHECK_DELAY);
+        if incident.finding() != announcement.finding {
+            return MuteState::Muted(if incident.paged { recheck_at } else { None });
+        }
+
+        let is_ongoing = self.is_newly_announced(incident)
+            || incident.track == Track::Certificate
+            || monitor.verdict == incident.verdict
+            || (incident.verdict, monitor.verdict) == (Verdict::Down, Verdict::Unknown);
+        if is_ongoing { MuteState::Unmuted } else { MuteState::Muted(recheck_at) }
+    }
+}
+
+/// Recalculates the severity of open incidents from their monitors' current labels.
+///
+/// An acknowledgement only covers the severity that users were notified of, so a higher severity
+/// must be acknowledged again.
+pub(super) fn update_severities(snapshot: &mut AlertSnapshot, sent: &SentAlerts, now: Timestamp) -> Vec<SeverityChange> {
+    let open_incidents = snapshot.paging.incidents.values().filter(|incident| incident.resolved_at.is_none());
+    let changes = open_incidents.filter_map(|incident| {
+        let severity = snapshot.paging.monitor(incident).map_or(incident.severity, |monitor| {
+            let state = (incident.verdict, incident.scope);
+            severity_with_cause(state, incident.cause.as_deref(), &monitor.spec.labels)
+        });
+        let notified_severity = sent.for_incident(incident.id).map(|row| row.level.severity).max();
+        let needs_acknowledgement = incident.state == IncidentState::Acknowledged
+            && severity > notified_severity.unwrap_or(incident.severity)
+            && snapshot.mute_state(incident, now) == MuteState::Unmuted;
+        let change = SeverityChange { incident_id: incident.id, severity, needs_acknowledgement };
+        (severity != incident.severity || needs_acknowledgement).then_some(change)
+    });
+    let changes: Vec<SeverityChange> = changes.collect();
+
+    for change in &changes {
+        let Some(incident) = snapshot.paging.incidents.get_mut(&change.incident_id) else {
+            continue;
+        };
+        incident.severity = change.severity;
+        if change.needs_acknowledgement {
+            incident.state = IncidentState::Open;
+            // Reset the announcement time, so that escalation restarts from its first step.
+            incident.announcement.iter_mut().for_each(|announcement| announcement.at = now);
+        }
+    }
+
+    changes
+}
+
+impl Reconciler<'_> {
+    pub(super) fn add_desired_alerts(&mut self, sent: &mut SentAlerts) {
+        let (snapshot, routes) = (self.snapshot, &self.recipients.routes);
+        let next_route_change = routes.iter().filter_map(|route| route.next_change(self.now)).min();
+
+        for incident in snapshot.paging.incidents.values() {
+            let mute_state = snapshot.mute_state(incident, self.now);
+            let due_at = match mute_state {
+                MuteState::Unmuted => next_route_change,
+                MuteState::Muted(until) => until,
+            };
+            if let Some(at) = due_at {
+                self.schedule_at(incident, at);
+            }
+
+            let is_being_handled =
+                incident.state != IncidentState::Open && sent.for_incident(incident.id).next().is_some();
+            let channels = if snapshot.is_newly_announced(incident) {
+                self.recipients.channels_for_incident(&snapshot.paging, &self.as_announced(incident))
+            } else if mute_state == MuteState::Unmuted && !is_being_handled {
+                self.channels_to_notify(incident, sent)
+            } else {
+                continue;
+            };
+            for channel_id in channels {
+                self.add_to_alert(sent, incident, channel_id);
+            }
+        }
+    }
+
+    /// Returns the incident as it was when announced. In a large group, an outage may narrow in
+    /// scope before its alerts are reconciled.
+    fn as_announced(&self, incident: &Incident) -> Incident {
+        let mut announced = incident.clone();
+        if incident.paged && incident.finding() != Finding::Down {
+            (announced.verdict, announced.scope) = (Verdict::Down, Scope::Regional);
+            announced.severity = self.snapshot.paging.notification_severity(incident, true);
+        }
+        announced
+    }
+
+    /// Returns the channels to notify of `incident`.
+    ///
+    /// A global outage narrows in scope as regions recover. Routes that only match the narrower
+    /// scope are not notified.
+    fn channels_to_notify(&self, incident: &Incident, sent: &SentAlerts) -> Vec<ChannelId> {
+        let mut channels = self.recipients.channels_for_incident(&self.snapshot.paging, incident);
+        if incident.scope != Scope::Global && sent.for_incident(incident.id).any(|row| row.level.is_global) {
+            let global_channels = self.channels_if_global(incident);
+            channels.retain(|channel| global_channels.contains(channel));
+        }
+        channels
+    }
+
+    /// Returns the channels that the incident would be routed to if its scope were global.
+    pub(super) fn channels_if_global(&self, incident: &Incident) -> Vec<ChannelId> {
+        let global_incident = Incident { scope: Scope::Global, ..incident.clone() };
+        self.recipients.channels_for_incident(&self.snapshot.paging, &global_incident)
+    }
+
+    /// Adds the incident to an alert on the channel, unless it already belongs to one.
+    pub(super) fn add_to_alert(&mut self, sent: &mut SentAlerts, incident: &Incident, channel_id: ChannelId) {
+        if sent.contains(incident.id, channel_id)
+            || incident.details.exempt_channels.contains(&channel_id)
+            || (incident.resolved_at.is_some() && sent.has_ended(incident.id, channel_id))
+        {
+            return;
+        }
+
+        let is_per_incident = self.recipients.is_per_incident(channel_id);
+        let lead = if is_per_incident { incident.id } else { self.snapshot.lead_id(incident) };
+        let row = AlertMembership {
+            incident_id: incident.id,
+            key: AlertKey { lead, channel_id },
+            level: AlertLevel::from_incident(incident),
+            event_number: None,
+            is_ended: false,
+        };
+
+        sent.insert(row);
+        self.changes.sent.push(row);
+        if !incident.paged && !incident.stays_warning {
+            self.changes.new_warnings.extend([incident.id]);
+        }
+    }
+}

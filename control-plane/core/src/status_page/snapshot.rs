@@ -1,0 +1,409 @@
+//! Computes the content of a status page at a point in time.
+
+use super::live_state::component_state;
+use super::{MonitorFacts, ComponentStateOverride, Post, PostKind, StatusPage};
+use crate::time::{TimeDelta, Timestamp};
+use crate::uptime::{ManualCorrection, MonitorHistory, TimeSpent, Timeline};
+use crate::words::words;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// Number of days of history that a page shows, including today.
+pub const HISTORY_DAYS: i64 = 90;
+const DAY: TimeDelta = TimeDelta::from_days(1);
+
+/// The displayed state of a component.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ComponentState {
+    Up,
+    Degraded,
+    Disrupted,
+    Maintenance,
+    Unknown,
+}
+words!(
+    ComponentState,
+    "state of a part",
+    Up = "up",
+    Degraded = "degraded",
+    Disrupted = "disrupted",
+    Maintenance = "maintenance",
+    Unknown = "unknown"
+);
+
+impl ComponentState {
+    /// Returns the label shown to visitors.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Up => "Up",
+            Self::Degraded => "Degraded",
+            Self::Disrupted => "Disrupted",
+            Self::Maintenance => "Planned work",
+            Self::Unknown => "No data",
+        }
+    }
+}
+
+/// A component's availability on one UTC day, as fractions of the time with data.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct DailyUptime {
+    /// The start of the day.
+    pub starts_at: Timestamp,
+    /// Whether the day has no data.
+    pub is_unknown: bool,
+    pub down_fraction: f64,
+    pub degraded_fraction: f64,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct ComponentStatus {
+    pub name: String,
+    pub state: ComponentState,
+    /// Fraction of the time with data during which the component was not down.
+    pub uptime: Option<f64>,
+    /// The uptime before manual corrections are applied.
+    pub measured_uptime: Option<f64>,
+    pub corrections: Vec<ManualCorrection>,
+    pub days: Vec<DailyUptime>,
+}
+
+/// The content of a status page at one point in time.
+#[derive(Debug, Clone, PartialEq)]
+pub struct PageSnapshot {
+    pub title: String,
+    pub state: ComponentState,
+    /// One-sentence summary of the overall status.
+    pub headline: String,
+    /// Group names and their components. Ungrouped components are listed under an empty name.
+    pub groups: Vec<(String, Vec<ComponentStatus>)>,
+    pub active_posts: Vec<Post>,
+    /// Upcoming posts. Cancelled maintenance remains here until its scheduled end.
+    pub scheduled_posts: Vec<Post>,
+    /// Finished posts, most recent first.
+    pub past_posts: Vec<Post>,
+    /// When the snapshot was computed.
+    pub generated_at: Timestamp,
+}
+
+impl PageSnapshot {
+    /// Returns the posts that affect `component`, each with the range of days that it covers in the
+    /// uptime bar.
+    pub fn posts_for_component<'a>(
+        &'a self,
+        component: &'a ComponentStatus,
+    ) -> impl Iterator<Item = (&'a Post, Range<i64>)> {
+        let first_day_start = component.days.first().map_or(self.generated_at, |day| day.starts_at);
+        let posts = self.active_posts.iter().chain(&self.past_posts);
+        let posts = posts.filter(|post| post.components.contains(&component.name) && !post.is_cancelled());
+        posts.filter_map(move |post| {
+            let start = post.started_at();
+            let end = Some(post.ended_at(self.generated_at).unwrap_or(self.generated_at)).filter(|end| *end >= start)?;
+            let day_index = |at: Timestamp| (at - first_day_start).div_euclid(DAY);
+            Some((post, day_index(start)..day_index((end - TimeDelta::MILLISECOND).max(start)) + 1))
+        })
+    }
+}
+
+/// Computes the page's content at `now`. `monitors` is keyed by name, and any monitor not in it is
+/// treated as nonexistent.
+pub fn build_snapshot(
+    page: &StatusPage,
+    monitors: &BTreeMap<String, MonitorFacts>,
+    posts: Vec<Post>,
+    now: Timestamp,
+) -> PageSnapshot {
+    let (active_posts, inactive_posts): (Vec<_>, Vec<_>) =
+        posts.into_iter().partition(|post| post.is_in_progress(now));
+    let (mut scheduled_posts, mut past_posts): (Vec<_>, Vec<_>) = inactive_posts.into_iter().partition(|post| {
+        post.ended_at(now).is_none() || (post.is_cancelled() && post.ends_at > Some(now))
+    });
+    past_posts.sort_by_key(|post| std::cmp::Reverse(post.starts_at));
+    scheduled_posts.sort_by_key(|post| post.starts_at);
+    let component_status = |part: &super::Component| {
+        let all_monitors: Vec<&MonitorFacts> =
+            part.monitors.iter().filter_map(|name| monitors.get(name)).collect();
+        let live_monitors: Vec<&MonitorFacts> = all_monitors.iter().copied().filter(|monitor| !monitor.is_deleted).collect();
+        let has_missing_monitor = live_monitors.len() < part.monitors.len();
+
+        // Ignore posts generated from maintenance windows. A window applies only to the monitors it
+        // covers, so that it can't hide another monitor's outage.
+        let has_active_post = |kind| {
+            let mut manual_posts = active_posts.iter().filter(|post| !post.from_window);
+            manual_posts.any(|post| post.kind == kind && post.components.contains(&part.name))
+        };
+        let state = match part.state {
+            ComponentStateOverride::Up => ComponentState::Up,
+            ComponentStateOverride::Disrupted => ComponentState::Disrupted,
+            ComponentStateOverride::Automatic if has_active_post(PostKind::Incident) => ComponentState::Disrupted,
+            ComponentStateOverride::Automatic if has_active_post(PostKind::Maintenance) => ComponentState::Maintenance,
+            ComponentStateOverride::Automatic => component_state(&live_monitors, has_missing_monitor, now),
+        };
+
+        let [corrected, measured] =
+            [MonitorHistory::corrected_timeline, MonitorHistory::measured_timeline].map(|timeline| {
+                Timeline::merge_worst(&Vec::from_iter(all_monitors.iter().map(|monitor| timeline(&monitor.history))))
+            });
+        let time_spent = |range| corrected.time_spent(range);
+        let first_day_start = now.floor(DAY) - (HISTORY_DAYS - 1) * DAY;
+        let day_starts = (0..HISTORY_DAYS).map(|day| first_day_start + day * DAY);
+
+        ComponentStatus {
+            name: part.name.clone(),
+            state,
+            uptime: time_spent(first_day_start..now).uptime(),
+            measured_uptime: measured.time_spent(first_day_start..now).uptime(),
+            corrections: corrections_since(&all_monitors, first_day_start),
+            days: day_starts.map(|at| daily_uptime(at, time_spent(at..(at + DAY).min(now)))).collect(),
+        }
+    };
+    let group_statuses = |group: &super::ComponentGroup| group.components.iter().map(component_status).collect();
+    let groups: Vec<(String, Vec<ComponentStatus>)> =
+        page.sections().iter().map(|group| (group.name.clone(), group_statuses(group))).collect();
+
+    let (state, headline) = overall_status(&groups, &active_posts);
+    PageSnapshot {
+        title: page.title.clone(),
+        state,
+        headline,
+        groups,
+        active_posts,
+        scheduled_posts,
+        past_posts,
+        generated_at: now,
+    }
+}
+
+/// Returns the monitors' corrections that end after `since`, deduplicated and sorted by start time.
+fn corrections_since(monitors: &[&MonitorFacts], since: Timestamp) -> Vec<ManualCorrection> {
+    let recent = monitors
+        .iter()
+        .flat_map(|monitor| &monitor.history.corrections)
+        .filter(|correction| correction.time.end > since);
+    let sorted: BTreeMap<_, _> =
+        recent.map(|correction| ((correction.time.start, correction.id), correction)).collect();
+    sorted.into_values().cloned().collect()
+}
+
+fn daily_uptime(starts_at: Timestamp, time: TimeSpent) -> DailyUptime {
+    let known = time.known_time();
+    let fraction = |duration: TimeDelta| {
+        if known > TimeDelta::ZERO {
+            duration.as_millis() as f64 / known.as_millis() as f64
+        } else {
+            0.0
+        }
+    };
+    DailyUptime {
+        starts_at,
+        is_unknown: known + time.maintenance == TimeDelta::ZERO,
+        down_fraction: fraction(time.down),
+        degraded_fraction: fraction(time.degraded),
+    }
+}
+
+fn overall_status(groups: &[(String, Vec<ComponentStatus>)], active_posts: &[Post]) -> (ComponentState, String) {
+    let components = || groups.iter().flat_map(|(_, components)| components);
+    let names_in_state = |state| components().filter(move |component| component.state == state).map(|component| component.name.as_str());
+    let in_maintenance: Vec<&str> = names_in_state(ComponentState::Maintenance).collect();
+    let describe = |state: ComponentState| match names_in_state(state).collect::<Vec<_>>().as_slice() {
+        [] => None,
+        [name] => Some((state, format!("{name} is {state}"))),
+        [first, second] => Some((state, format!("{first} and {second} are {state}"))),
+        names => {
+            Some((state, format!("{} of {} components are {state}", names.len(), components().count())))
+        }
+    };
+
+    // An incident post counts even if it isn't linked to any component.
+    let incident = active_posts.iter().find(|post| post.kind == PostKind::Incident);
+    let incident = incident.map(|post| (ComponentState::Disrupted, post.title.clone()));
+    let disruption = describe(ComponentState::Disrupted).or(incident).or(describe(ComponentState::Degraded));
+    disruption.unwrap_or_else(|| match in_maintenance.as_slice() {
+        [name] => (ComponentState::Maintenance, format!("{name}: planned work is under way")),
+        [_, ..] => (ComponentState::Maintenance, "Planned work is under way".to_owned()),
+        _ if components().next().is_some() && components().all(|component| component.state == ComponentState::Unknown) => {
+            (ComponentState::Unknown, "There is no data at the moment".to_owned())
+        }
+        _ => status_without_disruption(&components().collect::<Vec<_>>()),
+    })
+}
+
+/// Returns the state and headline when nothing is disrupted or under maintenance.
+fn status_without_disruption(components: &[&ComponentStatus]) -> (ComponentState, String) {
+    let unknown = components.iter().filter(|component| component.state == ComponentState::Unknown);
+    let names = match unknown.map(|component| component.name.as_str()).collect::<Vec<_>>().as_slice() {
+        [] => return (ComponentState::Up, "Everything is up".to_owned()),
+        [name] => (*name).to_owned(),
+        [first, second] => format!("{first} and {second}"),
+        many => format!("{} of {} components", many.len(), components.len()),
+    };
+    (ComponentState::Unknown, format!("There is no data for {names}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{ComponentGroup, Component, PostState, Update};
+    use super::*;
+    use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Verdict, evaluate};
+    use crate::ids::StatusPostId;
+    use crate::time::units::{ms, ts};
+    use hyperverge_protocol::monitor::Quorum;
+
+    const NOW: Timestamp = Timestamp::from_millis(1_800_000_000_000);
+
+    fn monitor_facts(verdict: Verdict, since: Timestamp) -> MonitorFacts {
+        let changes = [(since.min(NOW - 10 * DAY), Some(Verdict::Up)), (since, Some(verdict))];
+        MonitorFacts {
+            verdict,
+            since,
+            is_paused: false,
+            is_deleted: false,
+            evaluation: None,
+            open_incidents: Vec::new(),
+            history: MonitorHistory { verdicts: Timeline::from_verdicts(&changes), ..MonitorHistory::default() },
+        }
+    }
+
+    fn test_page(state: ComponentStateOverride) -> StatusPage {
+        let component = |name: &str, monitors: &[&str], state| Component {
+            name: name.into(),
+            monitors: monitors.iter().map(|name| (*name).to_owned()).collect(),
+            state,
+        };
+        let components = vec![component("Shop", &["a", "b"], state), component("Mail", &[], ComponentStateOverride::Automatic)];
+        let groups = vec![ComponentGroup { name: "All".into(), components }];
+        StatusPage { name: "acme".into(), title: "Acme".into(), groups, ..StatusPage::default() }
+    }
+
+    #[test]
+    fn only_partial_outage_degrades_component() {
+        let slow = monitor_facts(Verdict::Degraded, NOW);
+        let (region, state) = ("eu".to_owned(), RegionState::Degraded);
+        let reason = Some(FAILURE_RATE.to_owned());
+        let view = RegionView {
+            region,
+            region_id: None,
+            state,
+            since: None,
+            reason,
+            message: None,
+            failure: None,
+        };
+        let evaluation = Some(evaluate(vec![view], Quorum::Majority));
+        let partial = MonitorFacts { evaluation, ..slow.clone() };
+        let states = [&slow, &partial].map(|monitor| component_state(&[monitor], false, NOW));
+        assert_eq!(states, [ComponentState::Up, ComponentState::Degraded]);
+    }
+
+    fn snapshot_with(page: &StatusPage, monitor: MonitorFacts, posts: Vec<Post>) -> PageSnapshot {
+        let healthy = monitor_facts(Verdict::Up, NOW - 9 * DAY);
+        build_snapshot(page, &[("a".to_owned(), monitor), ("b".to_owned(), healthy)].into(), posts, NOW)
+    }
+
+    fn test_post(kind: PostKind, components: &[&str], state: PostState) -> Post {
+        Post {
+            id: StatusPostId::nil(),
+            kind,
+            title: "Payments fail".into(),
+            components: components.iter().map(|name| (*name).to_owned()).collect(),
+            starts_at: NOW - ms(60_000),
+            ends_at: (kind == PostKind::Maintenance).then_some(NOW + ms(60_000)),
+            updates: vec![Update {
+                at: NOW - ms(50_000),
+                state,
+                text: "x".into(),
+                cancelled: false,
+            }],
+            from_window: false,
+        }
+    }
+
+    #[test]
+    fn component_is_disrupted_after_two_minute_outage() {
+        let page = test_page(ComponentStateOverride::Automatic);
+        for (since, headline) in
+            [(NOW - ms(119_999), "Everything is up"), (NOW - ms(120_000), "Shop is disrupted")]
+        {
+            assert_eq!(snapshot_with(&page, monitor_facts(Verdict::Down, since), Vec::new()).headline, headline);
+        }
+        assert_eq!(
+            snapshot_with(&page, monitor_facts(Verdict::Unknown, ts(0)), Vec::new()).headline,
+            "Everything is up"
+        );
+    }
+
+    #[test]
+    fn headline_reports_missing_monitors_and_missing_data() {
+        let (up, unknown) = (|| monitor_facts(Verdict::Up, NOW), || monitor_facts(Verdict::Unknown, NOW));
+        let paused = || MonitorFacts { is_paused: true, ..unknown() };
+        for (monitors, headline) in [
+            (vec![], "There is no data for Shop"),
+            (vec![up()], "There is no data for Shop"),
+            (vec![paused()], "There is no data for Shop"),
+            (vec![unknown(), unknown()], "There is no data for Shop"),
+            (vec![paused(), unknown()], "There is no data for Shop"),
+            (vec![monitor_facts(Verdict::Down, NOW - DAY)], "Shop is disrupted"),
+            (vec![paused(), up()], "Everything is up"),
+            (vec![paused(), paused()], "There is no data for Shop"),
+        ] {
+            let monitors = ["a", "b"].map(str::to_owned).into_iter().zip(monitors).collect();
+            let snapshot = build_snapshot(&test_page(ComponentStateOverride::Automatic), &monitors, Vec::new(), NOW);
+            assert_eq!(snapshot.headline, headline, "{monitors:?}");
+        }
+    }
+
+    #[test]
+    fn manual_state_and_posts_override_monitors() {
+        let down = || monitor_facts(Verdict::Down, NOW - DAY);
+        assert_eq!(snapshot_with(&test_page(ComponentStateOverride::Up), down(), Vec::new()).state, ComponentState::Up);
+
+        let up = || monitor_facts(Verdict::Up, NOW - DAY);
+        let overridden = snapshot_with(&test_page(ComponentStateOverride::Disrupted), up(), Vec::new());
+        assert_eq!(overridden.headline, "Shop is disrupted");
+
+        let page = test_page(ComponentStateOverride::Automatic);
+        let incident = test_post(PostKind::Incident, &["Shop", "Mail"], PostState::Investigating);
+        assert_eq!(snapshot_with(&page, up(), vec![incident]).headline, "Shop and Mail are disrupted");
+
+        let resolved = test_post(PostKind::Incident, &["Shop"], PostState::Resolved);
+        let snapshot = snapshot_with(&page, up(), vec![resolved]);
+        assert_eq!((snapshot.state, snapshot.past_posts.len()), (ComponentState::Up, 1));
+
+        let unlinked_incident = test_post(PostKind::Incident, &[], PostState::Identified);
+        assert_eq!(snapshot_with(&page, up(), vec![unlinked_incident]).headline, "Payments fail");
+
+        let maintenance = test_post(PostKind::Maintenance, &["Mail"], PostState::Scheduled);
+        let snapshot = snapshot_with(&page, up(), vec![maintenance]);
+        assert_eq!(snapshot.headline, "Mail: planned work is under way");
+    }
+
+    #[test]
+    fn maintenance_announcement_does_not_hide_other_outages() {
+        let maintenance = test_post(PostKind::Maintenance, &["Shop"], PostState::Scheduled);
+        let posts = vec![Post { from_window: true, ..maintenance }];
+        let snapshot = snapshot_with(&test_page(ComponentStateOverride::Automatic), monitor_facts(Verdict::Down, NOW - DAY), posts);
+        assert_eq!(snapshot.headline, "Shop is disrupted");
+    }
+
+    #[test]
+    fn outage_continuing_after_maintenance_disrupts_immediately() {
+        for (end, state) in [(NOW - ms(1), ComponentState::Disrupted), (NOW - ms(40_000), ComponentState::Up)]
+        {
+            let mut down = monitor_facts(Verdict::Down, NOW - ms(35_000));
+            down.history.maintenance.push(NOW - DAY..end);
+            assert_eq!(component_state(&[&down], false, NOW), state);
+        }
+    }
+
+    #[test]
+    fn component_uptime_follows_worst_monitor() {
+        let page = test_page(ComponentStateOverride::Automatic);
+        let snapshot = snapshot_with(&page, monitor_facts(Verdict::Down, NOW - DAY), Vec::new());
+        let shop = &snapshot.groups[0].1[0];
+        assert_eq!(shop.uptime, Some(0.9));
+        assert_eq!(shop.days.len(), 90);
+        assert!(shop.days[0].is_unknown && !shop.days[89].is_unknown);
+        assert!((shop.days[89].down_fraction - 1.0).abs() < 1e-9, "{:?}", shop.days[89]);
+        assert_eq!(snapshot.groups[0].1[1].uptime, None, "nobody watches it");
+    }
+}

@@ -1,0 +1,153 @@
+//! Checks the alerting guarantees: unknown states are reported, a parent's outage suppresses its
+//! children's alerts, and each outage alerts only once.
+
+use super::timeliness::may_be_suppressed;
+use super::observed::{MaxVoteAge, Observations};
+use super::verdicts::poll_timer;
+use super::{CheckContext, was_recently_changed};
+use crate::control::database::IncidentId;
+use crate::control::note::SentNotice;
+use crate::world::topology::{Topology, MonitorIndex};
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::incident::{NO_DATA_AFTER, UNCONFIRMED_AFTER};
+use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::paging::MIN_GROUP_UPDATE_INTERVAL;
+use hyperverge_control_core::subject::SubjectKind;
+use std::collections::BTreeMap;
+
+/// Allowance for detecting missing data and delivering the notification, in milliseconds.
+const SLACK_MS: i64 = 45_000;
+/// Maximum age of the parent state that a decision may be based on, in milliseconds.
+const DECISION_LAG_MS: i64 = 2_000;
+
+/// The times at which a monitor entered each tracked state.
+#[derive(Debug, Default, Clone, Copy)]
+struct StateTimers {
+    /// When the verdict became unknown.
+    unknown_since: Option<i64>,
+    /// When a region started failing while the verdict was unknown.
+    failing_since: Option<i64>,
+    down_since: Option<i64>,
+}
+
+/// Checks that required alerts are sent and redundant alerts are not.
+#[derive(Debug)]
+pub(super) struct GuaranteeChecker {
+    timers: Vec<StateTimers>,
+    /// Time of the last failure alert, keyed by incident and channel.
+    last_alert_at: BTreeMap<(IncidentId, usize), i64>,
+}
+
+impl GuaranteeChecker {
+    pub(super) fn new(topology: &Topology) -> Self {
+        Self { timers: vec![StateTimers::default(); topology.monitors.len()], last_alert_at: BTreeMap::new() }
+    }
+
+    /// Records a verdict change.
+    pub(super) fn on_verdict_changed(&mut self, monitor: MonitorIndex, to: Verdict, now: i64) {
+        let down_since = &mut self.timers[monitor].down_since;
+        *down_since = (to == Verdict::Down).then(|| down_since.unwrap_or(now));
+    }
+
+    /// Checks that a notification is neither repeated too soon nor about the child of a monitor
+    /// that is down.
+    pub(super) fn check_notification(&mut self, ctx: &CheckContext<'_>, notice: &SentNotice) -> Vec<String> {
+        let mut violations = Vec::new();
+        if notice.is_low_priority || notice.kind == NoticeKind::Resolved {
+            return violations;
+        }
+
+        let monitors = |ids: &[IncidentId]| -> Vec<MonitorIndex> {
+            let rows = ids.iter().filter_map(|id| ctx.control.db.incidents.get(id));
+            let subjects = rows.map(|row| row.subject);
+            subjects.filter(|(kind, _)| *kind == SubjectKind::Monitor).map(|(_, index)| index).collect()
+        };
+        let announced: Vec<IncidentId> = match notice.kind {
+            // Exclude the lead incident, which was announced earlier.
+            NoticeKind::Widened => {
+                notice.newly_announced.iter().copied().filter(|id| *id != notice.incident).collect()
+            }
+            _ => notice.newly_announced.clone(),
+        };
+        for child in monitors(&announced) {
+            violations.extend(self.find_down_parent(ctx, child).map(|parent| {
+                let name = ctx.topology.monitors[child].name();
+                format!("{name} is told though {parent}, on which it depends, is down")
+            }));
+        }
+
+        let latest_down_at = monitors(&notice.members).iter().filter_map(|monitor| self.timers[*monitor].down_since).max();
+        for channel in &notice.channels {
+            let previous = self.last_alert_at.insert((notice.incident, *channel), ctx.now);
+            let too_soon =
+                previous.filter(|previous| ctx.now - previous < MIN_GROUP_UPDATE_INTERVAL.as_millis() - DECISION_LAG_MS);
+            // An update that announces more failing monitors is not a repeat.
+            let too_soon = too_soon.filter(|_| notice.kind == NoticeKind::Opened || announced.is_empty());
+            if let Some(previous) = too_soon.filter(|previous| latest_down_at.is_none_or(|down_at| down_at < *previous)) {
+                let (channel, elapsed) = (&ctx.topology.channels[*channel], ctx.now - previous);
+                let incident = notice.incident;
+                violations.push(format!("{channel} hears of #{incident} again after {elapsed} ms"));
+            }
+        }
+        violations
+    }
+
+    /// Returns a parent that has been down for longer than the decision lag. Parents with
+    /// dependencies of their own are ignored, because they may be part of a cycle.
+    fn find_down_parent<'a>(&self, ctx: &CheckContext<'a>, child: MonitorIndex) -> Option<&'a str> {
+        let parents = &ctx.topology.monitors[child].spec.depends_on;
+        let mut monitors = ctx.topology.monitors.iter().enumerate();
+        let found = monitors.find(|(index, parent)| {
+            let since = self.timers[*index].down_since;
+            parents.iter().any(|name| name == parent.name())
+                && parent.spec.depends_on.is_empty()
+                && since.is_some_and(|since| ctx.now - since > DECISION_LAG_MS)
+        });
+        found.map(|(_, parent)| parent.name())
+    }
+
+    /// Checks that unknown verdicts are reported in time. The deadline is reset while the control
+    /// plane is unavailable.
+    pub(super) fn tick(&mut self, ctx: &CheckContext<'_>, observations: &Observations, control_plane_down: bool) -> Vec<String> {
+        let mut violations = Vec::new();
+        for monitor in 0..self.timers.len() {
+            let config = &ctx.topology.monitors[monitor];
+            let state = ctx.control.db.monitor_states.get(&monitor);
+            let applies = config.spec.enabled && !control_plane_down && !was_recently_changed(ctx, monitor);
+            let unknown = applies
+                && state.is_some_and(|state| state.verdict == Verdict::Unknown)
+                && !is_reported_or_suppressed(ctx, monitor);
+            let failing =
+                unknown && !observations.current_down_votes(ctx, monitor, MaxVoteAge::PolicyPlus(0)).is_empty();
+
+            let slack = SLACK_MS + config.interval + config.timeout + ctx.topology.group_wait_ms;
+            let timers = &mut self.timers[monitor];
+            let no_data_overdue =
+                poll_timer(&mut timers.unknown_since, unknown, ctx.now, NO_DATA_AFTER.as_millis() + slack);
+            let unconfirmed_overdue = poll_timer(
+                &mut timers.failing_since,
+                failing,
+                ctx.now,
+                UNCONFIRMED_AFTER.as_millis() + slack,
+            );
+
+            let name = config.name();
+            violations.extend(no_data_overdue.map(|()| format!("nobody is told that {name} has no data")));
+            violations.extend(unconfirmed_overdue.map(|()| {
+                format!("nobody is told that {name} fails, which only silence leaves unconfirmed")
+            }));
+        }
+        violations
+    }
+}
+
+/// Returns `true` if users were alerted about the monitor or one of its regions, or if the alert
+/// may be suppressed.
+fn is_reported_or_suppressed(ctx: &CheckContext<'_>, monitor: MonitorIndex) -> bool {
+    let db = &ctx.control.db;
+    let incident = db.open_incidents.get(&(SubjectKind::Monitor, monitor));
+    let row = incident.and_then(|id| db.incidents.get(id));
+    let mut regions = ctx.topology.monitors[monitor].regions.iter();
+    let has_region_incident = regions.any(|region| db.open_incidents.contains(&(SubjectKind::Region, *region)));
+    row.is_some_and(|row| row.paged || row.alerted_as_warning || has_region_incident || may_be_suppressed(ctx, monitor))
+}

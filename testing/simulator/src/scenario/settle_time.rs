@@ -1,0 +1,168 @@
+//! Calculates how long the system needs to settle after the last fault.
+//!
+//! This depends on the monitors' policies: a region recovers after `recover_after` checks, and a
+//! flapping incident resolves only after being healthy for `flap.settle`. An offline agent reports
+//! again at its next check, so `stale_after` only determines which infrastructure faults can change
+//! an incident's state.
+
+use super::faults::MAX_CLOCK_STEP_MS;
+use super::{Fault, FaultKind, Scenario, Component, to_millis};
+use crate::world::topology::{Topology, MonitorConfig, MonitorIndex};
+use crate::world::truth::{FaultEffect, GroundTruth, agent_regions};
+use hyperverge_control_core::vantage::MIN_DISTRUST;
+use hyperverge_protocol::monitor::Flap;
+
+/// Default settle time, in milliseconds.
+const DEFAULT_SETTLE_MS: i64 = 900_000;
+/// Allowance for message delivery, backoff and task intervals, in milliseconds.
+const SLACK_MS: i64 = 60_000;
+
+/// The minimum settle time for a scenario.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct MinSettleTime {
+    pub(super) duration_ms: i64,
+    /// Explains which monitor or fault requires this duration.
+    pub(super) reason: String,
+}
+
+/// Returns the settle time in milliseconds for a scenario that doesn't specify one.
+pub(super) fn default_settle_ms(scenario: &Scenario) -> i64 {
+    min_settle_time(scenario).duration_ms.saturating_add(SLACK_MS).max(DEFAULT_SETTLE_MS)
+}
+
+/// Returns the minimum settle time, considering both the initial and final configuration of each
+/// monitor.
+pub(super) fn min_settle_time(scenario: &Scenario) -> MinSettleTime {
+    if scenario.changes.is_empty() {
+        return min_for_config(scenario);
+    }
+    let (before, after) = (min_for_config(scenario), min_for_config(&scenario.with_changes_applied()));
+    if after.duration_ms > before.duration_ms { after } else { before }
+}
+
+fn min_for_config(scenario: &Scenario) -> MinSettleTime {
+    let topology = Topology::new(scenario, scenario.seed);
+    let truth = GroundTruth::new(scenario, &topology);
+    let has_infrastructure_fault = truth.effects.iter().any(disrupts_infrastructure);
+    let mut minimum = match (has_infrastructure_fault, scenario.changes.is_empty()) {
+        (true, _) => MinSettleTime {
+            duration_ms: MIN_DISTRUST.as_millis(),
+            reason: format!("an agent stays distrusted for {MIN_DISTRUST} ms"),
+        },
+        (false, false) => {
+            MinSettleTime { duration_ms: SLACK_MS, reason: "agents must get the monitors that changed".to_owned() }
+        }
+        (false, true) => MinSettleTime { duration_ms: 0, reason: String::new() },
+    };
+
+    for monitor in 0..topology.monitors.len() {
+        let (duration_ms, reason) = monitor_settle_time(&topology, &truth, monitor, minimum.duration_ms > 0);
+        if duration_ms > minimum.duration_ms {
+            let name = topology.monitors[monitor].name();
+            minimum = MinSettleTime { duration_ms, reason: format!("{reason} of `{name}` take so long") };
+        }
+    }
+
+    let rewind_ms = max_clock_rewind_ms(scenario);
+    if rewind_ms > 0 {
+        minimum.duration_ms = minimum.duration_ms.saturating_add(rewind_ms);
+        minimum.reason.push_str(", and a clock was set back");
+    }
+    minimum
+}
+
+/// Returns `true` for agent, link and control plane faults that can have an observable effect.
+fn disrupts_infrastructure(effect: &FaultEffect) -> bool {
+    effect.kind.component() != Component::Target && effect.kind != FaultKind::AgentClock
+}
+
+/// Returns the largest backward step of the database clock, in milliseconds. No result counts as
+/// new until the clock has caught up.
+fn max_clock_rewind_ms(scenario: &Scenario) -> i64 {
+    let steps = scenario.faults.iter().filter(|fault| fault.kind == FaultKind::ControlClock);
+    let backward_steps = steps.filter_map(Fault::clock_step_ms).filter(|step| (-MAX_CLOCK_STEP_MS..0).contains(step));
+    -backward_steps.min().unwrap_or(0)
+}
+
+fn monitor_settle_time(
+    topology: &Topology,
+    truth: &GroundTruth,
+    monitor: MonitorIndex,
+    is_disrupted: bool,
+) -> (i64, &'static str) {
+    let config = &topology.monitors[monitor];
+    let affects_monitor = |fault: &&FaultEffect| fault.affects(monitor) || causes_false_failures(topology, fault, config);
+    let failing: Vec<&FaultEffect> = truth.effects.iter().filter(affects_monitor).collect();
+    if failing.is_empty() && !is_disrupted {
+        return (0, "");
+    }
+
+    let policy = &config.monitor.spec.policy;
+    let recovery_ms = i64::from(config.thresholds.recover_after) * config.interval;
+    if may_flap(truth, &failing, &policy.flap, config.thresholds.stale_after.as_millis()) {
+        (
+            recovery_ms.saturating_add(to_millis(policy.flap.settle)),
+            "`recover_after` checks and `flap.settle`",
+        )
+    } else {
+        (recovery_ms, "`recover_after` checks")
+    }
+}
+
+/// Returns `true` if the fault makes the monitor's agents report false failures. These open a
+/// below-quorum incident, which also counts towards flapping.
+fn causes_false_failures(topology: &Topology, fault: &FaultEffect, config: &MonitorConfig) -> bool {
+    matches!(fault.kind, FaultKind::AgentDns | FaultKind::AgentEgress)
+        && agent_regions(topology, &fault.agents).iter().any(|region| config.regions.contains(region))
+}
+
+/// Returns `true` if the faults in `failing` could change a monitor's state often enough to count
+/// as flapping.
+fn may_flap(truth: &GroundTruth, failing: &[&FaultEffect], flap: &Flap, stale_after: i64) -> bool {
+    if flap.changes == 0 || failing.is_empty() {
+        return false;
+    }
+    if failing.iter().any(|effect| effect.is_intermittent()) {
+        return true;
+    }
+
+    let mut transitions = transition_times(failing);
+    // An infrastructure fault can break the quorum during an outage, and regaining the quorum
+    // counts as a transition.
+    let disruptions = truth.effects.iter().filter(|disruption| may_break_quorum(disruption, stale_after));
+    for disruption in disruptions {
+        if failing.iter().any(|effect| effect.from < disruption.until && disruption.from < effect.until) {
+            transitions.push(disruption.until);
+        }
+    }
+
+    transitions.sort_unstable();
+    let window_ms = to_millis(flap.within);
+    transitions.windows(flap.changes as usize).any(|window| {
+        window.first().zip(window.last()).is_some_and(|(first, last)| last - first <= window_ms)
+    })
+}
+
+/// Returns `true` if the fault can cost agents their votes, through false failures or by keeping
+/// them offline until their results are stale.
+fn may_break_quorum(fault: &FaultEffect, stale_after: i64) -> bool {
+    let breaks_checks =
+        matches!(fault.kind, FaultKind::AgentDns | FaultKind::AgentEgress | FaultKind::AgentResolver);
+    let steps_clock = fault.kind == FaultKind::ControlClock;
+    disrupts_infrastructure(fault) && (breaks_checks || steps_clock || fault.until - fault.from >= stale_after)
+}
+
+/// Returns the times at which a target starts and stops failing, merging overlapping and adjacent
+/// faults.
+fn transition_times(failing: &[&FaultEffect]) -> Vec<i64> {
+    let mut spans: Vec<(i64, i64)> = failing.iter().map(|fault| (fault.from, fault.until)).collect();
+    spans.sort_unstable();
+    let mut merged: Vec<(i64, i64)> = Vec::new();
+    for (from, until) in spans {
+        match merged.last_mut() {
+            Some((_, end)) if from <= *end => *end = until.max(*end),
+            _ => merged.push((from, until)),
+        }
+    }
+    merged.into_iter().flat_map(|(from, until)| [from, until]).collect()
+}
