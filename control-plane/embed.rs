@@ -23,10 +23,11 @@ pub(crate) fn list_files(dir: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(dir)? {
         let path = entry?.path();
-        match path.is_dir() {
-            true => files.extend(list_files(&path)?),
-            false => files.push(path),
-        }
+        if path.is_dir() {
+files.extend(list_files(&path)?)
+} else {
+files.push(path)
+}
     }
     files.sort();
     Ok(files)

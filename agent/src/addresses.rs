@@ -26,7 +26,8 @@ pub struct KnownAddresses {
 
 impl KnownAddresses {
     pub fn from_token(token: &EnrollmentToken) -> Self {
-        let (quic, url) = (token.addresses.clone(), token.url.clone());
+        let quic = token.addresses.clone();
+        let url = token.url.clone();
         Self { quic, url, last_connected: None, token_addresses: Vec::new() }
     }
 

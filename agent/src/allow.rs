@@ -42,7 +42,8 @@ fn parse_allow_list(text: &str) -> anyhow::Result<Option<Spanned<Vec<String>>>> 
 
 fn add_network(mut text: String, network: &str) -> anyhow::Result<String> {
     let contains_network = |list: &Spanned<Vec<String>>| list.get_ref().iter().any(|entry| entry.trim() == network);
-    let (entry, line) = (format!("\"{network}\""), format!("allow = [\"{network}\"]"));
+    let entry = format!("\"{network}\"");
+    let line = format!("allow = [\"{network}\"]");
     match parse_allow_list(&text)? {
         Some(list) if contains_network(&list) => {}
         Some(list) if list.get_ref().is_empty() => text.insert_str(list.span().start + 1, &entry),

@@ -78,7 +78,8 @@ pub async fn run<P: Prober>(
         recovered,
     );
 
-    let (link_stop, server_stop) = (CancellationToken::new(), CancellationToken::new());
+    let link_stop = CancellationToken::new();
+    let server_stop = CancellationToken::new();
     let mut engine = tokio::spawn(engine.run(inputs));
     let link = link.spawn(link_stop.clone()).context("cannot start the link")?;
     let server =
@@ -139,7 +140,8 @@ async fn restore_cached_assignments(
     boot_id: [u8; 16],
     engine: &mpsc::Sender<Input>,
 ) -> u64 {
-    let (keys, agent_id) = (enrolment.assignment_keys.clone(), enrolment.agent_id);
+    let keys = enrolment.assignment_keys.clone();
+    let agent_id = enrolment.agent_id;
     match store::load(&config.state_dir, keys, agent_id, boot_id, clock::boot_ms()) {
         Ok(Some((set, age))) => {
             let version = set.version;

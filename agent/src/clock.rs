@@ -80,7 +80,8 @@ pub fn monotonic_and_wall() -> (Instant, Duration) {
     // Preemption between the two reads would skew every timestamp, so retry and keep the closest
     // pair.
     for _ in 0..MAX_PAIRED_READ_ATTEMPTS {
-        let (before, wall) = (monotonic(), wall());
+        let before = monotonic();
+        let wall = wall();
         let gap = monotonic().saturating_duration_since(before);
         if best.is_none_or(|(smallest_gap, ..)| gap < smallest_gap) {
             best = Some((gap, before, wall));

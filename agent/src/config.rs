@@ -212,7 +212,8 @@ impl Config {
 
         let Limits { max_probes_in_flight, max_probes_per_target, spool_bytes, spool_age } =
             &self.limits;
-        let (probe_range, registries) = (1..=100_000, self.domains.registries.trim());
+        let probe_range = 1..=100_000;
+        let registries = self.domains.registries.trim();
         let rules = [
             (
                 registries.is_empty() || parse_url(registries).is_ok(),

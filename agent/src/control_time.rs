@@ -58,7 +58,8 @@ mod tests {
     #[test]
     fn wall_clock_is_used_until_offset_is_set() {
         let time = ControlTime::default();
-        let (wall, other) = (clock::wall_ms() / 1_000, time.clone());
+        let wall = clock::wall_ms() / 1_000;
+        let other = time.clone();
         assert!((time.unix_s() - wall).abs() <= 5);
         other.set_offset(4_000_000_000_000_000 - clock::boot_us());
         assert!((4_000_000_000..4_000_000_005).contains(&time.unix_s()), "{}", time.unix_s());

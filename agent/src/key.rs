@@ -65,10 +65,11 @@ impl AgentKey {
     fn write(self, path: &Path) -> Result<Self, IdentityError> {
         let pem = self.signing_key.to_pkcs8_pem(LineEnding::LF);
         let pem = pem.map_err(|_| IdentityError::InvalidKey { path: path.to_owned() })?;
-        let text = match self.agent_id == fingerprint(&self.signing_key) {
-            true => pem.to_string(),
-            false => format!("{ID_PREFIX}{}\n{}", self.agent_id, *pem),
-        };
+        let text = if self.agent_id == fingerprint(&self.signing_key) {
+pem.to_string()
+} else {
+format!("{ID_PREFIX}{}\n{}", self.agent_id, *pem)
+};
         durable::replace(path, text.as_bytes()).map_err(file_error(path))?;
         Ok(self)
     }

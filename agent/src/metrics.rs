@@ -302,7 +302,8 @@ mod tests {
         let text = metrics.render();
         for line in include_str!("../../testing/scenarios/released/agent-metrics.txt").lines() {
             let fields: Vec<_> = line.split(' ').collect();
-            let (name, kind) = (fields[0], fields[1]);
+            let name = fields[0];
+            let kind = fields[1];
             assert!(text.contains(&format!("# TYPE {name} {kind}\n")), "{line} is gone");
             let Some(label) = fields.get(2) else { continue };
             let samples = [format!("\n{name}{{{label}="), format!("\n{name}_bucket{{{label}=")];

@@ -72,7 +72,8 @@ impl Status {
 
     /// Returns a description of each problem that prevents the agent from running checks.
     pub fn readiness_problems(&self, boot_ms: i64) -> Vec<&'static str> {
-        let (link, mut reasons) = (self.link(), Vec::new());
+        let link = self.link();
+        let mut reasons = Vec::new();
         if link.is_rejected {
             reasons.push("the control plane refuses this agent");
         }

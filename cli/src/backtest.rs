@@ -117,7 +117,8 @@ fn print_backtest(backtest: &Backtest) {
         None => "-".to_owned(),
     };
     let to_row = |item: &BacktestDifference| {
-        let (sent, proposed) = (format_delay(item.other_delay_ms), format_delay(item.proposed_delay_ms));
+        let sent = format_delay(item.other_delay_ms);
+        let proposed = format_delay(item.proposed_delay_ms);
         row![item.difference, item.first_failed_at, sent, proposed, item.why]
     };
     let rows: Vec<_> = backtest.against_sent.items.iter().map(to_row).collect();

@@ -14,7 +14,8 @@ pub(crate) struct Environment {
 impl Environment {
     pub(crate) fn read() -> Self {
         let variable = |name| std::env::var_os(name).unwrap_or_default();
-        let (url, token) = (variable("HYPERVERGE_URL"), variable("HYPERVERGE_TOKEN"));
+        let url = variable("HYPERVERGE_URL");
+        let token = variable("HYPERVERGE_TOKEN");
         Self::new(&url.to_string_lossy(), &token.to_string_lossy())
     }
 
@@ -41,7 +42,8 @@ impl Environment {
     pub(crate) fn session_client(&self, file: TokenFile) -> Result<Client> {
         let client = Client::from_token_file(file)?;
         if let (Some(url), None) = (&self.url, &self.token) {
-            let (requested, signed_in) = (parse_base_url("HYPERVERGE_URL", url)?, client.base_url().to_owned());
+            let requested = parse_base_url("HYPERVERGE_URL", url)?;
+            let signed_in = client.base_url().to_owned();
             if Url::parse(&requested) != Url::parse(&signed_in) {
                 return Err(ClientError::ControlPlaneMismatch { wanted: requested, signed_in }.into());
             }

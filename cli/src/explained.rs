@@ -16,10 +16,11 @@ pub(crate) fn print_votes(count: &VoteCount, indent: &str) {
 /// Prints the confirmation rounds, and the reasons for any that were skipped.
 pub(crate) fn print_confirmations(rounds: &[ConfirmationRound], skipped: &[SkippedConfirmation]) {
     for ConfirmationRound { asked_at, region, is_recheck, orders, .. } in rounds {
-        let reason = match is_recheck {
-            true => "to see whether it still fails".to_owned(),
-            false => format!("after a failure in {region}"),
-        };
+        let reason = if is_recheck {
+"to see whether it still fails".to_owned()
+} else {
+format!("after a failure in {region}")
+};
         print::line("");
         print::line(&format!("Confirmation checks at {asked_at} {reason}"));
         for confirmation in orders {
@@ -83,7 +84,9 @@ pub(crate) fn print_group(group: Option<&ExplainedGroup>) {
     print::line(&format!("  notified with {}, incident {}", group.lead.name, group.lead.id));
     print::line(&format!("  this one      {}", group.told));
     let resolution = group.resolved_at.map_or("not resolved".to_owned(), |time| format!("resolved at {time}"));
-    let (total, unresolved, opened_at) = (group.member_count, group.unresolved_count, group.opened_at);
+    let total = group.member_count;
+    let unresolved = group.unresolved_count;
+    let opened_at = group.opened_at;
     print::line(&format!(
         "  members       {total}, {unresolved} of them still failing; opened at {opened_at}, {resolution}"
     ));
@@ -114,7 +117,8 @@ pub(crate) fn print_notifications(
             (Some(outcome), _) => outcome.clone(),
         };
         let label = if notification.quiet { "Low-priority notification" } else { "Notification" };
-        let (verb, due) = (event_verb(&notification.kind), notification.due_at);
+        let verb = event_verb(&notification.kind);
+        let due = notification.due_at;
         print::line(&format!("{label} that it {verb}, due at {due}: {outcome}"));
     }
     for entry in deliveries {
@@ -132,7 +136,8 @@ fn format_delivery(delivery: &ExplainedDelivery, group: Option<&ExplainedGroup>)
         count => format!("{count} attempts"),
     };
     let error = display_or_empty(&delivery.last_error.as_ref().map(|error| format!(" ({error})")));
-    let (verb, state) = (event_verb(&delivery.kind), &delivery.state);
+    let verb = event_verb(&delivery.kind);
+    let state = &delivery.state;
     format!("  {channel}{recipient}, that it {verb}{via_group}: {state} after {attempts}{error}")
 }
 

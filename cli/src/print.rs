@@ -47,7 +47,8 @@ pub(crate) fn line(text: &str) {
 
 /// Prints `text` in the given ANSI colour code, followed by `rest` without colour.
 pub(crate) fn coloured(text: &str, rest: &str, colour: Option<&str>) {
-    let (text, rest) = (sanitise(text), sanitise(rest));
+    let text = sanitise(text);
+    let rest = sanitise(rest);
     let text =
         colour.map_or_else(|| text.clone(), |colour| format!("\u{1b}[{colour}m{text}\u{1b}[0m"));
     raw(&format!("{}\n", format!("{text}  {rest}").trim_end()));
@@ -73,10 +74,11 @@ pub(crate) fn json(value: &Value) {
 fn to_escaped_json(value: &Value) -> String {
     let mut text = String::new();
     for c in format!("{value:#}").chars() {
-        match is_control(c) && c != '\n' {
-            true => text.push_str(&format!("\\u{:04x}", u32::from(c))),
-            false => text.push(c),
-        }
+        if is_control(c) && c != '\n' {
+text.push_str(&format!("\\u{:04x}", u32::from(c)))
+} else {
+text.push(c)
+}
     }
     text
 }
@@ -186,10 +188,12 @@ mod tests {
     #[test]
     fn json_and_yaml_escape_every_control_character() {
         for control in ('\0'..='\u{9f}').filter(|c| c.is_control()).chain(BIDI_CONTROLS) {
-            let (short, long) = (format!("é{control}2J"), "word ".repeat(40));
+            let short = format!("é{control}2J");
+            let long = "word ".repeat(40);
             let texts = [short.clone(), format!("a\n{short}"), format!("{long}{short}")];
             let value = json!({ short: texts });
-            let (json, yaml) = (to_escaped_json(&value), to_yaml(&value));
+            let json = to_escaped_json(&value);
+            let yaml = to_yaml(&value);
             assert_eq!(serde_json::from_str::<Value>(&json).unwrap(), value);
             assert_eq!(serde_saphyr::from_str::<Value>(&yaml).unwrap(), value);
             for text in [json, yaml] {

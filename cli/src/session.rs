@@ -161,10 +161,11 @@ pub(crate) fn validation_error(title: &str, detail: &str, errors: Vec<FieldProbl
 /// Percent-encodes `text` for use as a query parameter value.
 pub(crate) fn encode_query_value(text: &str) -> String {
     let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte);
-    let encode_byte = |byte: u8| match is_unreserved(byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
+    let encode_byte = |byte: u8| if is_unreserved(byte) {
+char::from(byte).to_string()
+} else {
+format!("%{byte:02X}")
+};
     text.bytes().map(encode_byte).collect()
 }
 

@@ -112,10 +112,11 @@ impl App {
         hangups: Signal,
     ) -> anyhow::Result<Self> {
         let ValidatedConfig { source, settings, sources, certificate, roots } = configured;
-        let on_missing_keys = match known_keys::has_registered_keys(&store).await? {
-            true => OnMissingKey::Fail,
-            false => OnMissingKey::Create,
-        };
+        let on_missing_keys = if known_keys::has_registered_keys(&store).await? {
+OnMissingKey::Fail
+} else {
+OnMissingKey::Create
+};
         let keys = keys::load(&settings, roles.signs_assignments(), on_missing_keys)?;
         let keys = known_keys::finish_pending_rotation(&store, &settings, keys).await?;
         known_keys::register_or_verify(&store, &keys).await?;
@@ -134,18 +135,20 @@ impl App {
             info!("{advice}");
         }
 
-        let listen = match sources.is_set("server.listen") {
-            true => settings.server.listen.clone(),
-            false => with_port(&settings.server.listen, roles.default_port()),
-        };
+        let listen = if sources.is_set("server.listen") {
+settings.server.listen.clone()
+} else {
+with_port(&settings.server.listen, roles.default_port())
+};
         let listener =
             TcpListener::bind(&listen).await.with_context(|| format!("server.listen: {listen}"))?;
         let server_address = listener.local_addr().context("server.listen")?;
 
-        let link = match roles.contains(Role::Gateway) {
-            true => Some(bind(&settings.link.listen, &keys)?),
-            false => None,
-        };
+        let link = if roles.contains(Role::Gateway) {
+Some(bind(&settings.link.listen, &keys)?)
+} else {
+None
+};
         let (link_endpoint, link_address) = link.unzip();
         if let Some(address) = link_address {
             info!(%address, "the link listens");
@@ -171,7 +174,8 @@ impl App {
 
     async fn spawn_tasks(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
         let shared = &self.shared;
-        let (upkeep_enabled, stop) = (self.upkeep_enabled, tasks.stop.clone());
+        let upkeep_enabled = self.upkeep_enabled;
+        let stop = tasks.stop.clone();
         let process = TaskContext { shared: shared.clone(), roles: roles.clone(), can_scrub_database: upkeep_enabled, stop };
         tasks.spawn_periodic(&process, None);
 
@@ -203,8 +207,9 @@ impl App {
             tasks.spawn("reload", reload.run(shared.clone(), tls, tasks.stop.clone()));
         }
 
-        let (readiness, store, stop) =
-            (self.readiness.clone(), shared.store.clone(), tasks.stop.clone());
+        let readiness = self.readiness.clone();
+        let store = shared.store.clone();
+        let stop = tasks.stop.clone();
         tasks.spawn("health", async move { readiness.stuck_detector.watch(&store, stop).await });
 
         if roles.contains(Role::Notifier) {

@@ -121,7 +121,8 @@ fn changed_keys(old: &Settings, new: &Settings) -> Vec<String> {
         Ok(Value::Object(sections)) => sections,
         _ => serde_json::Map::new(),
     };
-    let (old, new) = (sections(old), sections(new));
+    let old = sections(old);
+    let new = sections(new);
 
     let mut changed = Vec::new();
     for (section, keys) in &new {

@@ -105,10 +105,11 @@ fn load_and_validate(
     });
 
     problems.extend(extra_checks(&settings, &sources));
-    match problems.is_empty() {
-        true => Ok(ValidatedConfig { source, settings, sources, certificate, roots }),
-        false => Err(StartupError::Multiple(problems)),
-    }
+    if problems.is_empty() {
+Ok(ValidatedConfig { source, settings, sources, certificate, roots })
+} else {
+Err(StartupError::Multiple(problems))
+}
 }
 
 /// Returns an error if this host can't bind the IP address. The port isn't tested, because a

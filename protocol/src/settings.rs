@@ -141,10 +141,11 @@ impl Layers {
     fn add_file(&mut self, file_name: &str, table: &Table) {
         for key in dotted_keys(table) {
             let Some(value) = lookup(table, &key) else { continue };
-            self.set(&key, file_name, |current| match current.type_str() == value.type_str() {
-                true => Ok(value.clone()),
-                false => Err(type_error_message(current)),
-            });
+            self.set(&key, file_name, |current| if current.type_str() == value.type_str() {
+Ok(value.clone())
+} else {
+Err(type_error_message(current))
+});
         }
     }
 

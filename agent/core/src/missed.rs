@@ -135,7 +135,8 @@ mod tests {
     #[test]
     fn adjacent_slots_merge_into_one_range() {
         let mut ranges = MissedRanges::default();
-        let (a, b) = (Uuid::from_u128(1), Uuid::from_u128(2));
+        let a = Uuid::from_u128(1);
+        let b = Uuid::from_u128(2);
         for slot in [1, 2, 3, 7] {
             ranges.add(MissedRange::single(b, 1, slot, MissedReason::Overload));
             ranges.add(MissedRange::single(a, 1, slot, MissedReason::Suspend));

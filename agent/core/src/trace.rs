@@ -24,7 +24,9 @@ pub fn is_complete(replies: &[Option<Reply>]) -> bool {
 /// Addresses that `egress` doesn't allow are hidden, because they would reveal the host's internal
 /// network.
 pub fn build_result(replies: &[Option<Reply>], egress: &EgressPolicy) -> TraceAnswer {
-    let (mut hops, mut responding_len, mut end) = (Vec::new(), 0, TraceEnd::NoAnswer);
+    let mut hops = Vec::new();
+    let mut responding_len = 0;
+    let mut end = TraceEnd::NoAnswer;
     let mut previous = None;
     for reply in replies {
         let Some(reply) = reply else {
@@ -70,7 +72,8 @@ mod tests {
 
     #[test]
     fn trace_ends_at_first_final_reply_or_last_router() {
-        let (router, target) = (reply("1.1.1.1", None), reply("9.9.9.9", Some(Connected)));
+        let router = reply("1.1.1.1", None);
+        let target = reply("9.9.9.9", Some(Connected));
         let rejection = reply("1.1.1.1", Some(Unreachable));
         for (replies, hops, end) in [
             (vec![router, None, target, target], "1.1.1.1 * 9.9.9.9", Connected),
@@ -85,7 +88,8 @@ mod tests {
 
     #[test]
     fn trace_is_incomplete_until_earlier_hops_reply() {
-        let (router, target) = (reply("1.1.1.1", None), reply("9.9.9.9", Some(Connected)));
+        let router = reply("1.1.1.1", None);
+        let target = reply("9.9.9.9", Some(Connected));
         assert!(is_complete(&[router, target, None]));
         assert!(!is_complete(&[None, target]));
         assert!(!is_complete(&[router, router]));

@@ -39,8 +39,8 @@ async fn try_route(connector: &Connector, route: &Route) -> Vec<Finding> {
         Err(error) => return vec![fail(failing_layer(&error), error.to_string())],
     };
 
-    let (address, layer) =
-        (route.address(), if route.is_websocket() { "websocket" } else { "udp" });
+    let address = route.address();
+    let layer = if route.is_websocket() { "websocket" } else { "udp" };
     let enrolment_finding = match send_request(link, agent_frame::Body::Standing(StandingRequest::default())).await {
         Ok(Ok(enrolled)) => {
             pass(ENROLMENT_STATUS_LAYER, format!("the control plane accepts it in region {}", enrolled.region))

@@ -160,7 +160,8 @@ impl<P: Prober> Engine<P> {
 
             let blocked = self.is_blocked(now);
             let wait = self.sleep_duration(now, blocked);
-            let (pending_seal, results) = (&mut self.pending_seal, &mut self.results);
+            let pending_seal = &mut self.pending_seal;
+            let results = &mut self.results;
             let wakeup = tokio::select! {
                 biased;
                 report = wait_for_seal(pending_seal) => Wakeup::Sealed(report),
@@ -348,7 +349,8 @@ impl<P: Prober> Engine<P> {
                 return;
             }
             Err(error) => {
-                let (ConfirmationRound { id, monitor, revision, .. }, reason) = (round, error.as_str());
+                let ConfirmationRound { id, monitor, revision, .. } = round;
+                let reason = error.as_str();
                 info!(burst = %id, %monitor, revision, reason, "dropped an order for confirmation checks");
                 reason
             }

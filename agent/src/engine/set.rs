@@ -158,7 +158,8 @@ impl<P: Prober> Engine<P> {
             self.next_set = Some((set, age));
             return;
         }
-        let (prober, checks) = (self.prober.clone(), self.checks.clone());
+        let prober = self.prober.clone();
+        let checks = self.checks.clone();
         self.preparing = Some(PrepareTask::spawn(prober, checks, set, age));
     }
 
@@ -209,7 +210,8 @@ impl<P: Prober> Engine<P> {
             })
             .collect();
 
-        let (version, now) = (set.version, self.now());
+        let version = set.version;
+        let now = self.now();
         let expires_boot_ms =
             age.advanced_to(self.context.boot_id, clock::boot_ms()).expires_boot_ms(set.lifetime_ms);
         info!(version, assignments = assignments.len(), "assignment set in force");

@@ -91,7 +91,8 @@ async fn checks_keep_running_while_large_set_is_prepared() {
     let state = tempfile::tempdir().expect("a directory");
     spool::create(state.path()).expect("made");
     let boot_id = clock::kernel_boot_id();
-    let (metrics, status) = (Arc::new(Metrics::new()), Arc::new(Status::default()));
+    let metrics = Arc::new(Metrics::new());
+    let status = Arc::new(Status::default());
     let key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]);
     let limits = SpoolLimits { bytes: 64 * 1024 * 1024, age_ms: 3_600_000 };
     let (spool, recovered) =

@@ -42,7 +42,8 @@ impl<P: Prober> Engine<P> {
 
         tokio::spawn(async move {
             let _permit = permit;
-            let (task_prober, region): (_, Arc<str>) = (prober.clone(), region.into());
+            let task_prober = prober.clone();
+            let region: Arc<str> = region.into();
             let prepared = spawn_blocking(move || set::prepare(&*task_prober, &assignment, &region)).await;
             let Ok((check, _)) = prepared else { return };
 
@@ -51,7 +52,8 @@ impl<P: Prober> Engine<P> {
             let mut observation = runner::run_check(&*prober, &check, 0, None).await;
             let ended_us = to_control_us(ClockReading::now());
 
-            let (due_us, confirmation) = (started_us, None);
+            let due_us = started_us;
+            let confirmation = None;
             let timing =
                 Timing { monitor: id, revision: 0, slot: 0, due_us, confirmation, started_us, ended_us };
             let trial_id = Bytes::copy_from_slice(id.as_bytes());

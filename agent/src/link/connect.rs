@@ -141,7 +141,8 @@ pub(super) async fn race<T>(
 ) -> Result<T, ConnectError> {
     let start = clock::monotonic();
     let mut pending = attempts.into_iter().peekable();
-    let (mut running, mut errors) = (FuturesUnordered::new(), Vec::new());
+    let mut running = FuturesUnordered::new();
+    let mut errors = Vec::new();
     while pending.peek().is_some() || !running.is_empty() {
         let delay = pending.peek().map(|(delay, _)| *delay);
         let start_after = delay.filter(|_| !running.is_empty()).unwrap_or_default();

@@ -78,7 +78,8 @@ impl LinkTask {
         conn: &mut Connection,
         stop: &CancellationToken,
     ) -> Result<std::convert::Infallible, CloseReason> {
-        let (mut shutdown_deadline_ms, mut search) = (None, None);
+        let mut shutdown_deadline_ms = None;
+        let mut search = None;
         loop {
             let blocked = self.drain_effects(conn).await?;
             let unacked = self.update_unacked_count();

@@ -59,7 +59,8 @@ impl LinkTask {
 
     /// Saves an updated enrolment. Returns `true` on success.
     pub(super) async fn save_enrolment(&self, updated: &ActiveEnrollment) -> bool {
-        let (state_dir, before) = (self.state_dir.clone(), self.enrolment.clone());
+        let state_dir = self.state_dir.clone();
+        let before = self.enrolment.clone();
         let after = updated.clone();
         let save = move || identity::save_changes(&state_dir, &before, &after);
         let Ok(saved) = tokio::task::spawn_blocking(save).await else { return false };

@@ -103,7 +103,8 @@ impl LinkTask {
 
         let version = assembled.set.version;
         let age = SetAge::new(version, self.boot_id, clock::boot_ms());
-        let (state_dir, saved_age) = (self.state_dir.clone(), age.clone());
+        let state_dir = self.state_dir.clone();
+        let saved_age = age.clone();
         let save_task = tokio::task::spawn_blocking(move || {
             store::save(&state_dir, &assembled, &saved_age).map(|()| assembled.set)
         });
@@ -125,7 +126,8 @@ impl LinkTask {
 /// Logs a rejection. Transient rejections use debug level, because a busy control plane rejects
 /// every batch and logs the condition itself.
 fn log_rejection(rejection: &Refusal) {
-    let (code, message) = (rejection.code().as_str_name(), &rejection.message);
+    let code = rejection.code().as_str_name();
+    let message = &rejection.message;
     match rejection.code() {
         RefusalCode::Busy | RefusalCode::WrongNumber => debug!(code, message, "refused"),
         _ => warn!(code, message, "refused"),

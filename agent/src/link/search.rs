@@ -31,7 +31,8 @@ pub(super) struct RouteSearch {
 /// running.
 pub(super) async fn wait_for_route(search: &mut Option<RouteSearch>) -> Option<(Link, Option<Stall>)> {
     let Some(running) = search else { return std::future::pending().await };
-    let (result, stall) = ((&mut running.task).await, running.stall);
+    let result = (&mut running.task).await;
+    let stall = running.stall;
     *search = None;
     let link = result.ok()?.inspect_err(|error| debug!(%error, "no other route answers")).ok()?;
     Some((link, stall))

@@ -220,10 +220,11 @@ impl LinkTask {
     }
 
     fn report_connect_error(&self, error: &ConnectError) {
-        match error.has_pin_mismatch() {
-            true => error!(%error, "the control plane's key does not match this agent's enrolment"),
-            false => warn!(%error, "cannot connect"),
-        }
+        if error.has_pin_mismatch() {
+error!(%error, "the control plane's key does not match this agent's enrolment")
+} else {
+warn!(%error, "cannot connect")
+}
         self.status.link().last_error = Some(error.to_string());
     }
 }

@@ -98,10 +98,11 @@ impl<'a> Conversation<'a> {
     /// Waits for more data, and fails if the connection is closed. Use
     /// [`recv_or_eof`](Self::recv_or_eof) to allow a clean close.
     pub async fn recv(&mut self, deadline: &mut Deadline<'_>) -> Result<(), Failure> {
-        match self.recv_or_eof(deadline).await? {
-            true => Ok(()),
-            false => Err(self.unexpected_eof()),
-        }
+        if self.recv_or_eof(deadline).await? {
+Ok(())
+} else {
+Err(self.unexpected_eof())
+}
     }
 
     /// Returns the failure for a connection that the target closed prematurely.
@@ -121,7 +122,8 @@ impl<'a> Conversation<'a> {
             return Err(Failure::target(Reason::Response, message));
         }
 
-        let (start, waited_before) = (clock::monotonic(), self.stream.wait_time());
+        let start = clock::monotonic();
+        let waited_before = self.stream.wait_time();
         let phase = self.phase();
         let read = deadline.run_phase(phase, self.stream.read(&mut self.received, remaining)).await;
         // Where possible, count only the time until the data arrived, excluding the agent's delay

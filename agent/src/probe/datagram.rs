@@ -53,7 +53,8 @@ impl DatagramSocket {
 
     /// Receives a datagram, truncating it to fit `buffer`. This is cancel safe.
     pub async fn receive(&mut self, buffer: &mut [u8]) -> io::Result<Arrival> {
-        let (socket, reader) = (&self.socket, &self.reader);
+        let socket = &self.socket;
+        let reader = &self.reader;
         // Also wait for errors, because an ICMP error doesn't make the socket readable.
         let interest = Interest::READABLE | Interest::ERROR;
         socket.async_io(interest, || reader.receive(socket, buffer)).await

@@ -26,7 +26,8 @@ pub(super) async fn run(
     spec: &MonitorSpec,
     check: &CheckId<'_>,
 ) -> Observation {
-    let (start, mut addresses) = (clock::monotonic(), Vec::new());
+    let start = clock::monotonic();
+    let mut addresses = Vec::new();
     let lookup = timed!(spec.timeout(), |deadline, observation| {
         async {
             let (route, destination) = (Route::new(&spec.network), destination(context, spec)?);

@@ -337,7 +337,8 @@ impl PreparedMonitor {
         let probe = (factory_for(spec.kind).prepare)(context, spec);
         let per_address_spec =
             (spec.network.each_address && probe.is_ok()).then(|| spec.clone().into());
-        let (timeout, secrets) = (spec.timeout(), Secrets::new(spec));
+        let timeout = spec.timeout();
+        let secrets = Secrets::new(spec);
         let is_limited = context.0.rules.checks_per_minute > 0 && probe.is_ok();
         let rate_limit_key = is_limited.then(|| spec.connection_host().into());
         let preview_spec = context.is_previewing().then(|| spec.clone().into());

@@ -160,7 +160,8 @@ async fn query_server(server: SocketAddr, stray_count: &AtomicU32) -> Result<Tim
         let reply = (arrival.bytes == MESSAGE_BYTES).then_some(Reply(buffer));
         if let Some(reply) = reply.filter(|reply| reply.is_response_to(nonce)) {
             let elapsed = arrival.arrived_at.max(start).saturating_duration_since(start);
-            let (sent_at, received_at) = (ntp_timestamp(wall_time), ntp_timestamp(wall_time + elapsed));
+            let sent_at = ntp_timestamp(wall_time);
+            let received_at = ntp_timestamp(wall_time + elapsed);
             return Ok(TimedReply { server, reply, len: arrival.bytes, elapsed, sent_at, received_at });
         }
 

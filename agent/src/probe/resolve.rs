@@ -370,7 +370,8 @@ mod tests {
             assert_eq!(most_informative(Some(lower.clone()), higher.clone()), *higher);
             assert_eq!(most_informative(Some(higher.clone()), lower.clone()), *higher);
         }
-        let (first, second) = (target_failure(Reason::DnsServfail), target_failure(Reason::DnsTimeout));
+        let first = target_failure(Reason::DnsServfail);
+        let second = target_failure(Reason::DnsTimeout);
         assert_eq!(most_informative(Some(first.clone()), second), first);
     }
 

@@ -110,10 +110,11 @@ impl Route {
 
                 let result = result.map(|(addresses, _)| addresses).map_err(|timeout| {
                     let elapsed_ms = i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX);
-                    match context.0.resolver.is_unresponsive(clock::boot_ms() - elapsed_ms) {
-                        true => own_servers::unresponsive_failure(),
-                        false => timeout,
-                    }
+                    if context.0.resolver.is_unresponsive(clock::boot_ms() - elapsed_ms) {
+own_servers::unresponsive_failure()
+} else {
+timeout
+}
                 });
                 (name.as_str(), Cow::from(result??))
             }

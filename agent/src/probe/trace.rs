@@ -46,7 +46,8 @@ pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnsw
 /// Probes the hops in order, pausing briefly after each so that few probes reach the target.
 async fn probe_hops(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
     let start = clock::monotonic();
-    let (mut replies, mut pending) = (Vec::<Option<Reply>>::new(), FuturesUnordered::new());
+    let mut replies = Vec::<Option<Reply>>::new();
+    let mut pending = FuturesUnordered::new();
     while !trace::is_complete(&replies) && elapsed_since(start) < TRACEROUTE_TIMEOUT {
         let mut wait = TRACEROUTE_TIMEOUT.saturating_sub(elapsed_since(start));
         let reached_end = replies.iter().flatten().any(|reply| reply.end.is_some());

@@ -164,7 +164,9 @@ impl TimedTcpStream {
 
     /// Attempts a single non-blocking read.
     fn try_read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let (stream, arrivals, allows_urgent_data) = (&self.stream, &self.arrivals, self.allows_urgent_data);
+        let stream = &self.stream;
+        let arrivals = &self.arrivals;
+        let allows_urgent_data = self.allows_urgent_data;
         let mut short_read = None;
         let result = stream.try_io(Interest::READABLE, || {
             let arrival = arrivals.receive(stream, buffer)?;
@@ -296,7 +298,8 @@ mod tests {
         });
 
         let mut client = TimedTcpStream::new(TcpStream::connect(address).await.expect("a connection"));
-        let (mut buffer, mut bytes_read) = (vec![0; 64 * 1024], 0);
+        let mut buffer = vec![0; 64 * 1024];
+        let mut bytes_read = 0;
         let error = loop {
             match client.read(&mut buffer).await {
                 Ok(bytes) => bytes_read += bytes as u64,

@@ -70,7 +70,8 @@ impl Record {
         }
 
         let mut header = &bytes[4..HEADER_BYTES];
-        let (length, crc) = (header.get_u32() as usize, header.get_u32());
+        let length = header.get_u32() as usize;
+        let crc = header.get_u32();
         if !(METADATA_BYTES..=MAX_RECORD_BYTES).contains(&length) {
             return Err(DecodeError::Corrupt);
         }
@@ -84,8 +85,10 @@ impl Record {
         }
 
         let lane = Lane::from_wire(i32::from(body.get_u8())).ok_or(DecodeError::Corrupt)?;
-        let (number, rows) = (body.get_u64(), body.get_u32());
-        let (sealed_ms, max_due_ms) = (body.get_i64(), body.get_i64());
+        let number = body.get_u64();
+        let rows = body.get_u32();
+        let sealed_ms = body.get_i64();
+        let max_due_ms = body.get_i64();
         let has_complete_through = body.get_u8() == 1;
         let complete_through_ms = body.get_i64();
         let record = Self {

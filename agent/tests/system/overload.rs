@@ -154,7 +154,8 @@ impl OverloadRun {
 
         let (input_tx, input_rx) = mpsc::channel(8);
         let engine = tokio::spawn(Engine::new(engine_context, prober.clone()).run(input_rx));
-        let (start_ms, boot_us) = (1_000_000_000_000, clock::boot_us());
+        let start_ms = 1_000_000_000_000;
+        let boot_us = clock::boot_us();
         let sample = Input::ClockSample { sent_us: boot_us, received_us: boot_us, control_ms: start_ms };
         input_tx.send(sample).await.expect("the engine");
         let lifetime = SetAge::new(1, boot_id, clock::boot_ms());
@@ -189,7 +190,8 @@ impl OverloadRun {
         }
         let mut histogram: BTreeMap<u32, u32> = BTreeMap::new();
         check_counts.values().for_each(|count| *histogram.entry(*count).or_default() += 1);
-        let (min, max) = (check_counts.values().min(), check_counts.values().max());
+        let min = check_counts.values().min();
+        let max = check_counts.values().max();
         let spread = max.zip(min).map(|(max, min)| max - min);
         assert_eq!(check_counts.len() as u128, MONITOR_COUNT);
         assert!(spread <= Some(2), "monitors by how often they had their turn: {histogram:?}");
@@ -203,7 +205,8 @@ impl OverloadRun {
     /// Asserts that every due slot was either checked or reported as missed, exactly once.
     fn assert_all_slots_reported(&self) {
         let mut report_counts: BTreeMap<(u128, i64), u32> = BTreeMap::new();
-        let (mut completed, mut missed) = (0, 0);
+        let mut completed = 0;
+        let mut missed = 0;
         let id = |bytes: &[u8]| u128::from_be_bytes(bytes.try_into().expect("16 bytes"));
         for batch in &self.batches {
             for row in &batch.rows {

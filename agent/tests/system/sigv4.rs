@@ -18,7 +18,8 @@ async fn sigv4_signature_matches_curl() {
     .await;
 
     let keys = json!({ "access_key_id": "AKID", "secret_access_key": "s3/cret", "region": "eu-west-1", "service": "execute-api" });
-    let (url, body) = (server.url("/v1/orders?a=1&b=x%20y"), "{\"a\": 1}");
+    let url = server.url("/v1/orders?a=1&b=x%20y");
+    let body = "{\"a\": 1}";
     let options = [
         "--silent",
         "--noproxy",
@@ -44,8 +45,8 @@ async fn sigv4_signature_matches_curl() {
 
     // The two requests may have different timestamps, so recompute the signature for each instead
     // of comparing them directly.
-    let (keys, url): (AwsSigv4, url::Url) =
-        (serde_json::from_value(keys).unwrap(), url.parse().unwrap());
+    let keys: AwsSigv4 = serde_json::from_value(keys).unwrap();
+    let url: url::Url = url.parse().unwrap();
     let requests = requests.lock().unwrap();
     assert_eq!(requests.len(), 2);
     for request in requests.iter() {

@@ -237,7 +237,8 @@ fn start_slow_name_server(latency: Duration) -> (SocketAddr, mpsc::Receiver<Dura
     let address = socket.local_addr().expect("bound");
     let (sender, receiver) = mpsc::channel();
     std::thread::spawn(move || {
-        let (arrivals, mut query) = (TimestampedReader::new(), [0; 512]);
+        let arrivals = TimestampedReader::new();
+        let mut query = [0; 512];
         while let Ok(arrival) = arrivals.receive(&socket, &mut query) {
             let mut response = Message::from_vec(&query[..arrival.bytes]).expect("a question");
             response.metadata.message_type = MessageType::Response;

@@ -28,7 +28,8 @@ impl Client {
         }
 
         let status = response.status();
-        let (mut buffer, mut last) = (Vec::new(), Value::Null);
+        let mut buffer = Vec::new();
+        let mut last = Value::Null;
         while let Some(chunk) = response.chunk().await.map_err(|source| self.unreachable_error(source))? {
             buffer.extend_from_slice(&chunk);
             while status.is_success()

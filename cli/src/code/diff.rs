@@ -60,7 +60,8 @@ pub(super) fn format_lines<'a>(result: &ApplyResult, resources: &'a [Resource]) 
 fn format_details(item: &AppliedChange, resource: Option<&Resource>) -> Vec<String> {
     let mut lines = Vec::new();
     for (field, values) in &item.changes {
-        let (before, after) = (format_value(&values[0]), format_value(&values[1]));
+        let before = format_value(&values[0]);
+        let after = format_value(&values[1]);
         if item.action.is(ApplyAction::Created) {
             // For a new resource, show only the fields that the file sets.
             let is_in_file = resource.is_some_and(|resource| sets_field(&resource.fields, field));

@@ -81,12 +81,11 @@ impl Plan {
             errors.extend(item.errors.iter().map(|error| with_location(resource, &item.name, error)));
         }
 
-        let detail = match outcome.result.truncated {
-            true => {
-                "nothing was applied; correct these fields, and run it again to see further errors"
-            }
-            false => "nothing was applied; correct these fields",
-        };
+        let detail = if outcome.result.truncated {
+"nothing was applied; correct these fields, and run it again to see further errors"
+} else {
+"nothing was applied; correct these fields"
+};
         if errors.is_empty() { Ok(()) } else { Err(validation_error("Refused", detail, errors).into()) }
     }
 }

@@ -93,7 +93,8 @@ pub(super) fn load_with_environment(
     paths: &[PathBuf],
     environment: Environment<'_>,
 ) -> Result<Vec<(Resource, Vec<UnsetVariable>)>> {
-    let (mut resources, mut defaults_by_dir) = (Vec::new(), BTreeMap::new());
+    let mut resources = Vec::new();
+    let mut defaults_by_dir = BTreeMap::new();
     let mut file_count = 0;
     for path in paths {
         let mut files = Vec::new();
@@ -174,7 +175,8 @@ fn load_defaults(dir: &Path, input_path: &Path) -> Result<Defaults> {
 
 /// Reads a file's resources and defaults, without expanding variables or applying defaults.
 fn read_file(path: &Path) -> Result<Vec<Resource>> {
-    let (name, mut bytes) = (path.display().to_string(), Vec::new());
+    let name = path.display().to_string();
+    let mut bytes = Vec::new();
     let bytes_read = match name.as_str() {
         "-" => std::io::stdin().take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes),
         _ => std::fs::File::open(path).and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)),

@@ -41,7 +41,8 @@ pub(super) fn build_schema() -> Option<Value> {
         json!({ "if": { "properties": { "kind": kind }, "required": ["kind"] }, "then": then })
     };
 
-    let (mut definitions, mut cases) = (Map::new(), Vec::new());
+    let mut definitions = Map::new();
+    let mut cases = Vec::new();
     let mut sections = json!({ "properties": { "kind": true }, "additionalProperties": false });
     for kind in Kind::ALL {
         let (request, section) = schema_and_section_names(kind);

@@ -78,7 +78,8 @@ pub(super) fn enum_alternatives(variants: &[&str]) -> Value {
 pub(super) fn lenient_pattern(words: &[&str]) -> String {
     const SEPARATOR: &str = "[-_ ]?";
     let word_pattern = |word: &&str| {
-        let (mut pattern, mut is_after_lower) = (String::new(), false);
+        let mut pattern = String::new();
+        let mut is_after_lower = false;
         for c in word.chars() {
             if c == '_' || (is_after_lower && c.is_ascii_uppercase()) {
                 pattern.push_str(SEPARATOR);

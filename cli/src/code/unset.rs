@@ -31,7 +31,8 @@ pub(super) async fn compare(client: &Client, files: &PlanArgs) -> Result<(Plan, 
         }
     }
 
-    let (mut resources, mut placeholder_fields) = (Vec::new(), BTreeMap::new());
+    let mut resources = Vec::new();
+    let mut placeholder_fields = BTreeMap::new();
     for (mut resource, unset) in loaded {
         let find_existing = |field: &str| {
             let kind = Kind::from_resource(&resource.fields)?;

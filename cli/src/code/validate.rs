@@ -68,7 +68,8 @@ pub(crate) fn run(Options { paths, output }: &Options) -> Result<()> {
 }
 
 pub(super) fn collect_errors(resources: &[(Resource, Vec<UnsetVariable>)]) -> Vec<FieldProblem> {
-    let (mut errors, mut locations) = (Vec::new(), BTreeMap::new());
+    let mut errors = Vec::new();
+    let mut locations = BTreeMap::new();
     for (resource, unset) in resources {
         let name = resource.fields["name"].as_str().unwrap_or_default();
         let Some(kind) = Kind::from_resource(&resource.fields) else {

@@ -118,7 +118,8 @@ impl ChannelsCommand {
                 output.print(&client()?.create_channel(&body).await?, print_saved)
             }
             Self::Edit { named, set, output } => {
-                let (client, path) = (client()?, channel_path(&named).await?);
+                let client = client()?;
+                let path = channel_path(&named).await?;
                 let body = build_patch(&client.get(&path).await?, &set)?;
                 output.print(&client.patch(&path, &body).await?, print_saved)
             }

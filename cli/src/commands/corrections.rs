@@ -75,7 +75,8 @@ impl Resource for Correction {
     fn row(&self) -> Vec<String> {
         let labels = self.labels.iter().map(|(name, value)| format!("{name}={value}"));
         let selected = Vec::from_iter(self.monitors.iter().cloned().chain(labels)).join(", ");
-        let (span, monitors) = (&self.span, format!("{}: {selected}", self.monitor_count));
+        let span = &self.span;
+        let monitors = format!("{}: {selected}", self.monitor_count);
         row![span.id, span.kind, span.starts_at, span.ends_at, monitors, span.reason]
     }
 }

@@ -18,7 +18,8 @@ pub struct LimitArgs {
 impl LimitArgs {
     /// Fetches up to `limit` items from the list at `path`, and returns them as a single page.
     pub(super) async fn fetch(self, client: &Client, path: &str) -> Result<Value> {
-        let (mut pages, mut items) = (Paginator::new(client, path), Vec::new());
+        let mut pages = Paginator::new(client, path);
+        let mut items = Vec::new();
         let limit = usize::from(self.limit);
         while items.len() < limit
             && let Some(page) = pages.next_page::<Page<Value>, Value>().await?

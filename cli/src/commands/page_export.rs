@@ -79,7 +79,8 @@ async fn export_once(
 
     for (file_name, text) in downloads {
         // Replace each file with an atomic rename, so that visitors never see a partial file.
-        let (temp_path, file) = (dir.join(format!(".{file_name}.new")), dir.join(&file_name));
+        let temp_path = dir.join(format!(".{file_name}.new"));
+        let file = dir.join(&file_name);
         std::fs::write(&temp_path, text)
             .and_then(|()| std::fs::rename(&temp_path, &file))
             .with_context(|| format!("writing {}", file.display()))?;

@@ -131,7 +131,8 @@ impl RegionsCommand {
 /// Prints an enrolment token. The install command also contains the token, so it is only printed on
 /// request or to a terminal, which keeps it out of script logs.
 fn print_token(created: &CreatedEnrollmentToken, command_only: bool) -> Result<()> {
-    let (install_command, note) = (created.install_line.as_deref(), created.install_note.as_deref());
+    let install_command = created.install_line.as_deref();
+    let note = created.install_note.as_deref();
     let is_terminal = std::io::stdout().is_terminal();
     if command_only {
         let reason = note.unwrap_or("this control plane is too old to give a line");

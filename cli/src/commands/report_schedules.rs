@@ -38,7 +38,8 @@ impl ReportSchedulesCommand {
             Self::List(output) => list::<ReportSchedule>(output).await,
             Self::Create { name, to, every, contents } => {
                 let ReportContentArgs { selected, time_zone, group_by, title, public } = contents;
-                let (labels, monitors) = (selected.labels()?, selected.monitor);
+                let labels = selected.labels()?;
+                let monitors = selected.monitor;
                 let spec = ScheduleSpec {
                     name,
                     title,

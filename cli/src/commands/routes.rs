@@ -24,7 +24,8 @@ impl Resource for Route {
     }
 
     fn row(&self) -> Vec<String> {
-        let (steps, hours) = (format_list(&json!(self.escalate)), format_list(&json!(self.hours)));
+        let steps = format_list(&json!(self.escalate));
+        let hours = format_list(&json!(self.hours));
         let matches = Some(format_fields(&json!(self.matches))).filter(|text| !text.is_empty());
         let matches = matches.unwrap_or_else(|| "every monitor".to_owned());
         row![self.name, matches, self.channels.join(", "), steps, hours]
@@ -122,10 +123,11 @@ impl RoutesCommand {
 
 /// Lists the channels that would be notified, or explains why there are none.
 fn describe_recipients(result: &RouteTestResult) -> String {
-    match result.channels.is_empty() {
-        true => format!("Nobody would be notified: {}", display_or_empty(&result.why)),
-        false => result.channels.join(", "),
-    }
+    if result.channels.is_empty() {
+format!("Nobody would be notified: {}", display_or_empty(&result.why))
+} else {
+result.channels.join(", ")
+}
 }
 
 #[cfg(test)]

@@ -25,7 +25,8 @@ impl Resource for Secret {
     }
 
     fn row(&self) -> Vec<String> {
-        let (source, failure) = (display_or_empty(&self.source), display_or_empty(&self.failure));
+        let source = display_or_empty(&self.source);
+        let failure = display_or_empty(&self.failure);
         row![self.name, self.hosts.join(","), source, self.uses, self.value_changed_at, failure]
     }
 }

@@ -140,7 +140,8 @@ impl StatusPagesCommand {
         match self {
             Self::List(output) => list::<StatusPage>(output).await,
             Self::Edit { named, options } => {
-                let (change, client) = (options.into_patch()?, client()?);
+                let change = options.into_patch()?;
+                let client = client()?;
                 let id = resolve_id::<StatusPage>(&client, &named.named).await?;
                 client.patch::<IgnoredAny>(&format!("{}/{id}", StatusPage::PATH), &change).await?;
                 print::line(&format!("{}: changed", named.named));

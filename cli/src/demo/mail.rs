@@ -55,7 +55,8 @@ async fn handle_session(stream: TcpStream, mailbox: &Mailbox) -> std::io::Result
     let mut reader = BufReader::new(reader.take(MAX_SESSION_BYTES));
     writer.write_all(b"220 demo.localhost ESMTP\r\n").await?;
 
-    let (mut line, mut recipient) = (String::new(), String::new());
+    let mut line = String::new();
+    let mut recipient = String::new();
     loop {
         line.clear();
         if reader.read_line(&mut line).await? == 0 {

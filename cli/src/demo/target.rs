@@ -48,7 +48,8 @@ impl Target {
     pub async fn start_at(ip: IpAddr) -> Result<Self> {
         let listener = TcpListener::bind((ip, 0)).await.context("opening the target")?;
         let address = listener.local_addr()?;
-        let (mode, token) = (SharedMode::default(), clock::generate_password());
+        let mode = SharedMode::default();
+        let token = clock::generate_password();
         let router = Router::new()
             .route("/", get(handle_root))
             .route("/services/{name}", get(handle_service))
@@ -124,10 +125,11 @@ fn request_region(headers: &HeaderMap) -> Option<&str> {
 }
 
 fn reply(is_broken: bool) -> (StatusCode, &'static str) {
-    match is_broken {
-        true => (StatusCode::SERVICE_UNAVAILABLE, "broken by its switch\n"),
-        false => (StatusCode::OK, "ok\n"),
-    }
+    if is_broken {
+(StatusCode::SERVICE_UNAVAILABLE, "broken by its switch\n")
+} else {
+(StatusCode::OK, "ok\n")
+}
 }
 
 async fn handle_get_mode(State(mode): State<SharedMode>) -> String {
@@ -153,7 +155,8 @@ mod tests {
     #[tokio::test]
     async fn target_fails_only_for_selected_regions() {
         let target = Target::start().await.expect("started");
-        let (eu_check, us_check) = ("shop/eu-west/17", "shop/us-east/17");
+        let eu_check = "shop/eu-west/17";
+        let us_check = "shop/us-east/17";
         assert_eq!((status(&target, eu_check).await, status(&target, us_check).await), (200, 200));
         target.set_mode(TargetMode::BrokenFor("eu-west".into()));
         assert_eq!((status(&target, eu_check).await, status(&target, us_check).await), (503, 200));

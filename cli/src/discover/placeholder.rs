@@ -43,7 +43,8 @@ pub(super) fn validate(mut text: &str) -> Result<(), String> {
 }
 
 pub(super) fn expand(text: &str, context: FieldContext, target: &Target) -> Result<String, String> {
-    let (mut output, mut rest) = (String::new(), text);
+    let mut output = String::new();
+    let mut rest = text;
     while let Some((before, placeholder, after)) = next_placeholder(rest)? {
         let is_entire_string = rest.len() == text.len() && before.is_empty() && after.is_empty();
         output.push_str(before);

@@ -54,7 +54,8 @@ impl Plan {
 
     /// Skips all targets whose monitor names collide, so that no target inherits another's history.
     fn remove_collisions(&mut self) {
-        let (mut positions, mut conflicting_names) = (BTreeMap::new(), BTreeSet::new());
+        let mut positions = BTreeMap::new();
+        let mut conflicting_names = BTreeSet::new();
         let mut unique: Vec<PlannedMonitor> = Vec::new();
         for monitor in std::mem::take(&mut self.monitors) {
             let first = match positions.entry(monitor.name.clone()) {
@@ -66,7 +67,8 @@ impl Plan {
                 }
             };
 
-            let (PlannedMonitor { name, origin, resource }, first_origin) = (monitor, &first.origin);
+            let PlannedMonitor { name, origin, resource } = monitor;
+            let first_origin = &first.origin;
             if resource["target"] != first.resource["target"] {
                 self.skipped.push(format!("{origin} and {first_origin}: both have the name {name}"));
                 conflicting_names.insert(name);

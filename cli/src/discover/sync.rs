@@ -75,10 +75,11 @@ impl<'a> Synchroniser<'a> {
         self.vanished.update(orphaned.iter().map(|monitor| &monitor.spec.name), now);
         for monitor in orphaned {
             let name = &monitor.spec.name;
-            match self.vanished.is_due(name, now) {
-                true => self.retire(monitor, &mut report).await?,
-                false => report.notes.push(format!("{name}: its target has vanished")),
-            }
+            if self.vanished.is_due(name, now) {
+self.retire(monitor, &mut report).await?
+} else {
+report.notes.push(format!("{name}: its target has vanished"))
+}
         }
         Ok(report)
     }
@@ -136,7 +137,8 @@ impl<'a> Synchroniser<'a> {
 
     /// Pauses or deletes the monitor of a target that has disappeared.
     async fn retire(&self, monitor: &Monitor, report: &mut Report) -> Result<(), ClientError> {
-        let (path, name) = (format!("monitors/{}", monitor.id), monitor.spec.name.clone());
+        let path = format!("monitors/{}", monitor.id);
+        let name = monitor.spec.name.clone();
         let pause = json!({ "enabled": false });
         let result = match (self.options.dry_run, self.options.prune) {
             (true, _) => Ok(()),

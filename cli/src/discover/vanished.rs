@@ -38,7 +38,8 @@ mod tests {
 
     #[test]
     fn grace_period_resets_when_target_returns() {
-        let (secs, names) = (Duration::from_secs, ["shop".to_owned()]);
+        let secs = Duration::from_secs;
+        let names = ["shop".to_owned()];
         let mut vanished = VanishedTargets::new(secs(60));
         vanished.update(names.iter(), secs(10));
         vanished.update(names.iter(), secs(20));

@@ -47,8 +47,10 @@ async fn sync_loop(
     let mut ticks = tokio::time::interval(options.interval.0);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let start = ticks.tick().await;
-    let (mut now, mut next_resync) = (Duration::ZERO, Duration::ZERO);
-    let (mut applied_plan, mut printed_messages) = (None, None::<BTreeSet<String>>);
+    let mut now = Duration::ZERO;
+    let mut next_resync = Duration::ZERO;
+    let mut applied_plan = None;
+    let mut printed_messages = None::<BTreeSet<String>>;
 
     loop {
         let plan = build_plan().await;

@@ -38,7 +38,8 @@ impl ControlPlane {
         name: &str,
         roles: Option<&str>,
     ) -> Result<Self> {
-        let (http_port, link_port) = (ReservedPort::reserve()?, ReservedPort::reserve()?);
+        let http_port = ReservedPort::reserve()?;
+        let link_port = ReservedPort::reserve()?;
         let dir = fleet.dir.join(name);
         std::fs::create_dir_all(&dir).with_context(|| format!("making {}", dir.display()))?;
 
@@ -74,7 +75,9 @@ allow = ["127.0.0.0/8"]
         );
 
         std::fs::write(&config_path, text).with_context(|| format!("writing {}", config_path.display()))?;
-        let (fleet, name, roles) = (fleet.clone(), name.to_owned(), roles.map(str::to_owned));
+        let fleet = fleet.clone();
+        let name = name.to_owned();
+        let roles = roles.map(str::to_owned);
         Ok(Self { fleet, name, roles, config_path, http_port, link_port, process: None })
     }
 
@@ -118,7 +121,8 @@ allow = ["127.0.0.0/8"]
 
         let mut merged_env = self.fleet.control_plane_env.clone();
         merged_env.extend(env.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
-        let (binary, log) = (&self.fleet.binaries.control_plane, self.fleet.log_path(&name));
+        let binary = &self.fleet.binaries.control_plane;
+        let log = self.fleet.log_path(&name);
         let status = Process::start(&name, binary, &arguments, &merged_env, &log)?.wait().await?;
 
         let output = std::fs::read_to_string(&log).context("reading its output")?;

@@ -23,7 +23,8 @@ fn render(report: &Report, error: Option<&str>) -> String {
     cases.extend(error.map(error_case));
 
     let Counts { failed, skipped, .. } = report.counts();
-    let (tests, errors) = (cases.len(), usize::from(error.is_some()));
+    let tests = cases.len();
+    let errors = usize::from(error.is_some());
     let counts = format!(r#"tests="{tests}" failures="{failed}" errors="{errors}""#);
     format!(
         r#"<?xml version="1.0" encoding="UTF-8"?>
@@ -49,7 +50,8 @@ fn monitor_test_case(item: &TestedMonitor) -> String {
 }
 
 fn test_case(name: &str, millis: i64, content: &str) -> String {
-    let (name, time) = (escape_xml(name), format!("{}.{:03}", millis / 1_000, millis % 1_000));
+    let name = escape_xml(name);
+    let time = format!("{}.{:03}", millis / 1_000, millis % 1_000);
     format!(
         "    <testcase classname=\"hyperverge\" name=\"{name}\" time=\"{time}\">{content}</testcase>\n"
     )

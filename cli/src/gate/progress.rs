@@ -17,7 +17,8 @@ impl Progress {
         if report.rounds > 1 && TestStatus::from_result(item) != TestStatus::Failed {
             return;
         }
-        let (number, width) = (report.items.len() + 1, total.to_string().len());
+        let number = report.items.len() + 1;
+        let width = total.to_string().len();
         let TestedMonitor { name, target, .. } = item;
         self.print_line(
             format!("[{number:width$}/{total}] {:8}  {name}  {target}", status_label(item)).trim_end(),

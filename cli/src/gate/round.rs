@@ -12,7 +12,9 @@ pub(super) async fn send(
     request: &NewTest,
     mut on_result: impl FnMut(TestedMonitor),
 ) -> Result<()> {
-    let (mut received, mut expected, mut parse_error) = (0, None, None);
+    let mut received = 0;
+    let mut expected = None;
+    let mut parse_error = None;
     let on_line = |line: &_| match decode_response(line) {
         Ok(TestResult { total, items }) => {
             received += items.len();

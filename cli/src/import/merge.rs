@@ -33,11 +33,14 @@ pub(super) fn merge(base_fingerprints: Option<&str>, current: &Value, new: &Valu
         .split_whitespace()
         .filter_map(|entry| entry.rsplit_once('='))
         .collect();
-    let (current, new) = (leaf_values(current), leaf_values(new));
+    let current = leaf_values(current);
+    let new = leaf_values(new);
 
     let mut merged = MergeResult { fields: Map::new().into(), ..MergeResult::default() };
     for path in current.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
-        let (local, incoming, name) = (current.get(path).copied(), new.get(path).copied(), dotted_name(path));
+        let local = current.get(path).copied();
+        let incoming = new.get(path).copied();
+        let name = dotted_name(path);
         let matches_base = |value: Option<&Value>| {
             value.map(fingerprint).as_deref() == base.get(name.as_str()).copied()
         };
@@ -65,7 +68,8 @@ fn fingerprint(value: &Value) -> String {
 }
 
 fn leaf_values(resource: &Value) -> BTreeMap<Vec<&str>, &Value> {
-    let (mut leaves, mut stack) = (BTreeMap::new(), vec![(Vec::new(), resource)]);
+    let mut leaves = BTreeMap::new();
+    let mut stack = vec![(Vec::new(), resource)];
     while let Some((path, value)) = stack.pop() {
         let is_atomic = path.last().is_some_and(|last| *last == "auth" || FREE_FORM_FIELDS.contains(last));
         match value.as_object() {
@@ -104,8 +108,8 @@ mod tests {
         let new =
             json!({ "target": "b", "expect": { "status": 204 }, "warn": { "schema": { "a": 1 } } });
         let fields = json!({ "target": "mine", "interval": "5s", "expect": { "status": 204 }, "labels": { "c": "d" } });
-        let (changed, conflicts) =
-            (vec!["expect.status".into(), "labels.a".into()], vec!["target".into()]);
+        let changed = vec!["expect.status".into(), "labels.a".into()];
+        let conflicts = vec!["target".into()];
         assert_eq!(
             merge(Some(&fingerprints(&old)), &edited, &new),
             MergeResult { fields, changed, conflicts }

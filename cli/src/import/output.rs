@@ -112,7 +112,8 @@ pub(super) fn write(imported: &ImportOutput, files: &[OutputFile], dir: Option<&
 }
 
 fn save(dir: &Path, file: &OutputFile) -> Result<()> {
-    let (path, text) = (OutputFile::path(dir, &file.name), file.render());
+    let path = OutputFile::path(dir, &file.name);
+    let text = file.render();
     match std::fs::read(&path) {
         Ok(existing) if existing == text.as_bytes() => return Ok(()),
         Ok(_) if file.previous.is_none() => stderr_line(&format!("overwritten: {}", path.display())),

@@ -15,7 +15,8 @@ const MAX_REDIRECTS: usize = 5;
 
 /// Reads a file, or standard input if `path` is `-`.
 pub(super) fn read_bytes(path: &Path) -> Result<Vec<u8>> {
-    let (mut bytes, limit) = (Vec::new(), MAX_BUNDLE_BYTES as u64 + 1);
+    let mut bytes = Vec::new();
+    let limit = MAX_BUNDLE_BYTES as u64 + 1;
     let result = match path.to_str() {
         Some("-") => std::io::stdin().take(limit).read_to_end(&mut bytes),
         _ => std::fs::File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes)),
@@ -53,7 +54,8 @@ pub(super) async fn load_document(source: &str) -> Result<(Value, Option<Url>)> 
 }
 
 fn load_from_disk(path: &Path) -> Result<Value> {
-    let (content, absolute_path) = (read_bytes(path)?, std::path::absolute(path)?);
+    let content = read_bytes(path)?;
+    let absolute_path = std::path::absolute(path)?;
     let dir = absolute_path.parent().unwrap_or(&absolute_path).canonicalize()?;
     let location = Url::from_file_path(dir.join(absolute_path.file_name().unwrap_or_default()));
     let mut bundle =

@@ -58,7 +58,8 @@ impl ImportState {
         let prefix = name::prefix_from_title(api.prefix.as_ref().unwrap_or(&api.title));
         let mut same_source = Vec::new();
         for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
-            let (path, file) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+            let path = entry.path();
+            let file = entry.file_name().to_string_lossy().into_owned();
             let Some(file_prefix) = file.strip_prefix(FILE_PREFIX).and_then(|rest| rest.strip_suffix(".yaml")) else {
                 continue;
             };
@@ -118,7 +119,8 @@ impl ImportState {
         imported: &ImportOutput,
         confirmed: &[String],
     ) -> Result<()> {
-        let (servers, path) = (imported.credential_destinations(), self.path.display());
+        let servers = imported.credential_destinations();
+        let path = self.path.display();
         if !self.monitors.is_empty() {
             ensure!(
                 self.format == api.format,
@@ -132,12 +134,13 @@ impl ImportState {
                 .monitors()
                 .filter(|monitor| known_names.contains(&monitor.name) || known_names.contains(&monitor.origin))
                 .count();
-            let (title_changed, servers_changed) =
-                (self.title != api.title, self.servers.is_disjoint(&servers));
+            let title_changed = self.title != api.title;
+            let servers_changed = self.servers.is_disjoint(&servers);
             let looks_different = (title_changed || servers_changed || self.source != api.source)
                 && 2 * shared_count <= self.monitors.len();
             if api.prefix.is_none() && (looks_different || (title_changed && servers_changed)) {
-                let (title, prefix) = (&self.title, &self.prefix);
+                let title = &self.title;
+                let prefix = &self.prefix;
                 bail!(
                     "{path} belongs to \"{title}\" from {}. For another API, choose a --prefix of its own. For the same, add --prefix {prefix}",
                     self.source

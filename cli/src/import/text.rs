@@ -22,7 +22,8 @@ pub(super) fn rewrite(old: &str, fields: &Value) -> String {
     let render_section = |name: &str| {
         fields.get(name).map(|value| to_yaml(&json!({ name: value }))).unwrap_or_default()
     };
-    let (mut text, mut replacement) = (String::new(), None);
+    let mut text = String::new();
+    let mut replacement = None;
     for line in old.lines() {
         if let Some((name, _)) = line.split_once(':').filter(|(name, _)| old_fields.get(name).is_some())
         {

@@ -19,7 +19,8 @@ pub(super) fn plan_files(dir: &Path, state: &mut ImportState, imported: &ImportO
         previous.clear();
     }
 
-    let (monitors, is_reimport) = (imported.monitors().collect::<Vec<_>>(), !previous.is_empty());
+    let monitors = imported.monitors().collect::<Vec<_>>();
+    let is_reimport = !previous.is_empty();
     let names: BTreeSet<String> = monitors.iter().map(|monitor| monitor.name.clone()).collect();
     let unmatched = previous.iter().filter(|(name, _)| !names.contains(*name));
     let origins: BTreeSet<String> = monitors.iter().map(|monitor| monitor.origin.clone()).collect();

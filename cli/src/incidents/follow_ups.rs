@@ -20,7 +20,8 @@ pub(super) fn print_follow_ups(follow_ups: &IncidentFollowUps) {
         };
         let step = step.zip(route.as_ref());
         let step = step.map(|(step, route)| format!(" (step {step} of the route {route})"));
-        let (channels, step) = (channels.join(", "), step.unwrap_or_default());
+        let channels = channels.join(", ");
+        let step = step.unwrap_or_default();
         print::line(&format!("{name} at {at} to {channels}{step}"));
         for channel in disabled_channels {
             print::line(&format!("  {channel} is disabled"));

@@ -17,7 +17,8 @@ pub(super) struct IncidentSelector {
 impl IncidentSelector {
     /// Returns the signed-in client and the incident's path, relative to `/api/v1`.
     pub(super) async fn resolve(&self) -> Result<(Client, String)> {
-        let (client, id_or_name) = (client()?, validate_path_segment(&self.incident)?);
+        let client = client()?;
+        let id_or_name = validate_path_segment(&self.incident)?;
         let id =
             if is_id(id_or_name) { id_or_name.to_owned() } else { find_open_incident(&client, id_or_name).await? };
         Ok((client, format!("incidents/{id}")))

@@ -43,7 +43,8 @@ pub(super) async fn run(options: Options) -> Result<()> {
 /// Ends the incident's silence, unless that silence also covers other incidents or monitors.
 pub(super) async fn unsilence(args: IncidentArgs) -> Result<()> {
     let (client, path) = args.incident.resolve().await?;
-    let (incident, follow_ups_path): (Incident, _) = (client.get(&path).await?, format!("{path}/follow-ups"));
+    let incident: Incident = client.get(&path).await?;
+    let follow_ups_path = format!("{path}/follow-ups");
     let Some(suppression) = client.get::<IncidentFollowUps>(&follow_ups_path).await?.suppression else {
         bail!("the incident is not silenced");
     };

@@ -44,12 +44,11 @@ impl LabelFilter {
             Some(value) if !value.is_empty() && !value.contains(',') => format!("{name}:{value}"),
             _ => name.clone(),
         });
-        let path = match self.is_empty() {
-            true => "monitors".to_owned(),
-            false => {
-                format!("monitors?label={}", encode_query_value(&query_labels.collect::<Vec<_>>().join(",")))
-            }
-        };
+        let path = if self.is_empty() {
+"monitors".to_owned()
+} else {
+format!("monitors?label={}", encode_query_value(&query_labels.collect::<Vec<_>>().join(",")))
+};
 
         let mut monitors = Paginator::new(client, &path).fetch_all_json().await?;
         monitors.retain(|monitor| self.matches(monitor));

@@ -23,7 +23,8 @@ impl Resource for Monitor {
     }
 
     fn row(&self) -> Vec<String> {
-        let (spec, state) = (&self.spec, &self.state);
+        let spec = &self.spec;
+        let state = &self.state;
         let verdict = if spec.enabled { state.verdict.to_string() } else { "paused".to_owned() };
         row![spec.name, verdict, display_or_empty(&state.scope), spec.kind, spec.target]
     }

@@ -56,7 +56,8 @@ fn describe_verdict(spec: &MonitorOutline, regions: &MonitorRegions) -> String {
 }
 
 fn region_row(item: &RegionState) -> Vec<String> {
-    let (reason, message) = (display_or_empty(&item.reason), display_or_empty(&item.message));
+    let reason = display_or_empty(&item.reason);
+    let message = display_or_empty(&item.message);
     let message = match &item.no_vote {
         Some(explanation) => format!("No vote: {explanation} {message}").trim().to_owned(),
         None => message,

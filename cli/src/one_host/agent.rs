@@ -36,7 +36,8 @@ pub(super) struct LocalAgent {
 
 impl LocalAgent {
     pub(super) fn new(binary: PathBuf, data_dir: &Path, config: Option<PathBuf>) -> Self {
-        let (state_dir, token_path) = (data_dir.join("agent"), data_dir.join("one-host/agent-token"));
+        let state_dir = data_dir.join("agent");
+        let token_path = data_dir.join("one-host/agent-token");
         Self { binary, config, state_dir, token_path, child: None }
     }
 

@@ -124,7 +124,8 @@ mod tests {
 
     #[test]
     fn duplicate_ca_is_added_once() {
-        let (first, second) = (generate_ca_pem(), generate_ca_pem());
+        let first = generate_ca_pem();
+        let second = generate_ca_pem();
         let built_in_count = Roots::default().store().len();
         let roots = Roots::default().with_pem((first.clone() + &second).as_bytes()).expect("two");
         let with_duplicate = roots.with_pem(first.as_bytes()).expect("one of them");

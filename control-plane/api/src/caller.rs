@@ -59,7 +59,9 @@ impl FromRequestParts<Api> for Caller {
             login_sessions::validate_session(&mut tx, claims.org, claims.sub, claims.sid).await?;
         match session {
             Some((role, generation)) if generation == claims.generation => {
-                let (organisation, user, token_family) = (claims.org, claims.sub, Some(claims.sid));
+                let organisation = claims.org;
+                let user = claims.sub;
+                let token_family = Some(claims.sid);
                 Ok(Self { organisation, user, role, token_family, network })
             }
             Some(_) | None => Err(Problem::unauthenticated("the session has ended")),

@@ -60,10 +60,11 @@ pub(super) async fn handle_request(State(api): State<Api>, request: Request, nex
     let conditional = ConditionalRequest::new(&method, request.headers());
 
     async {
-        let mut response = match is_cross_site_write(&request) && !is_origin_allowed {
-            true => Problem::forbidden(CROSS_SITE_MESSAGE).into_response(),
-            false => next.run(request).await,
-        };
+        let mut response = if is_cross_site_write(&request) && !is_origin_allowed {
+Problem::forbidden(CROSS_SITE_MESSAGE).into_response()
+} else {
+next.run(request).await
+};
         response = render_problem(response, &id);
         response = conditional.apply(response).await;
 

@@ -25,7 +25,8 @@ use tower_http::normalize_path::NormalizePath;
 /// Wraps `router` with path normalisation, compression, the `public_url` path prefix and custom
 /// domains for status pages.
 pub fn with_outer_middleware(router: Router, shared: &Arc<Shared>) -> Router {
-    let (state, shared) = (shared.clone(), shared.clone());
+    let state = shared.clone();
+    let shared = shared.clone();
     let router = router.map_request(move |request| {
         rewrite_for_custom_domain(&shared.status_pages, &shared.settings().server, remove_original_uri(request))
     });

@@ -58,7 +58,8 @@ async fn take(
     let mut read_tx = api.shared.store.read().await?;
     let found = heartbeats::find_by_key(&mut read_tx, key).await?;
     let job @ (organisation_id, monitor_id) = found.ok_or_else(|| Problem::not_found("job"))?;
-    let (received_at, log) = (read_tx.now().await?, redact_log(&log, key));
+    let received_at = read_tx.now().await?;
+    let log = redact_log(&log, key);
     drop(read_tx);
 
     let report = JobReport { id: clock::new_id(), at: received_at, kind, exit_code, log };
@@ -98,7 +99,8 @@ async fn spool_ping(api: &Api, spool: &JobSpool, report: SpooledReport) -> PingR
 /// Returns the end of the job's log, which usually contains the error. An oversized log is
 /// truncated rather than failing the ping.
 async fn read_log_tail(mut body: Body) -> String {
-    let (mut tail, mut bytes_read) = (Vec::new(), 0);
+    let mut tail = Vec::new();
+    let mut bytes_read = 0;
     while let Some(Ok(frame)) = body.frame().await {
         let Some(data) = frame.data_ref() else { continue };
         bytes_read += data.len();

@@ -21,12 +21,13 @@ impl IfMatch {
         if tags.iter().any(|tag| tag == "*") || revisions.contains(&revision) {
             return Ok(());
         }
-        Err(Problem::precondition_failed(match revisions.is_empty() {
-            true => format!(
+        Err(Problem::precondition_failed(if revisions.is_empty() {
+format!(
                 "If-Match must be the ETag of what you read; the present one is \"{revision}\""
-            ),
-            false => format!("the present revision is {revision}"),
-        }))
+            )
+} else {
+format!("the present revision is {revision}")
+}))
     }
 }
 

@@ -128,7 +128,8 @@ pub(super) async fn list<V: CrudResource>(
     query: &PageQuery,
     filter: impl FnOnce(Timestamp) -> Vec<Value>,
 ) -> Result<Paged<V>, Problem> {
-    let (after, limit) = (query.cursor_id()?, query.fetch_limit()?);
+    let after = query.cursor_id()?;
+    let limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let rows = V::TABLE.list(&mut tx, caller.organisation, after, limit, filter(now)).await?;

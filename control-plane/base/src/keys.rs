@@ -100,7 +100,8 @@ impl Keys {
         extra: Option<&Self>,
         known: &'k [KnownKey],
     ) -> Result<(), &'k KnownKey> {
-        let (mut rings, extra) = (KeyRings::clone(&self.rings()), extra.map(Self::rings));
+        let mut rings = KeyRings::clone(&self.rings());
+        let extra = extra.map(Self::rings);
         for kind in KeyKind::ALL {
             let known_keys = known.iter().filter(|key| key.kind == kind);
             rings.0[kind as usize] =

@@ -49,7 +49,8 @@ pub fn validate_tls_key(spec: &MonitorSpec) -> Vec<FieldProblem> {
 }
 
 fn validate_client_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
-    let (certificate, key) = (tls.certificate.as_ref()?, tls.key.as_ref()?);
+    let certificate = tls.certificate.as_ref()?;
+    let key = tls.key.as_ref()?;
     let chain = parse_certificates(certificate.as_bytes())?;
     let unsupported_key_message = "must be an unencrypted key of RSA, ECDSA (P-256, P-384) or Ed25519";
     let Ok(key) = PrivateKeyDer::from_pem_slice(key.as_bytes()) else {

@@ -16,8 +16,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         return Err("needs four arguments".into());
     };
     let crontab = Crontab::parse(expression, TimeZone::get(zone)?).ok_or("the line is refused")?;
-    let (mut cursor, until) =
-        (Timestamp::from_secs(from.parse()?), Timestamp::from_secs(until.parse()?));
+    let mut cursor = Timestamp::from_secs(from.parse()?);
+    let until = Timestamp::from_secs(until.parse()?);
 
     let mut out = BufWriter::new(std::io::stdout());
     while let Some(next) = crontab.next_after(cursor).filter(|next| *next <= until) {

@@ -34,7 +34,9 @@ fn main() -> Result<(), Box<dyn Error>> {
             }
             None => default_rule,
         };
-        let (mut detector, mut previous_start, mut reports) = (Detector::default(), None, Vec::new());
+        let mut detector = Detector::default();
+        let mut previous_start = None;
+        let mut reports = Vec::new();
         for (index, sample) in samples.iter().enumerate() {
             detector.observe(sample.clone(), &rule);
             let start = detector.slowdown(&rule).map(|slowdown| slowdown.started_at);

@@ -96,12 +96,11 @@ impl Calendar {
         if self.period(CalendarUnit::Month, range.start) == *range {
             return format_time(range.start, "%B %Y");
         }
-        let [first, last] = match is_midnight(range.start) && is_midnight(range.end) {
-            true => {
-                [range.start, range.end - TimeDelta::MILLISECOND].map(|at| format_time(at, "%-d %b %Y"))
-            }
-            false => [range.start, range.end].map(|at| format_time(at, "%-d %b %Y, %H:%M")),
-        };
+        let [first, last] = if is_midnight(range.start) && is_midnight(range.end) {
+[range.start, range.end - TimeDelta::MILLISECOND].map(|at| format_time(at, "%-d %b %Y"))
+} else {
+[range.start, range.end].map(|at| format_time(at, "%-d %b %Y, %H:%M"))
+};
         if first == last { first } else { format!("{first} to {last}") }
     }
 

@@ -129,11 +129,10 @@ impl Selection<'_> {
 
     /// Like [`Self::validate`], but also rejects an empty selection.
     pub fn validate_non_empty(&self) -> Vec<FieldProblem> {
-        match self.monitors.is_empty() && self.labels.is_empty() {
-            true => {
-                vec![FieldProblem::new("monitors", "must name a monitor, unless `labels` is set")]
-            }
-            false => self.validate(),
-        }
+        if self.monitors.is_empty() && self.labels.is_empty() {
+vec![FieldProblem::new("monitors", "must name a monitor, unless `labels` is set")]
+} else {
+self.validate()
+}
     }
 }

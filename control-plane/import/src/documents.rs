@@ -71,7 +71,9 @@ pub(super) fn read_all(paths: &[PathBuf], imported: &mut ImportOutput) -> Result
 ///
 /// Hidden entries are skipped, because a mounted ConfigMap duplicates each file under `..data`.
 fn find_yaml_files(dir: &Path) -> Result<Vec<PathBuf>> {
-    let (mut pending_dirs, mut files, mut entry_count) = (vec![dir.to_owned()], Vec::new(), 0);
+    let mut pending_dirs = vec![dir.to_owned()];
+    let mut files = Vec::new();
+    let mut entry_count = 0;
     while let Some(current_dir) = pending_dirs.pop() {
         let error_context = || format!("reading {}", current_dir.display());
         for entry in std::fs::read_dir(&current_dir).with_context(error_context)? {
@@ -106,7 +108,8 @@ impl ConfigSearch {
     /// Returns the outermost matching values at any depth, including values embedded in strings
     /// such as ConfigMap data.
     pub(super) fn find_all(&self, document: &Document, imported: &mut ImportOutput) -> Vec<Value> {
-        let (mut stack, mut matches) = (vec![(document.value.clone(), 0)], Vec::new());
+        let mut stack = vec![(document.value.clone(), 0)];
+        let mut matches = Vec::new();
         while let Some((value, depth)) = stack.pop() {
             let children = match value {
                 matched if (self.is_match)(&matched) => {

@@ -139,7 +139,8 @@ impl Draft {
     /// Restricts the expected status codes to those that are also in `allowed`.
     pub(super) fn restrict_status_codes(&mut self, allowed: &[StatusRange]) {
         let intersect = |a: &StatusRange, b: &StatusRange| {
-            let (first, last) = (a.first.max(b.first), a.last.min(b.last));
+            let first = a.first.max(b.first);
+            let last = a.last.min(b.last);
             (first <= last).then_some(StatusRange { first, last })
         };
         let status = &mut self.spec.expect.status;
@@ -150,10 +151,11 @@ impl Draft {
     /// Requires the response body to contain, or not contain, `text`. Falls back to an assertion if
     /// the corresponding `expect` field is already set.
     pub(super) fn expect_body_text(&mut self, text: &str, must_contain: bool) {
-        let (field, negation) = match must_contain {
-            true => (&mut self.spec.expect.body, ""),
-            false => (&mut self.spec.expect.body_without, "!"),
-        };
+        let (field, negation) = if must_contain {
+(&mut self.spec.expect.body, "")
+} else {
+(&mut self.spec.expect.body_without, "!")
+};
         match field {
             _ if text.is_empty() => {}
             None => *field = Some(text.to_owned()),

@@ -16,7 +16,8 @@ pub struct UniqueNames(BTreeMap<String, usize>);
 impl UniqueNames {
     /// Reserves and returns `name`, appending `separator` and a number if it is already in use.
     pub fn allocate(&mut self, name: &str, separator: char) -> String {
-        let (mut unique, mut number) = (name.to_owned(), self.0.get(name).copied().unwrap_or(1));
+        let mut unique = name.to_owned();
+        let mut number = self.0.get(name).copied().unwrap_or(1);
         while self.0.contains_key(&unique) {
             number += 1;
             unique = format!("{name}{separator}{number}");
@@ -58,7 +59,8 @@ pub(crate) fn make_unique(names: &[(String, &str)]) -> Vec<String> {
 
 /// Converts `listOrders` and `list_orders` to `list-orders`.
 pub(crate) fn to_kebab_case(text: &str) -> String {
-    let (mut spaced, mut was_lower) = (String::new(), false);
+    let mut spaced = String::new();
+    let mut was_lower = false;
     for c in text.chars() {
         if was_lower && c.is_uppercase() {
             spaced.push(' ');

@@ -39,7 +39,9 @@ pub(super) fn assert_imported(imported: &ImportOutput, monitors: &str, report: &
 
 /// Imports one entry of type `type_name` in each format.
 fn import_type(type_name: &str) -> [ImportOutput; 4] {
-    let (host, address, url) = ("a.example", "a.example:81", format!("{type_name}://a.example:81"));
+    let host = "a.example";
+    let address = "a.example:81";
+    let url = format!("{type_name}://a.example:81");
     let is_url = ["http", "ws", "websocket"].contains(&type_name);
     let module = json!({ "prober": type_name, "dns": { "query_name": host } });
     let target = if is_url {

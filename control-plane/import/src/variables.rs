@@ -23,7 +23,8 @@ pub struct UnsetVariable {
 /// Expands all variables in `resource`. Returns the unset variables, which are replaced with a
 /// placeholder.
 pub fn expand(resource: &mut Value, environment: Environment<'_>) -> Result<Vec<UnsetVariable>> {
-    let (mut unset, mut failure) = (Vec::new(), None);
+    let mut unset = Vec::new();
+    let mut failure = None;
     visit_strings(resource, ("", ""), &mut |text, field, pointer| {
         let mut missing = Vec::new();
         match expand_string(text, environment, &mut missing) {
@@ -93,7 +94,8 @@ fn visit_strings(
 }
 
 fn expand_string(text: &str, environment: Environment<'_>, missing: &mut Vec<String>) -> Result<String> {
-    let (mut output, mut rest) = (String::new(), text);
+    let mut output = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once("${") {
         if let Some(before) = before.strip_suffix('$') {
             output.extend([before, "${"]);

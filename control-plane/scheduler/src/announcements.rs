@@ -40,7 +40,8 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
 }
 
 async fn plan_steps(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Vec<AnnouncementChange>, StoreError> {
-    let (organisation, now) = (key.organisation_id, tx.now().await?);
+    let organisation = key.organisation_id;
+    let now = tx.now().await?;
     let lookahead = now..now + MAX_LEAD_TIME;
     let windows = announcements::list_recurring_windows(tx, organisation, now).await?.into_iter();
     let windows: Vec<RecurringWindow> =
@@ -55,7 +56,8 @@ async fn plan_steps(tx: &mut Tx, key: PageKey, stored: &StoredPage) -> Result<Ve
 }
 
 async fn apply_step(tx: &mut Tx, key: PageKey, step: AnnouncementChange) -> Result<(), StoreError> {
-    let (organisation, now) = (key.organisation_id, tx.now().await?);
+    let organisation = key.organisation_id;
+    let now = tx.now().await?;
     match step {
         AnnouncementChange::Announce(occurrence) => announce(tx, key, &occurrence, now).await,
         AnnouncementChange::Revise(occurrence) => {
@@ -107,7 +109,8 @@ async fn announce(
     occurrence: &Occurrence,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let (PageKey { organisation_id, page_id }, id) = (key, clock::new_id());
+    let PageKey { organisation_id, page_id } = key;
+    let id = clock::new_id();
     announcements::insert(tx, key, occurrence, id).await?;
     let post = occurrence.to_post(id, now);
     let row = StoredPost {

@@ -23,7 +23,8 @@ pub async fn run_once(shared: &Shared, holder: ProcessId) -> Result<(), StoreErr
     shared.metrics.database_bytes.set(size.database_bytes);
 
     let retention = &settings.retention;
-    let (results_days, uptime_days) = (retention.results_days.into(), retention.uptime_days.into());
+    let results_days = retention.results_days.into();
+    let uptime_days = retention.uptime_days.into();
     let days_until_full = size.usage.forecast(results_days, uptime_days).days_until_full;
     update_incident(shared, holder, &size.usage, days_until_full).await
 }
@@ -40,7 +41,8 @@ async fn update_incident(
     }
     let Some(organisation) = organisations::primary_id(&mut tx).await? else { return Ok(()) };
 
-    let (kind, now) = (SubjectKind::Database, tx.now().await?);
+    let kind = SubjectKind::Database;
+    let now = tx.now().await?;
     let subject = Subject { kind, id: SUBJECT_NAME.to_owned(), name: SUBJECT_NAME.to_owned() };
     let condition = |open: Option<&_>| disk::condition(open, days_until_full, usage.free_bytes, now);
     let evidence =

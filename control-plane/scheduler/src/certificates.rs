@@ -44,7 +44,8 @@ pub async fn run_once(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, 
 
     let mut summary = EvaluationSummary::default();
     for keys in page.chunk_by(|a, b| a.0 == b.0) {
-        let (organisation_id, ids) = (keys[0].0, keys.iter().map(|(_, id)| *id).collect());
+        let organisation_id = keys[0].0;
+        let ids = keys.iter().map(|(_, id)| *id).collect();
         let mut tx = shared.store.read().await?;
         let changes = plan_changes(&mut tx, shared, organisation_id, ids).await?;
         drop(tx);
@@ -75,7 +76,8 @@ async fn apply_changes(
 ) -> Result<EvaluationSummary, StoreError> {
     let mut tx = shared.store.begin().await?;
     states::lock(&mut tx, organisation_id, ids.clone()).await?;
-    let (mut summary, mut changes) = (EvaluationSummary::default(), Vec::new());
+    let mut summary = EvaluationSummary::default();
+    let mut changes = Vec::new();
     for planned in plan_changes(&mut tx, shared, organisation_id, ids).await? {
         certificates::set_warnings(&mut tx, (organisation_id, planned.monitor_id), planned.warning_state).await?;
         changes.extend(planned.incident.inspect(|incident| summary.record_change(&incident.subject.name, &incident.change)));
@@ -93,7 +95,9 @@ async fn plan_changes(
     organisation_id: OrganisationId,
     ids: Vec<MonitorId>,
 ) -> Result<Vec<MonitorChange>, StoreError> {
-    let (settings, now, kind) = (shared.settings(), tx.now().await?, SubjectKind::Monitor);
+    let settings = shared.settings();
+    let now = tx.now().await?;
+    let kind = SubjectKind::Monitor;
     let is_upgraded = upgrades::applied_at(tx, upgrades::CERTIFICATE_WARNINGS).await?.is_some();
     let is_enabled = settings.certificates.warnings_enabled(is_upgraded);
 

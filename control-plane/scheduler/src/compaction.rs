@@ -82,7 +82,8 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let cutoff = now - TimeDelta::from_std(COMPACTION_INTERVAL);
     let due_series = compaction::list_due(&mut tx, cutoff, MAX_SERIES_PER_COMPACTION).await?;
 
-    let (mut packed, mut check_count) = (Vec::new(), 0);
+    let mut packed = Vec::new();
+    let mut check_count = 0;
     let before_us = (now - TimeDelta::from_std(MIN_COMPACTION_AGE)).to_micros();
     for series in &due_series {
         // Give each series the full limit, because compacting it in parts would re-encode the same
@@ -112,7 +113,8 @@ async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
     let mut deleted = 0;
     for (batch, series) in packed.into_iter().zip(&due_series) {
         compaction::write(&mut tx, batch, now).await?;
-        let (results_cutoff, summaries_cutoff) = (retention_cutoff(retention.results_days), retention_cutoff(retention.uptime_days));
+        let results_cutoff = retention_cutoff(retention.results_days);
+        let summaries_cutoff = retention_cutoff(retention.uptime_days);
         deleted += compaction::delete_expired(&mut tx, series, results_cutoff, summaries_cutoff).await?;
     }
     tx.commit().await?;
@@ -146,14 +148,16 @@ async fn convert_legacy_results(
         progress.monitor != Some(monitor_id)
     };
     // The verdicts must be rebuilt before any of the monitor's results are converted.
-    let legacy_verdicts = match is_new_monitor {
-        true => rebuild_legacy_verdicts(&mut tx, organisation_id, monitor_id).await?,
-        false => Vec::new(),
-    };
-    let remaining_monitors = match is_new_monitor {
-        true => Some(monitors::count_from(&mut tx, organisation_id, monitor_id).await?),
-        false => None,
-    };
+    let legacy_verdicts = if is_new_monitor {
+rebuild_legacy_verdicts(&mut tx, organisation_id, monitor_id).await?
+} else {
+Vec::new()
+};
+    let remaining_monitors = if is_new_monitor {
+Some(monitors::count_from(&mut tx, organisation_id, monitor_id).await?)
+} else {
+None
+};
     drop(tx);
 
     let results = packed.result_count;

@@ -63,7 +63,8 @@ async fn update_organisation(shared: &Shared, organisation: OrganisationId) -> R
         channels::load_recipient_resolver(&mut shared.store.read().await?, organisation, now).await?;
 
     for batch in all_objectives.chunks(BATCH_SIZE) {
-        let (mut histories, started) = (Vec::new(), clock::monotonic());
+        let mut histories = Vec::new();
+        let started = clock::monotonic();
         for objective in batch {
             if started.elapsed() > RENEW_LEASE_AFTER {
                 let Some(tx) = begin_with_lease(shared, organisation).await? else { return Ok(()) };
@@ -103,12 +104,13 @@ async fn load_history_and_exemptions(
     (known_monitors, recipients): (&[KnownMonitor], &RecipientResolver),
     range: &Range<Timestamp>,
 ) -> Result<(ObjectiveHistory, BTreeSet<ChannelId>), StoreError> {
-    let (members, mut audience) =
-        (spec.selection().select(known_monitors, range), Audience::new(spec, recipients));
+    let members = spec.selection().select(known_monitors, range);
+    let mut audience = Audience::new(spec, recipients);
     let full_history =
         load_history(&shared.store, organisation, (spec, &members), range, Some(&mut audience)).await?;
 
-    let (mut exempt_channels, recent_range) = (BTreeSet::new(), range.end - MAX_BURN_WINDOW..range.end);
+    let mut exempt_channels = BTreeSet::new();
+    let recent_range = range.end - MAX_BURN_WINDOW..range.end;
     let notified_channels = if full_history.should_alert(spec, range.end) { audience.split_notified_channels() } else { Vec::new() };
     for (channel, mut channel_audience) in notified_channels {
         let channel_history =
@@ -159,6 +161,7 @@ async fn update_incident(
     condition: impl FnOnce(Option<&OpenIncident>) -> Condition,
 ) -> Result<Option<IncidentId>, StoreError> {
     let subject = Subject { kind: KIND, id: id.to_string(), name: name.to_owned() };
-    let (evidence, now) = (serde_json::json!({ "recorded": state }), tx.now().await?);
+    let evidence = serde_json::json!({ "recorded": state });
+    let now = tx.now().await?;
     Ok(incidents::apply_condition(tx, organisation, &subject, condition, evidence, now).await?.1)
 }

@@ -25,7 +25,8 @@ type CachedReport = Option<((ReportScheduleId, i64, Range<Timestamp>), ReportEma
 
 /// Queues the reports that are due, and makes one delivery attempt for each due email.
 pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
-    let (started_at, mut cache) = (shared.store.now().await?, None);
+    let started_at = shared.store.now().await?;
+    let mut cache = None;
     if !report_mails::any_due(&mut shared.store.read().await?, started_at).await? {
         return Ok(());
     }
@@ -33,7 +34,8 @@ pub async fn run_once(shared: &Shared) -> Result<(), StoreError> {
     loop {
         let mut tx = shared.store.begin().await?;
         report_mails::enqueue_next_due(&mut tx, started_at).await?;
-        let (budget, now) = (shared.settings().mail.bulk_budget(), tx.now().await?);
+        let budget = shared.settings().mail.bulk_budget();
+        let now = tx.now().await?;
         if bulk_mails::remaining_budget(&mut tx, budget, now).await? == 0 {
             return tx.commit().await;
         }

@@ -127,7 +127,8 @@ async fn store_refresh_result(
 /// Opens or resolves the incident for each secret manager.
 async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    let (secrets, now) = (named_secrets::list_managed(&mut tx, organisation).await?, tx.now().await?);
+    let secrets = named_secrets::list_managed(&mut tx, organisation).await?;
+    let now = tx.now().await?;
     for &manager in SecretManagerKind::VARIANTS {
         let manager_secrets = secrets.iter().filter(|secret| parse_source(secret).is_some_and(|parsed| parsed.manager == manager));
         let refreshed_at = manager_secrets.clone().filter_map(|secret| secret.refreshed_at).max();
@@ -140,9 +141,10 @@ async fn update_incidents(shared: &Shared, organisation: OrganisationId) -> Resu
         };
         let stale_secrets: Vec<_> = manager_secrets.filter_map(to_stale).collect();
 
-        let (kind, id) = (SubjectKind::Secret, <&str>::from(manager).to_owned());
-        let (subject, times) =
-            (Subject { kind, name: id.clone(), id }, (shared.settings().secrets.refresh(), now));
+        let kind = SubjectKind::Secret;
+        let id = <&str>::from(manager).to_owned();
+        let subject = Subject { kind, name: id.clone(), id };
+        let times = (shared.settings().secrets.refresh(), now);
         let condition = |open: Option<&_>| condition((manager, refreshed_at), &stale_secrets, open, times);
         incidents::apply_condition(&mut tx, organisation, &subject, condition, json!({}), now).await?;
     }

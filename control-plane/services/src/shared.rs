@@ -46,8 +46,11 @@ impl Shared {
     /// [`Self::set_roots`] is called.
     pub fn new(store: Store, keys: Keys, settings: Settings) -> Self {
         let settings = watch::Sender::new(Arc::new(settings));
-        let (metrics, wake, roots) = (Metrics::new(), WakeSignals::default(), watch::Sender::default());
-        let (instance_id, status_pages) = (clock::new_id(), PageCache::default());
+        let metrics = Metrics::new();
+        let wake = WakeSignals::default();
+        let roots = watch::Sender::default();
+        let instance_id = clock::new_id();
+        let status_pages = PageCache::default();
         Self {
             instance_id,
             executable: PathBuf::from("/proc/self/exe"),

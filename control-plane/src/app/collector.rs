@@ -18,7 +18,8 @@ use tokio_util::sync::CancellationToken;
 /// Starts the exporter if the environment configures one. An invalid variable isn't fatal, because
 /// the platform may have set it for every process.
 pub(super) fn start(shared: &Arc<Shared>) {
-    let (runtime, is_failing) = (Handle::current(), AtomicBool::new(false));
+    let runtime = Handle::current();
+    let is_failing = AtomicBool::new(false);
     let client = CollectorClient { shared: Arc::downgrade(shared), runtime, is_failing };
     match Exporter::from_environment(client, shared.instance_id) {
         Ok(Some(exporter)) => {

@@ -22,9 +22,10 @@ pub(super) fn router(
     let bulk_writes = readiness.bulk_writes.clone();
     let operations =
         server::health_routes(shared, readiness).merge(super::link::router(shared.clone(), websocket_acceptor));
-    let router = match roles.contains(Role::Api) {
-        true => operations.merge(api::routes(shared.clone(), bulk_writes, CONSOLE_FILES)),
-        false => operations,
-    };
+    let router = if roles.contains(Role::Api) {
+operations.merge(api::routes(shared.clone(), bulk_writes, CONSOLE_FILES))
+} else {
+operations
+};
     api::with_outer_middleware(router, shared)
 }

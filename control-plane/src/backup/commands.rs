@@ -59,10 +59,11 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
 
     let settings = load_settings(&args.source)?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), true)?;
-    let created = match args.writes_to_stdout() {
-        true => super::stream(&settings, &passphrase, &mut std::io::stdout()).await?,
-        false => super::create(&settings, &args.file, args.overwrite, &passphrase).await?,
-    };
+    let created = if args.writes_to_stdout() {
+super::stream(&settings, &passphrase, &mut std::io::stdout()).await?
+} else {
+super::create(&settings, &args.file, args.overwrite, &passphrase).await?
+};
 
     let contents = match created.dump_command {
         None => format!("database and keys, {}", format_size(created.size_bytes)),

@@ -156,8 +156,8 @@ async fn reencrypt_column(
     column: &EncryptedColumn,
 ) -> Result<(), StoreError> {
     for row in tx.fetch_all(column.select_sql, params![]).await? {
-        let (organisation, id): (OrganisationId, Uuid) =
-            (row.get("organisation_id")?, row.get("id")?);
+        let organisation: OrganisationId = row.get("organisation_id")?;
+        let id: Uuid = row.get("id")?;
         let old_ciphertext: Vec<u8> = row.get("sealed")?;
         match reencryptor.reencrypt(&(column.context)(organisation, id), &old_ciphertext) {
             Ok(ciphertext) => {
@@ -165,7 +165,8 @@ async fn reencrypt_column(
                 report.count += tx.execute(column.update_sql, values).await?;
             }
             Err(_) => {
-                let (kind, name) = (column.kind, row.get("name")?);
+                let kind = column.kind;
+                let name = row.get("name")?;
                 report.unreadable.push(UnreadableSecret { kind, name, organisation, id });
             }
         }

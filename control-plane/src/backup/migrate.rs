@@ -112,7 +112,8 @@ async fn copy_table(
     table: &TableSchema,
     label: &str,
 ) -> Result<Checksum> {
-    let (rows, existing) = (source.count(table).await?, target.checksum(table).await?);
+    let rows = source.count(table).await?;
+    let existing = target.checksum(table).await?;
     if existing.rows == rows && existing == source.checksum(table).await? {
         report_progress(&format!("{label}: {}", if rows == 0 { "empty" } else { "already copied" }));
         return Ok(existing);

@@ -97,7 +97,8 @@ pub(super) async fn ensure_no_other_sessions(tx: &mut Tx) -> Result<(), BackupEr
         let rows = tx.fetch_all(OTHER_SESSIONS_SQL, params![]).await?;
         let Some(row) = rows.first() else { return Ok(()) };
         if start.elapsed() > SESSION_CLOSE_TIMEOUT {
-            let (address, pid): (String, i64) = (row.get("address")?, row.get("pid")?);
+            let address: String = row.get("address")?;
+            let pid: i64 = row.get("pid")?;
             return Err(InUseError::Postgres(format!("{address} with pid {pid}")).into());
         }
         tokio::time::sleep(POLL_INTERVAL).await;

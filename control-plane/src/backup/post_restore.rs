@@ -71,7 +71,8 @@ pub async fn clean_up_after_restore(store: &Store) -> Result<CleanupSummary, Sto
 /// Retires the old link keys, unless an agent trusts no other key. Returns `true` if an old key
 /// remains.
 async fn retire_unused_link_keys(tx: &mut Tx) -> Result<bool, StoreError> {
-    let (known_keys, agents) = (key_fingerprints::list(tx).await?, agents::list_all_enrolled(tx).await?);
+    let known_keys = key_fingerprints::list(tx).await?;
+    let agents = agents::list_all_enrolled(tx).await?;
     let mut missing_kinds = agents.iter().flat_map(|agent| agent.trusted_keys.missing_kinds(&known_keys));
     if missing_kinds.any(|kind| kind == KeyKind::Link) {
         return Ok(known_keys.iter().any(|key| key.kind == KeyKind::Link && key.state == KeyState::Old));

@@ -18,7 +18,8 @@ pub(super) fn dump_command(urls: &str, file: &Path) -> String {
 
 /// Returns the `pg_restore` command line that loads the dump into an empty database.
 pub(super) fn restore_command(urls: &str, file: &Path) -> String {
-    let (dump, url) = (shell_quote(&dump_file_name(file)), shell_quote(&without_password(urls)));
+    let dump = shell_quote(&dump_file_name(file));
+    let url = shell_quote(&without_password(urls));
     format!("pg_restore --no-owner --exit-on-error --single-transaction --dbname={url} {dump}")
 }
 

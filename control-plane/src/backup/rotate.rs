@@ -35,14 +35,13 @@ pub async fn rotate_wrapping_key(settings: &Settings) -> Result<RotationOutcome,
     let store = Store::open(&with_application_name(settings.database.url.expose())).await?;
 
     let keys = keys::load(settings, false, OnMissingKey::Fail).map_err(|error| to_error(&error))?;
-    let keys = match settings.keys.wrapping.is_empty() {
-        true => {
-            known_keys::finish_pending_rotation(&store, settings, keys).await.map_err(|e| to_error(&e))?
-        }
-        // The previous rotation's key may exist only in the pending key file, which this rotation
-        // would overwrite.
-        false => keys,
-    };
+    let keys = if settings.keys.wrapping.is_empty() {
+known_keys::finish_pending_rotation(&store, settings, keys).await.map_err(|e| to_error(&e))?
+} else {
+// The previous rotation's key may exist only in the pending key file, which this rotation
+// would overwrite.
+keys
+};
     known_keys::register_or_verify(&store, &keys).await.map_err(|error| to_error(&error))?;
     sealing::migrate_plaintext_secrets(&store, &keys).await?;
 

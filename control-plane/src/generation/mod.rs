@@ -44,7 +44,8 @@ pub async fn generate(store: &Store, plan: &Path, log: Option<&Path>) -> Result<
     generated::backdate_regions(&mut tx, organisation_id, plan.start(end)).await?;
     tx.commit().await?;
 
-    let (cores, log_checks) = (std::thread::available_parallelism()?.get(), log.is_some());
+    let cores = std::thread::available_parallelism()?.get();
+    let log_checks = log.is_some();
     let pack = |planned| tokio::task::spawn_blocking(move || packing::pack(planned, log_checks));
     let mut packed = futures_util::stream::iter(planned_monitors).map(pack).buffered(cores);
     let mut check_count = 0;

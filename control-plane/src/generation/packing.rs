@@ -40,19 +40,25 @@ pub(super) struct PackedSeries {
 pub(super) fn pack(monitor: PlannedMonitor, log_checks: bool) -> PackedMonitor {
     let PlannedMonitor { plan, range, recent_start, .. } = &monitor;
     let mut rng = SmallRng::seed_from_u64(monitor.monitor_id.as_uuid().as_u64_pair().1);
-    let (mut series, mut count, mut csv_log) = (Vec::new(), 0, String::new());
+    let mut series = Vec::new();
+    let mut count = 0;
+    let mut csv_log = String::new();
     for (_, generator) in &monitor.series {
         let interval_ms =
             generator.periods.last().map_or(TimeDelta::ZERO, |period| period.slots.interval_ms);
         let rule = DetectorConfig { sample_spacing: BASELINE_UPDATE_INTERVAL, ..DetectorConfig::new(Kind::Http, interval_ms) };
-        let (mut baseline, mut slowdowns) = (Baseline::default(), Vec::new());
+        let mut baseline = Baseline::default();
+        let mut slowdowns = Vec::new();
         let mut generate = |from: Timestamp, until: Timestamp| {
             let checks = generator.generate_checks(plan, &(from..until), &mut rng);
             count += checks.len();
             slowdowns.extend(checks.iter().filter_map(|check| baseline.observe(&check.row, Some(&rule))));
             for StoredCheck { row, .. } in checks.iter().filter(|_| log_checks) {
-                let (name, region, due_ms) = (&plan.name, &generator.region, row.due.to_millis());
-                let (status, duration_us) = (row.status.unwrap_or(0), row.ended - row.started);
+                let name = &plan.name;
+                let region = &generator.region;
+                let due_ms = row.due.to_millis();
+                let status = row.status.unwrap_or(0);
+                let duration_us = row.ended - row.started;
                 writeln!(csv_log, "{name},{region},{due_ms},{status},{duration_us}").ok();
             }
             checks

@@ -86,7 +86,8 @@ async fn add_incident(
         (opened, json!(input), opened_at, None),
         (resolved, json!({ "recorded": true }), resolved_at, Some(ended_at)),
     ] {
-        let (kind, id) = (SubjectKind::Monitor, monitor.monitor_id.to_string());
+        let kind = SubjectKind::Monitor;
+        let id = monitor.monitor_id.to_string();
         change.summary += SUMMARY_SUFFIX;
         let new_change = NewChange {
             subject: incidents::Subject { kind, id, name: spec.name.clone() },

@@ -39,7 +39,8 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
         }
         generated::add_results(&mut tx, &origin, id, &checks.rows).await?;
         baselines::save(&mut tx, &[(id, &checks.baseline, range.end)]).await?;
-        let (region_id, region) = (*region_id, generator.region.clone());
+        let region_id = *region_id;
+        let region = generator.region.clone();
         let series = series::Series { id, organisation_id, monitor_id, region_id, region };
         for slowdown in &checks.slowdowns {
             slowdowns::upsert(&mut tx, &series, slowdown, range.end).await?;

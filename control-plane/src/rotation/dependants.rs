@@ -17,7 +17,8 @@ pub(super) struct OldKeyDependants {
 impl OldKeyDependants {
     /// Loads the agents and tokens that lack the current key for any of `kinds`.
     pub(super) async fn load(tx: &mut Tx, kinds: &[KeyKind]) -> Result<Self, StoreError> {
-        let (known_keys, now) = (key_fingerprints::list(tx).await?, tx.now().await?);
+        let known_keys = key_fingerprints::list(tx).await?;
+        let now = tx.now().await?;
         let lacks_current_key = |trusted: &Fingerprints| trusted.missing_kinds(&known_keys).any(|kind| kinds.contains(&kind));
         let mut agents = agents::list_all_enrolled(tx).await?;
         agents.retain(|agent| lacks_current_key(&agent.trusted_keys));
@@ -47,10 +48,12 @@ impl OldKeyDependants {
     /// supply them.
     pub(super) fn to_lines(&self) -> impl Iterator<Item = String> {
         let agents = self.agents.iter().map(|agent| {
-            let (host, version) = (agent.host_name.escape_debug(), agent.version.escape_debug());
+            let host = agent.host_name.escape_debug();
+            let version = agent.version.escape_debug();
             let is_offline = agent.lost_at.is_some() || agent.last_heartbeat_at.is_none();
             let offline = if is_offline { ", offline" } else { "" };
-            let (id, region) = (short_fingerprint(&agent.id), &agent.region);
+            let id = short_fingerprint(&agent.id);
+            let region = &agent.region;
             format!("  agent {id} on {host} in {region}, version {version}{offline}")
         });
         let format_token = |(_, token): &(OrganisationId, EnrollmentToken)| {

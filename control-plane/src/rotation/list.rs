@@ -15,7 +15,8 @@ pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
     let mut notes = Vec::new();
     for kind in KeyKind::ALL {
         for key in known_keys.iter().filter(|key| key.kind == kind) {
-            let (fingerprint, state) = (short_fingerprint(&key.fingerprint), <&str>::from(key.state));
+            let fingerprint = short_fingerprint(&key.fingerprint);
+            let state = <&str>::from(key.state);
             let created = utc(key.created_at.as_millis()).strftime("%Y-%m-%dT%H:%M:%SZ");
             lines.push(format!("{kind:<12}{fingerprint:<13}{state:<9}{created}"));
         }

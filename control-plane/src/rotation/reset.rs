@@ -24,16 +24,20 @@ pub(super) async fn reset(
     confirmed: bool,
 ) -> anyhow::Result<Vec<String>> {
     let mut tx = store.begin().await?;
-    let (known_keys, now) = (key_fingerprints::list(&mut tx).await?, tx.now().await?);
+    let known_keys = key_fingerprints::list(&mut tx).await?;
+    let now = tx.now().await?;
     ensure_no_pending_rotation(settings, &known_keys)?;
 
-    let (mut lost_kinds, mut files, mut unreadable_secrets) = (Vec::new(), Vec::new(), Vec::new());
+    let mut lost_kinds = Vec::new();
+    let mut files = Vec::new();
+    let mut unreadable_secrets = Vec::new();
     for kind in KeyKind::ALL {
         let local_seeds = read_local_seeds(settings, kind)?;
         let Some(seed) = choose_replacement(kind, &local_seeds, &known_keys) else { continue };
         if kind == KeyKind::Wrapping {
             let base_keys = Keys::generate(&mut clock::rng());
-            let (old, new) = (base_keys.with_keys(kind, seed, &local_seeds), base_keys.with_keys(kind, seed, &[]));
+            let old = base_keys.with_keys(kind, seed, &local_seeds);
+            let new = base_keys.with_keys(kind, seed, &[]);
             unreadable_secrets = reencrypt_all(&mut tx, &Reencryptor { old: &old, new: &new }).await?.unreadable;
             remove_unrecoverable_secrets(&mut tx, &unreadable_secrets).await?;
         }

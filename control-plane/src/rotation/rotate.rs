@@ -17,7 +17,8 @@ pub(super) async fn rotate(
 ) -> anyhow::Result<Vec<String>> {
     let mut tx = store.begin().await?;
     key_fingerprints::lock(&mut tx).await?;
-    let (known_keys, local_seeds) = (key_fingerprints::list(&mut tx).await?, keys::read_seeds(settings, kind)?);
+    let known_keys = key_fingerprints::list(&mut tx).await?;
+    let local_seeds = keys::read_seeds(settings, kind)?;
 
     let mut seeds: Vec<Seed> = Vec::new();
     for key in known_keys.iter().filter(|key| key.kind == kind && key.state != KeyState::Next) {
@@ -32,7 +33,8 @@ pub(super) async fn rotate(
 
     let next_seed: Seed = clock::rng().random();
     seeds.push(next_seed);
-    let (fingerprint, now) = (kind.fingerprint(&next_seed), tx.now().await?);
+    let fingerprint = kind.fingerprint(&next_seed);
+    let now = tx.now().await?;
     key_fingerprints::stage_next(&mut tx, kind, &fingerprint, now).await?;
     if kind.is_inline(&settings.keys) {
         tx.commit().await?;
@@ -43,7 +45,8 @@ pub(super) async fn rotate(
     key_holders::promote_ready_keys(&mut tx, &[&fingerprint].into_iter().collect()).await?;
     tx.commit().await?;
 
-    let (name, files) = (short_fingerprint(&fingerprint), describe_key_files(settings, kind));
+    let name = short_fingerprint(&fingerprint);
+    let files = describe_key_files(settings, kind);
     let mut lines = vec![format!("The new {kind} key {name} is in {files}, beside the old one.")];
     let lagging = wait_for_processes(store, kind).await?;
     if lagging.is_empty() {

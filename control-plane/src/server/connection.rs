@@ -44,7 +44,8 @@ pub(super) async fn serve<S>(
     let service = tower::service_fn(move |mut request: http::Request<Incoming>| {
         let request_guard = service_slot.start_request(request.version());
         request.extensions_mut().insert(ConnectInfo(peer));
-        let (router, request_slot) = (router.clone(), service_slot.clone());
+        let router = router.clone();
+        let request_slot = service_slot.clone();
         async move {
             let response: Response =
                 router.oneshot(request.map(|body| Body::new(DrainOnDrop::from(body)))).await?;
@@ -219,7 +220,8 @@ mod tests {
     async fn send_and_wait_for_close(bytes: &[u8]) -> (Duration, Vec<u8>) {
         let mut client = connect().await;
         client.write_all(bytes).await.expect("takes it");
-        let (start, mut response) = (now(), Vec::new());
+        let start = now();
+        let mut response = Vec::new();
         client.read_to_end(&mut response).await.expect("an end");
         (start.elapsed(), response)
     }
@@ -292,7 +294,8 @@ mod tests {
         let request = b"GET /long HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n";
         let mut slow_client = connect().await;
         slow_client.write_all(request).await.expect("takes it");
-        let (mut buffer, mut total) = ([0; 20_000], 0);
+        let mut buffer = [0; 20_000];
+        let mut total = 0;
         loop {
             tokio::time::sleep(HTTP_IDLE_TIMEOUT / 2).await;
             match slow_client.read(&mut buffer).await.expect("open") {

@@ -42,7 +42,9 @@ pub struct Readiness {
 impl Readiness {
     /// Creates a tracker that reports ready whenever the database is writable.
     pub fn new(roles: &Roles) -> Self {
-        let (stopping, last_probe, stuck_detector) = (AtomicBool::new(false), Mutex::new(None), StuckDetector::default());
+        let stopping = AtomicBool::new(false);
+        let last_probe = Mutex::new(None);
+        let stuck_detector = StuckDetector::default();
         Self { roles: roles.names(), stopping, last_probe, bulk_writes: Arc::default(), stuck_detector }
     }
 
@@ -103,10 +105,11 @@ pub(super) struct HealthState {
 }
 
 pub(super) async fn live(State(health): State<HealthState>) -> Response {
-    let (code, status) = match health.readiness.stuck_detector.is_stuck() {
-        false => (StatusCode::OK, "ok"),
-        true => (StatusCode::SERVICE_UNAVAILABLE, "needs a restart"),
-    };
+    let (code, status) = if health.readiness.stuck_detector.is_stuck() {
+(StatusCode::SERVICE_UNAVAILABLE, "needs a restart")
+} else {
+(StatusCode::OK, "ok")
+};
     (code, Json(json!({ "status": status, "version": env!("CARGO_PKG_VERSION") }))).into_response()
 }
 

@@ -51,7 +51,9 @@ pub async fn serve(
             () = stop.cancelled() => break,
             slot = limiter.acquire() => Arc::new(slot),
         };
-        let (router, tls, stop) = (router.clone(), tls.borrow().clone(), stop.clone());
+        let router = router.clone();
+        let tls = tls.borrow().clone();
+        let stop = stop.clone();
         tasks.spawn(handle_connection(stream, peer, tls, router, slot, stop));
     }
 

@@ -59,7 +59,8 @@ impl Certificate {
         if settings.tls_cert.is_empty() || settings.tls_key.is_empty() {
             return Ok(None);
         }
-        let (cert_path, key_path) = (settings.tls_cert.clone(), settings.tls_key.clone());
+        let cert_path = settings.tls_cert.clone();
+        let key_path = settings.tls_key.clone();
         let digest = hash_files(&cert_path, &key_path);
         let acceptor = build_acceptor(&cert_path, &key_path)?;
         Ok(Some(Self { cert_path, key_path, digest, acceptor }))
@@ -148,7 +149,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = |name: &str| dir.path().join(name).display().to_string();
         let generate = || rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
-        let (old, new) = (generate(), generate());
+        let old = generate();
+        let new = generate();
         let settings = ServerSettings {
             tls_cert: path("cert.pem"),
             tls_key: path("key.pem"),

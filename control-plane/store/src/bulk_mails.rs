@@ -26,7 +26,8 @@ pub async fn remaining_budget(tx: &mut Tx, budget: EmailBudget, now: Timestamp) 
         return Ok(i64::from(per_minute.min(per_day)));
     };
 
-    let (sent_last_minute, sent_last_day) = (row.get::<i64>("in_minute")?, row.get::<i64>("in_day")?);
+    let sent_last_minute = row.get::<i64>("in_minute")?;
+    let sent_last_day = row.get::<i64>("in_day")?;
     Ok((i64::from(per_minute) - sent_last_minute).min(i64::from(per_day) - sent_last_day).max(0))
 }
 

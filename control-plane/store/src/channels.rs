@@ -262,7 +262,8 @@ pub async fn load_recipient_resolver(
         (channel.id, target)
     });
 
-    let (channels, routes) = (channels.collect(), super::routes::list_all(tx, organisation_id).await?);
+    let channels = channels.collect();
+    let routes = super::routes::list_all(tx, organisation_id).await?;
     Ok(RecipientResolver { channels, routes, evaluated_at: now })
 }
 

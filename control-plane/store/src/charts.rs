@@ -26,10 +26,11 @@ pub async fn load_chart(
 ) -> Result<Chart, StoreError> {
     let mut chart = Chart::new(from, step, point_count);
     let range = from..from + step * point_count as i64;
-    match step >= MIN_SUMMARY_STEP {
-        true => add_summaries(tx, series, &mut chart, &range).await?,
-        false => add_segments(tx, series, &mut chart, &range).await?,
-    }
+    if step >= MIN_SUMMARY_STEP {
+add_summaries(tx, series, &mut chart, &range).await?
+} else {
+add_segments(tx, series, &mut chart, &range).await?
+}
     add_uncompacted_checks(tx, series, &mut chart, &range).await?;
     add_legacy_results(tx, series, &mut chart, &range).await?;
     Ok(chart)
@@ -70,7 +71,8 @@ pub async fn count_checks(
     range: &Range<Timestamp>,
     now: Timestamp,
 ) -> Result<(u64, u64), StoreError> {
-    let (mut total, mut failed) = (0, 0);
+    let mut total = 0;
+    let mut failed = 0;
     for series in series::list_for_monitor(tx, organisation_id, monitor_id, None).await? {
         let point = load_totals(tx, &series, range, now).await?;
         (total, failed) = (total + u64::from(point.checks), failed + u64::from(point.failed));
@@ -97,7 +99,8 @@ pub async fn load_last_day_medians(
     let new_chart = || Chart::new(from_us, HALF_HOUR, 48);
     let medians = |chart: Chart| chart.into_points().into_iter().map(|point| point.p50).collect();
 
-    let (mut combined_chart, mut per_region) = (new_chart(), Vec::new());
+    let mut combined_chart = new_chart();
+    let mut per_region = Vec::new();
     for series in series::list_for_monitor(tx, organisation_id, monitor_id, None).await? {
         let mut region_chart = new_chart();
         let days = epoch_day(from_us)..=epoch_day(until_us);
@@ -184,6 +187,7 @@ async fn add_legacy_results(
 }
 
 fn add_result(chart: &mut Chart, row: &NewResult) {
-    let (total, phases) = (DurationBucket::from_micros(Some(duration(row))), row.phases_us().map(DurationBucket::from_micros));
+    let total = DurationBucket::from_micros(Some(duration(row)));
+    let phases = row.phases_us().map(DurationBucket::from_micros);
     chart.add_check(row.due, row.outcome, total, phases);
 }

@@ -160,7 +160,8 @@ pub async fn delete_expired(
 
     let day = epoch_day(summaries_before.to_micros());
     tx.execute(DELETE_SUMMARIES, params![series.id, day]).await?;
-    let (organisation_id, monitor_id) = (series.organisation_id, series.monitor_id);
+    let organisation_id = series.organisation_id;
+    let monitor_id = series.monitor_id;
     tx.execute(DELETE_VERDICTS, params![organisation_id, monitor_id, summaries_before]).await?;
 
     let values = params![series.id, organisation_id, monitor_id, series.region_id];

@@ -39,7 +39,8 @@ pub async fn load_histograms(
     let mut histograms = Vec::new();
     for batch in queries.chunks(SUMMARY_BATCH_SIZE) {
         let queries_json = encode_json_rows(batch.iter().enumerate().map(|(index, (series, range))| {
-            let (from_us, until_us) = (range.start.to_micros(), range.end.to_micros());
+            let from_us = range.start.to_micros();
+            let until_us = range.end.to_micros();
             json!({ "place": index, "series": series, "from_us": from_us, "until_us": until_us })
         }));
         let mut batch_histograms = load_compacted_histograms(tx, batch, &queries_json).await?;
@@ -73,8 +74,8 @@ async fn load_compacted_histograms(
         Vec::from_iter(queries.iter().map(|(_, range)| RangeHistogram::new(range.clone())));
     let unpack = move || {
         for row in rows {
-            let (summary, segment): (Vec<u8>, Option<Vec<u8>>) =
-                (row.get("summary")?, row.get("segment")?);
+            let summary: Vec<u8> = row.get("summary")?;
+            let segment: Option<Vec<u8>> = row.get("segment")?;
             let range = &mut ranges[row.get::<i64>("place")? as usize];
             range.add_day(row.get("day")?, &summary, segment.as_deref()).map_err(body_column_error)?;
         }

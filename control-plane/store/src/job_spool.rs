@@ -63,7 +63,8 @@ impl JobSpool {
     /// Durably writes a report to the spool. Returns `false` if the spool is full.
     pub async fn add(&self, spooled: SpooledReport) -> Result<bool, StoreError> {
         self.run_blocking(move |dir| {
-            let (names, monitor_key) = (list_report_files(dir)?, spooled.monitor_id.to_string());
+            let names = list_report_files(dir)?;
+            let monitor_key = spooled.monitor_id.to_string();
             let job_report_count = names.iter().filter(|name| name.contains(&monitor_key)).count();
             if names.len() >= MAX_SPOOLED_REPORTS || job_report_count >= max_reports_per_job() {
                 return Ok(false);

@@ -26,7 +26,8 @@ pub enum KeyMismatch {
 impl KeyMismatch {
     /// Creates the error for a key that the database requires but `keys` does not contain.
     pub fn for_missing_key(missing: &KnownKey, keys: &Keys) -> Self {
-        let (name, known) = (missing.kind.name(), missing.fingerprint.clone());
+        let name = missing.kind.name();
+        let known = missing.fingerprint.clone();
         match missing.state {
             KeyState::Old => Self::MissingOldKey { name, known },
             _ => Self::WrongKey { name, ours: keys.current_fingerprint(missing.kind), known },

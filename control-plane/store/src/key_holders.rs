@@ -23,7 +23,8 @@ pub async fn upsert(tx: &mut Tx, run_id: ProcessId, holder: &KeyHolder) -> Resul
     const SQL: &str = "INSERT INTO key_holders (run, process, held, in_use, heard_at)
         VALUES ($1, $2, $3, $4, $5) ON CONFLICT (run) DO UPDATE SET held = excluded.held,
             in_use = excluded.in_use, heard_at = excluded.heard_at";
-    let (now, KeyHolder { process, held, in_use }) = (tx.now().await?, holder);
+    let now = tx.now().await?;
+    let KeyHolder { process, held, in_use } = holder;
     tx.execute(SQL, params![run_id, process, held.to_string(), in_use.to_string(), now]).await?;
     // Also delete rows with future timestamps, which were written before the clock went backwards.
     tx.execute(DELETE_STALE, params![now - 10 * KEY_HOLDER_TIMEOUT, now + KEY_HOLDER_TIMEOUT]).await.map(drop)

@@ -96,14 +96,16 @@ pub async fn list_names(
 
     let state = filter.state.map_or("", State::as_str);
     let depends_on_lag = matches!(filter.state, Some(State::Up | State::Unknown));
-    let lagging = match depends_on_lag {
-        true => LaggingMonitors::load(tx, organisation, None).await?,
-        false => LaggingMonitors::default(),
-    };
+    let lagging = if depends_on_lag {
+LaggingMonitors::load(tx, organisation, None).await?
+} else {
+LaggingMonitors::default()
+};
     let stored_verdict = if lagging.is_empty() { state } else { State::Up.as_str() };
 
     let text = filter.text.as_ref().map(|text| text.to_lowercase());
-    let (mut after, mut matches) = (after.to_owned(), Vec::new());
+    let mut after = after.to_owned();
+    let mut matches = Vec::new();
     // Start with a batch of one page, which is enough if every monitor matches.
     let mut batch_size = i64::try_from(limit).unwrap_or(i64::MAX).min(MONITOR_SEARCH_BATCH_SIZE);
     loop {

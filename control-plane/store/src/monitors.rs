@@ -88,7 +88,8 @@ async fn add_revisions(
 
     let unplanned: Vec<_> = revisions.iter().map(|revision| (revision.monitor_id, revision.number)).collect();
     let rows = revisions.into_iter().map(|revision| {
-        let (id, encrypted_spec) = (encode_json_uuid(revision.monitor_id), revision.encrypted_spec.map(encode_json_bytes));
+        let id = encode_json_uuid(revision.monitor_id);
+        let encrypted_spec = revision.encrypted_spec.map(encode_json_bytes);
         json!({ "id": id, "revision": revision.number, "spec": revision.redacted_spec, "filled": encrypted_spec })
     });
 
@@ -124,7 +125,8 @@ pub async fn insert_all(
         "INSERT INTO monitor_states (organisation_id, monitor_id, generation, verdict, since)
         SELECT $1, l.id, 1, 'unknown', $3 FROM listed l");
 
-    let (mut rows, mut revisions) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut revisions = Vec::new();
     for &(id, spec) in monitors {
         let EncodedSpec { redacted, encrypted, resolved } =
             specs::encode(tx, keys, (organisation, id), spec).await?;
@@ -316,7 +318,8 @@ pub async fn replace(
     }
 
     let EncodedSpec { redacted, encrypted, resolved } = specs::encode(tx, keys, (organisation, id), spec).await?;
-    let (name, enabled) = (&spec.name, spec.enabled);
+    let name = &spec.name;
+    let enabled = spec.enabled;
     let values = params![organisation, id, name, revision, &redacted, encrypted, enabled, now];
     tx.execute(SQL, values).await?;
 
@@ -366,7 +369,8 @@ pub async fn delete_all(
 
     let mut revisions = Vec::new();
     for monitor in monitors {
-        let (number, redacted_spec) = (monitor.revision + 1, super::to_json_column("open_spec", &monitor.spec)?);
+        let number = monitor.revision + 1;
+        let redacted_spec = super::to_json_column("open_spec", &monitor.spec)?;
         revisions.push(NewRevision { monitor_id: monitor.id, number, redacted_spec, encrypted_spec: None });
     }
     add_revisions(tx, organisation, revisions, true, now).await
@@ -462,7 +466,8 @@ pub async fn load_enabled(
     let sql = crate::among!(tx, "SELECT id, revision, open_spec FROM monitors
         WHERE organisation_id = $1 AND enabled AND id ", uuids "$2", "");
     let parse_row = |row: &Row| {
-        let (id, revision): (MonitorId, i64) = (row.get("id")?, row.get("revision")?);
+        let id: MonitorId = row.get("id")?;
+        let revision: i64 = row.get("revision")?;
         Ok(specs::redacted_from_row(row).ok().map(|spec| (id, FleetMonitor::new(revision, spec))))
     };
     Ok(tx.fetch_as(sql, params![organisation, ids], parse_row).await?.into_iter().flatten().collect())

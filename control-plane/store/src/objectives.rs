@@ -48,7 +48,8 @@ pub async fn save_state(
             (organisation_id, objective_id, revision, calculated_at, state) VALUES ($1, $2, $3, $4, $5)
         ON CONFLICT (organisation_id, objective_id) DO UPDATE SET revision = excluded.revision,
             calculated_at = excluded.calculated_at, state = excluded.state";
-    let (calculated_at, state) = (state.at.0, to_json_column("state", state)?);
+    let calculated_at = state.at.0;
+    let state = to_json_column("state", state)?;
     tx.execute(SQL, params![organisation, objective.id, objective.revision, calculated_at, state])
         .await
         .map(drop)

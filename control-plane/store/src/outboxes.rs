@@ -91,8 +91,8 @@ pub async fn cancel_all(tx: &mut Tx, reason: &str, now: Timestamp) -> Result<(),
 }
 
 fn message_from_row(row: &Row) -> Result<UnsentMessage, StoreError> {
-    let (channel, recipient): (Option<String>, String) =
-        (row.get("channel")?, row.get("recipient")?);
+    let channel: Option<String> = row.get("channel")?;
+    let recipient: String = row.get("recipient")?;
     Ok(UnsentMessage {
         kind: row.get("kind")?,
         subject: row.get("subject")?,

@@ -47,7 +47,8 @@ impl Drop for Profile {
     fn drop(&mut self) {
         let caller = self.caller.to_string();
         let started_at = self.started_at.unwrap_or_else(clock::monotonic);
-        let (waited, seconds) = ((started_at - self.requested_at).as_secs_f64(), started_at.elapsed().as_secs_f64());
+        let waited = (started_at - self.requested_at).as_secs_f64();
+        let seconds = started_at.elapsed().as_secs_f64();
         let statements = serde_json::to_string(&self.statements).unwrap_or_default();
         let writes = self.is_write;
         trace!(target: "transactions", caller, writes, waited, seconds, statements, "transaction");

@@ -47,8 +47,8 @@ pub async fn enqueue_next_due(tx: &mut Tx, now: Timestamp) -> Result<bool, Store
     let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     let Some(row) = tx.fetch_optional(sql, params![now]).await? else { return Ok(false) };
 
-    let (schedule, organisation): (StoredSchedule, _) =
-        (definitions::read(&row)?, row.get("organisation_id")?);
+    let schedule: StoredSchedule = definitions::read(&row)?;
+    let organisation = row.get("organisation_id")?;
     let (period, due_at) =
         schedule.spec.next_report(row.get::<Timestamp>("due_at")? - TimeDelta::MILLISECOND);
     enqueue(tx, organisation, &schedule, &period, now).await?;

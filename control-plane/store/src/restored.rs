@@ -67,7 +67,8 @@ pub async fn reset_notification_state(
     const DELETE_ALERT_MEMBERS: &str =
         "DELETE FROM alert_members WHERE organisation_id = $1 AND incident_id = $2";
 
-    let (organisation_id, id) = (incident.organisation_id, incident.id);
+    let organisation_id = incident.organisation_id;
+    let id = incident.id;
     tx.execute(RESET_INCIDENT, params![organisation_id, id]).await?;
     tx.execute(DELETE_ALERT_MEMBERS, params![organisation_id, id]).await?;
     tx.execute(CLOSE_GROUP, params![organisation_id, id, now]).await.map(drop)

@@ -106,7 +106,9 @@ impl Record for StoredRoute {
     fn column_values(&self) -> Result<Vec<Value>, StoreError> {
         let matches = to_json_column("matches", &self.route.matcher)?;
         let channels = to_json_column("channels", &self.route.channels)?;
-        let (revision, created_at, updated_at) = (self.revision, self.created_at, self.updated_at);
+        let revision = self.revision;
+        let created_at = self.created_at;
+        let updated_at = self.updated_at;
         let mut values =
             params![self.id, &self.route.name, matches, channels, revision, created_at, updated_at];
         values.extend(params![

@@ -40,7 +40,8 @@ pub async fn measure(tx: &mut Tx, file: Option<&Path>) -> Result<DatabaseSize, S
         Dialect::Postgres => SELECT_POSTGRES_SIZE,
     };
     let row = tx.fetch_optional(sql, params![]).await?.ok_or(StoreError::Conflict)?;
-    let (database_bytes, unused): (i64, i64) = (row.get("bytes")?, row.get("unused")?);
+    let database_bytes: i64 = row.get("bytes")?;
+    let unused: i64 = row.get("unused")?;
 
     let count = tx.fetch_optional("SELECT COUNT(*) AS n FROM series", params![]).await?;
     let series_count: i64 = count.map_or(Ok(0), |row| row.get("n"))?;

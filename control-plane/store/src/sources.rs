@@ -46,7 +46,8 @@ pub async fn set_owner(
                 OR sources.repository IS DISTINCT FROM excluded.repository");
 
     let ids = encode_json_rows(ids.iter().map(|id| json!({ "id": encode_json_uuid(*id) })));
-    let (repository, paths) = (owner.repository.as_deref(), to_json_column("paths", &paths)?);
+    let repository = owner.repository.as_deref();
+    let paths = to_json_column("paths", &paths)?;
     tx.execute(sql, params![organisation, kind, ids, &owner.source, repository, paths])
         .await
         .map(drop)
@@ -62,7 +63,8 @@ pub async fn find_unchanged<I: Id + Column>(
     let sql = crate::among!(tx, "SELECT resource_id FROM sources
         WHERE organisation_id = $1 AND kind = $2 AND source = $4 AND paths = $6
             AND ($5 IS NULL OR repository = $5) AND resource_id ", uuids "$3", "");
-    let (repository, paths) = (owner.repository.as_deref(), to_json_column("paths", &paths)?);
+    let repository = owner.repository.as_deref();
+    let paths = to_json_column("paths", &paths)?;
     let values = params![organisation, kind, Value::ids(ids), &owner.source, repository, paths];
     tx.fetch_all(sql, values).await?.iter().map(|row| row.get("resource_id")).collect()
 }

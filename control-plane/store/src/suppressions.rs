@@ -143,7 +143,8 @@ pub async fn list_historical(
     organisation: OrganisationId,
     at: Timestamp,
 ) -> Result<Vec<Suppression>, StoreError> {
-    let (instant, mut suppressions) = (at..at + TimeDelta::MILLISECOND, Vec::new());
+    let instant = at..at + TimeDelta::MILLISECOND;
+    let mut suppressions = Vec::new();
     for mut row in active_rows(tx, organisation, &instant).await? {
         if let Some((_, past_matchers)) = row.name_changes.periods(&row.suppression.matchers, &instant).pop()
         {

@@ -107,7 +107,8 @@ async fn load_confirmation_successes(tx: &mut Tx, organisation_id: OrganisationI
     let rows = tx.fetch_all(SQL, params![organisation_id, since]).await?;
     rows.iter()
         .map(|row| {
-            let (monitor_id, region_id) = (row.get("monitor_id")?, row.get("region_id")?);
+            let monitor_id = row.get("monitor_id")?;
+            let region_id = row.get("region_id")?;
             let key = (monitor_id, region_id, row.get("revision")?, row.get("agent_id")?);
             Ok((key, row.get("at")?))
         })
@@ -119,8 +120,10 @@ fn agent_region_from_row(
     states: &mut BTreeMap<(MonitorId, RegionId), StateRow>,
     successes: &ConfirmationSuccesses,
 ) -> Result<AssignmentState, StoreError> {
-    let (monitor_id, region_id) = (row.get("monitor_id")?, row.get("region_id")?);
-    let (revision, agent_id): (i64, String) = (row.get("revision")?, row.get("agent_id")?);
+    let monitor_id = row.get("monitor_id")?;
+    let region_id = row.get("region_id")?;
+    let revision: i64 = row.get("revision")?;
+    let agent_id: String = row.get("agent_id")?;
     Ok(AssignmentState {
         monitor_id,
         region_id,

@@ -81,7 +81,8 @@ impl Tx {
         on_row: &'a mut (dyn FnMut(Row) + Send),
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         Box::pin(async move {
-            let (started_at, mut row_count) = (clock::monotonic(), 0);
+            let started_at = clock::monotonic();
+            let mut row_count = 0;
             let mut count_and_forward = |row: Row| {
                 row_count += 1;
                 on_row(row);
@@ -144,7 +145,8 @@ impl Tx {
     /// the caller must check the outcome.
     pub fn commit(self) -> BoxFuture<'static, Result<(), StoreError>> {
         Box::pin(async move {
-            let (Self { kind, profile }, started_at) = (self, clock::monotonic());
+            let Self { kind, profile } = self;
+            let started_at = clock::monotonic();
             match kind {
                 TxKind::Sqlite(tx) => tx.commit().await?,
                 TxKind::Postgres(tx) => tx.commit().await?,

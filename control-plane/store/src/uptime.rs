@@ -144,7 +144,8 @@ pub async fn past_incidents(
 
     let mut incidents: Vec<(MonitorId, LegacyIncident)> = Vec::new();
     for row in &tx.fetch_all(SQL, params![organisation_id, monitor_id.to_string()]).await? {
-        let (id, event) = (row.get("id")?, (row.get("at")?, row.parse("verdict")?));
+        let id = row.get("id")?;
+        let event = (row.get("at")?, row.parse("verdict")?);
         if let Some((_, last)) = incidents.last_mut().filter(|(last, _)| *last == id) {
             last.verdicts.push(event);
             continue;

@@ -71,7 +71,8 @@ pub async fn load_known_monitors(
         UNION ALL SELECT id, NULL FROM monitors WHERE organisation_id = $1";
     let mut monitors = Vec::new();
     for row in tx.fetch_all(SQL, params![organisation, since]).await? {
-        let (id, deleted_at) = (row.get("monitor_id")?, row.get("deleted_at")?);
+        let id = row.get("monitor_id")?;
+        let deleted_at = row.get("deleted_at")?;
         monitors.push(KnownMonitor { id, deleted_at, identities: Vec::new() });
     }
 

@@ -118,7 +118,8 @@ pub async fn list_revocations(
         WHERE organisation_id = $1 AND (until_at IS NULL OR until_at >= $2)
         ORDER BY from_at DESC LIMIT $3";
     let parse_row = |row: &Row| {
-        let (from, until) = (row.get("from_at")?, row.get("until_at")?);
+        let from = row.get("from_at")?;
+        let until = row.get("until_at")?;
         Ok(Revocation { region_id: row.get("region_id")?, from, until })
     };
     tx.fetch_all(SQL, params![organisation_id, since, MAX_HISTORY_ROWS]).await?.iter().map(parse_row).collect()

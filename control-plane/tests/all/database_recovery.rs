@@ -30,7 +30,8 @@ async fn sqlite_does_not_create_temporary_files() {
 async fn process_is_stuck_only_if_new_connection_succeeds() {
     let dir = tempfile::tempdir().unwrap();
     let store = Store::open(&format!("sqlite://{}/a.db", dir.path().display())).await.unwrap();
-    let (detector, mut failing_since) = (server::StuckDetector::default(), None);
+    let detector = server::StuckDetector::default();
+    let mut failing_since = None;
     detector.check(&store, &mut failing_since, Duration::ZERO).await;
     assert!(!detector.is_stuck());
 
@@ -41,7 +42,8 @@ async fn process_is_stuck_only_if_new_connection_succeeds() {
     assert!(detector.is_stuck());
 
     std::fs::remove_dir_all(dir.path()).unwrap();
-    let (detector, mut failing_since) = (server::StuckDetector::default(), None);
+    let detector = server::StuckDetector::default();
+    let mut failing_since = None;
     detector.check(&store, &mut failing_since, Duration::ZERO).await;
     assert!(!detector.is_stuck(), "a restart does not bring the disk back");
 }

@@ -61,8 +61,8 @@ async fn import_ignores_server_files_and_environment() {
     assert_eq!(convert(&body).await["resources"][0]["target"], "https://a.example/cart");
 
     let dir = tempfile::tempdir().unwrap();
-    let (path, targets) =
-        (dir.path().join("targets.json"), r#"[{"targets": ["https://a.example/x"]}]"#);
+    let path = dir.path().join("targets.json");
+    let targets = r#"[{"targets": ["https://a.example/x"]}]"#;
     std::fs::write(&path, targets).unwrap();
     let jobs = json!({ "scrape_configs": [{ "job_name": "web", "params": { "module": "a" }, "file_sd_configs": [{ "files": [path] }] }] });
     let mut files = vec![

@@ -116,7 +116,8 @@ pub(crate) fn route_cases() -> Vec<RouteCase> {
 
 fn setup_cases() -> Vec<RouteCase> {
     use Role::{Admin, Editor, Viewer};
-    let (get, post) = (Method::GET, Method::POST);
+    let get = Method::GET;
+    let post = Method::POST;
     vec![
         public_case(get.clone(), "/api/v1/openapi.json", no_body, 200),
         case(post.clone(), "/api/v1/auth/logout", Viewer, no_body, 204),
@@ -173,7 +174,8 @@ fn setup_cases() -> Vec<RouteCase> {
 
 fn incident_cases() -> Vec<RouteCase> {
     use Role::{Admin, Editor, Viewer};
-    let (get, post) = (Method::GET, Method::POST);
+    let get = Method::GET;
+    let post = Method::POST;
     vec![
         case(get.clone(), "/api/v1/overview", Viewer, no_body, 200),
         case(get.clone(), "/api/v1/me", Viewer, no_body, 200),
@@ -256,7 +258,8 @@ fn report_cases() -> Vec<RouteCase> {
 /// Returns the cases for resources with standard CRUD routes, and for routes that have an alias.
 fn resource_cases() -> Vec<RouteCase> {
     use Role::{Admin, Editor, Viewer};
-    let (get, post) = (Method::GET, Method::POST);
+    let get = Method::GET;
+    let post = Method::POST;
     let mut cases = vec![
         case(get.clone(), "/api/v1/sources", Viewer, no_body, 200),
         // The source and the monitor don't exist. `pipelines.rs` covers the success cases.
@@ -330,7 +333,8 @@ fn resource_cases() -> Vec<RouteCase> {
 
 fn user_cases() -> Vec<RouteCase> {
     use Role::{Admin, Viewer};
-    let (get, post) = (Method::GET, Method::POST);
+    let get = Method::GET;
+    let post = Method::POST;
     let with_password = || json!({ "password": PASSWORD });
     let token_body = || json!({ "token": "x", "password": PASSWORD });
     let invitation_body = || json!({ "email": format!("{}@example.com", unique_name("u")), "role": "viewer" });
@@ -425,7 +429,8 @@ async fn create_invalid_tokens(app: &TestApp, admin: &str) -> [String; 2] {
         let created = app.post("/api/v1/api-tokens", admin, api_token_body()).await.assert_status(201).json();
         (created["id"].as_str().unwrap().to_owned(), created["token"].as_str().unwrap().to_owned())
     };
-    let (revoked, expired) = (create_token().await, create_token().await);
+    let revoked = create_token().await;
+    let expired = create_token().await;
 
     let path = format!("/api/v1/api-tokens/{}", revoked.0);
     app.request(Method::DELETE, &path, admin, Value::Null).await.assert_status(204);

@@ -23,7 +23,8 @@ fn extract_command(output: &str) -> &str {
 
 #[tokio::test]
 async fn printed_postgres_commands_dump_and_restore_database() {
-    let (old, new) = (fresh_postgres().await, fresh_postgres().await);
+    let old = fresh_postgres().await;
+    let new = fresh_postgres().await;
     let password = url::Url::parse(&old).unwrap().password().unwrap().to_owned();
     let installation = TestInstallation::new();
     let database = [("HYPERVERGE_DATABASE__URL", old.as_str()), PASSPHRASE_ENV];

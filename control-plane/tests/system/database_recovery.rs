@@ -30,7 +30,8 @@ async fn wait_for_recovery(store: &Store) {
 
 #[tokio::test]
 async fn pool_fails_over_to_writable_server() {
-    let (first, second) = (fresh_postgres().await, fresh_postgres().await);
+    let first = fresh_postgres().await;
+    let second = fresh_postgres().await;
     // Migrate the second database, so that it has the same tables as a real standby would.
     Store::open(&second).await.unwrap().close().await;
     let store = Store::open(&format!("{first},{second}")).await.unwrap();

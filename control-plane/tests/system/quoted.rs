@@ -62,7 +62,8 @@ struct LeakDetector {
 
 impl LeakDetector {
     async fn new(secret: &'static str) -> Self {
-        let (fixture, log) = (TenancyFixture::new().await, LogCapture::default());
+        let fixture = TenancyFixture::new().await;
+        let log = LogCapture::default();
         Self { fixture, log, secret, secret_counter: AtomicU32::new(0), leaks: Mutex::default() }
     }
 

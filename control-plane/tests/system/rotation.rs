@@ -33,7 +33,8 @@ impl RotationFixture {
     async fn new(database: Option<String>) -> Self {
         let installation = TestInstallation::new();
         let (settings, keys) = installation.generate_keys(&database.unwrap_or(installation.database_url())).await;
-        let (organisation, channel) = (clock::new_id(), clock::new_id());
+        let organisation = clock::new_id();
+        let channel = clock::new_id();
         let secret = SigningSecret::generate(&mut clock::rng());
         let url = "https://example.com/".to_owned();
         let row = Channel {
@@ -108,8 +109,10 @@ async fn rotation_preserves_credentials_on_both_databases() {
 async fn interrupted_rotation_is_completed_or_discarded_on_startup() {
     let fixture = RotationFixture::new(None).await;
     let dir = fixture.installation.path().join("keys");
-    let (current_path, next_path) = (dir.join("wrapping.key"), dir.join("wrapping.key.next"));
-    let (old_key, saved_path) = (fs::read(&current_path).unwrap(), dir.join("saved"));
+    let current_path = dir.join("wrapping.key");
+    let next_path = dir.join("wrapping.key.next");
+    let old_key = fs::read(&current_path).unwrap();
+    let saved_path = dir.join("saved");
     fs::copy(&current_path, &saved_path).unwrap();
 
     // Simulate a crash before the commit: the new key has been written, but nothing is encrypted
@@ -193,8 +196,8 @@ async fn inline_key_must_be_updated_manually() {
 #[tokio::test]
 async fn rotation_preserves_heartbeat_keys_and_subscribers() {
     let fixture = RotationFixture::new(None).await;
-    let (organisation_id, url) =
-        (fixture.organisation, fixture.settings.database.url.expose());
+    let organisation_id = fixture.organisation;
+    let url = fixture.settings.database.url.expose();
     let job = (organisation_id, clock::new_id());
     let spec = br#"{"name": "a", "kind": "heartbeat", "target": "a job"}"#;
     let spec = MonitorSpec::from_json(spec).unwrap();
@@ -231,9 +234,10 @@ async fn rotation_preserves_heartbeat_keys_and_subscribers() {
 #[tokio::test]
 async fn rotation_preserves_refresh_tokens() {
     let fixture = RotationFixture::new(None).await;
-    let (organisation, id) = (fixture.organisation, clock::new_id());
-    let (url, context) =
-        (fixture.settings.database.url.expose(), refresh_token_encryption_context(organisation, id));
+    let organisation = fixture.organisation;
+    let id = clock::new_id();
+    let url = fixture.settings.database.url.expose();
+    let context = refresh_token_encryption_context(organisation, id);
     let email = "ann@example.com".to_owned();
     let user = User {
         organisation,

@@ -43,7 +43,8 @@ fn create_channels(server: &ServerProcess, webhook_port: u16) -> ([String; 2], S
 
 #[tokio::test(flavor = "multi_thread")]
 async fn private_ca_trusted_via_file_or_system_store() {
-    let (server_identity, unrelated_identity) = (self_signed(), self_signed());
+    let server_identity = self_signed();
+    let unrelated_identity = self_signed();
     let receiver = MockReceiver::listen([], Some(acceptor(&server_identity))).await;
     for variable in ["HYPERVERGE_TLS__CA_FILE", "SSL_CERT_FILE"] {
         let installation = TestInstallation::new();

@@ -52,7 +52,8 @@ impl Credentials<'_> {
     fn basic_credentials(&self, url: &Url, omitted: &mut Vec<String>) -> Option<Basic> {
         let Some(user) = self.user else {
             let decode = |text| percent_decode_str(text).decode_utf8_lossy().into_owned();
-            let (username, password) = (url.username(), url.password().unwrap_or_default());
+            let username = url.username();
+            let password = url.password().unwrap_or_default();
             let has_userinfo = !username.is_empty() || !password.is_empty();
             return has_userinfo
                 .then(|| Basic { username: decode(username), password: decode(password) });

@@ -15,7 +15,9 @@ pub(super) fn split(command: &str) -> Result<SplitCommand, CurlError> {
 
 /// Removes caret escapes from the first command. Returns that command and the remaining input.
 fn unescape_carets(command: &str) -> (String, &str) {
-    let (mut line, mut chars, mut is_quoted) = (String::new(), command.chars(), false);
+    let mut line = String::new();
+    let mut chars = command.chars();
+    let mut is_quoted = false;
     while let Some(c) = chars.next() {
         match c {
             '^' if !is_quoted => match chars.next() {
@@ -34,8 +36,10 @@ fn unescape_carets(command: &str) -> (String, &str) {
 }
 
 fn split_words(line: &str) -> Result<Vec<String>, CurlError> {
-    let (mut words, mut word) = (Vec::new(), None::<String>);
-    let (mut chars, mut is_quoted) = (line.chars().peekable(), false);
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut chars = line.chars().peekable();
+    let mut is_quoted = false;
     while let Some(c) = chars.next() {
         if c.is_whitespace() && !is_quoted {
             words.extend(word.take());

@@ -42,7 +42,8 @@ fn list_contains(list: &str, name: &str) -> bool {
 
 /// Parses `words` into arguments, dropping those in `IGNORED_OPTIONS`.
 pub(super) fn parse(words: &[String]) -> Result<Vec<Argument<'_>>, CurlError> {
-    let (mut arguments, mut words) = (Vec::new(), words.iter().map(String::as_str));
+    let mut arguments = Vec::new();
+    let mut words = words.iter().map(String::as_str);
     while let Some(word) = words.next() {
         if word == "--" {
             arguments.extend(words.by_ref().map(|value| Argument { name: "url", value }));

@@ -85,7 +85,8 @@ fn parse_credentials(text: &str) -> Result<(String, String), ProxyUrlError> {
         }
     };
 
-    let (user, password) = (decode(user)?, decode(password)?);
+    let user = decode(user)?;
+    let password = decode(password)?;
     if user.contains(':') { Err(ProxyUrlError::Credentials) } else { Ok((user, password)) }
 }
 

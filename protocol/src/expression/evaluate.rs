@@ -142,7 +142,8 @@ impl<'a> Evaluator<'a, '_> {
     }
 
     fn eval_index(&mut self, node: &Node, operand: &'a Node, key: &'a Node) -> Result<Value<'a>, Error> {
-        let (container, key) = (self.eval(operand)?, self.eval(key)?);
+        let container = self.eval(operand)?;
+        let key = self.eval(key)?;
         match (&container, &key) {
             (Value::List(list), _) => {
                 let Some(index) = operators::as_integer(&key) else {
@@ -172,7 +173,8 @@ impl<'a> Evaluator<'a, '_> {
     }
 
     fn eval_binary(&mut self, operator: Operator, operands: &'a [Node; 2]) -> Result<Value<'a>, Error> {
-        let (left, right) = (self.eval(&operands[0])?, self.eval(&operands[1])?);
+        let left = self.eval(&operands[0])?;
+        let right = self.eval(&operands[1])?;
         operators::apply_binary(operator, left, right, self.facts)
     }
 

@@ -52,7 +52,9 @@ fn replace_lone_surrogates(text: &[u8]) -> Option<Vec<u8>> {
 /// Returns an upper bound on the number of JSON values, given that every value except the first
 /// follows one of `,:[{`.
 fn estimate_value_count(text: &[u8]) -> usize {
-    let (mut count, mut in_string, mut escaped) = (1, false, false);
+    let mut count = 1;
+    let mut in_string = false;
+    let mut escaped = false;
     for byte in text {
         match (byte, in_string) {
             _ if escaped => escaped = false,

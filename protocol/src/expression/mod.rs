@@ -253,7 +253,8 @@ pub fn judge(&self, facts: &Facts<'_>) -> Result<(), String> { self.check(facts)
                 let ((Node::Fact(fact), value) | (value, Node::Fact(fact))) = (left, right) else {
                     return None;
                 };
-                let (fact_type, literal_type) = (fact.scalar_type_name()?, value.literal_type_name()?);
+                let fact_type = fact.scalar_type_name()?;
+                let literal_type = value.literal_type_name()?;
                 (fact_type != literal_type).then(|| CompileError::Sorts(fact.name(), fact_type, literal_type))
             }
             _ => None,
@@ -302,10 +303,11 @@ fn syntax_error(errors: cel::ParseErrors) -> CompileError {
 
 /// Truncates a parser error message before any quoted source text, which may contain a secret.
 fn strip_quoted_source(message: &str) -> &str {
-    let end = match message.contains("missing '") {
-        true => message.find("' at ").map(|quote| quote + 1),
-        false => message.find(['\'', '"', '`']),
-    };
+    let end = if message.contains("missing '") {
+message.find("' at ").map(|quote| quote + 1)
+} else {
+message.find(['\'', '"', '`'])
+};
     message[..end.unwrap_or(message.len())].trim_end_matches([' ', ':'])
 }
 

@@ -100,7 +100,8 @@ fn apply_arithmetic<'a>(
 fn add<'a>(left: Value<'a>, right: Value<'a>, facts: &Facts<'_>) -> Result<Value<'a>, Error> {
     match (&left, &right) {
         (Value::Text(a), Value::Text(b)) => {
-            let (a, b) = (a.as_str(), b.as_str());
+            let a = a.as_str();
+            let b = b.as_str();
             facts.charge(COPY_COST_FACTOR * (a.len() + b.len()) / BYTES_PER_STEP)?;
             Ok(Value::text([a, b].concat()))
         }
@@ -125,7 +126,8 @@ pub(super) fn equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> R
         (Value::Bool(a), Value::Bool(b)) => a == b,
         (Value::Time(a), Value::Time(b)) | (Value::Duration(a), Value::Duration(b)) => a == b,
         (Value::Text(a), Value::Text(b)) => {
-            let (a, b) = (a.as_str(), b.as_str());
+            let a = a.as_str();
+            let b = b.as_str();
             facts.charge(a.len().min(b.len()) / BYTES_PER_STEP)?;
             a == b
         }
@@ -205,7 +207,8 @@ fn compare(
 ) -> Result<bool, Error> {
     let ordering = match (left, right) {
         (Value::Text(a), Value::Text(b)) => {
-            let (a, b) = (a.as_str(), b.as_str());
+            let a = a.as_str();
+            let b = b.as_str();
             facts.charge(a.len().min(b.len()) / BYTES_PER_STEP)?;
             Some(a.cmp(b))
         }

@@ -20,8 +20,8 @@ pub(super) fn substring<'a>(text: &str, bounds: &[Value<'_>]) -> Result<Value<'a
         let char_index = usize::try_from(as_integer(bound)?).ok()?;
         text.char_indices().map(|(index, _)| index).chain([text.len()]).nth(char_index)
     };
-    let (from, to) =
-        (bounds.first().and_then(byte_offset), bounds.get(1).map_or(Some(text.len()), byte_offset));
+    let from = bounds.first().and_then(byte_offset);
+    let to = bounds.get(1).map_or(Some(text.len()), byte_offset);
     let part = from.zip(to).and_then(|(from, to)| text.get(from..to));
     let description = "positions outside the text";
     part.map(Value::text).ok_or(Error::InvalidOperand { name: "substring", type_name: description })

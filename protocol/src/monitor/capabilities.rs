@@ -33,7 +33,8 @@ pub const FEATURES: [&str; 11] =
 impl MonitorSpec {
     /// Returns the subset of [`FEATURES`] that an agent needs to run this monitor.
     pub fn required_capabilities(&self) -> BTreeSet<&'static str> {
-        let (expect, warn) = (&self.expect, &self.warn);
+        let expect = &self.expect;
+        let warn = &self.warn;
         let expected_percentage = expect.certificate_share.or(expect.chain_share);
         let uses_percentages = expected_percentage.or(warn.certificate_share).or(warn.chain_share).is_some();
         let uses_service_records =

@@ -50,7 +50,8 @@ fn deserialize_threshold<'de, D: Deserializer<'de>>(deserializer: D) -> Result<P
 impl FailureRate {
     pub(super) fn check(self, problems: &mut Problems) {
         let Some(FailureThresholds { degraded, down }) = self.0 else { return };
-        let (degraded_field, down_field) = ("policy.failure_rate.degraded", "policy.failure_rate.down");
+        let degraded_field = "policy.failure_rate.degraded";
+        let down_field = "policy.failure_rate.down";
         problems.require(THRESHOLD_RANGE.contains(&degraded.0), degraded_field, "must be 5% to 90%");
         problems.require(THRESHOLD_RANGE.contains(&down.0), down_field, "must be 5% to 90%");
         let is_in_order = degraded.0 <= down.0 || !THRESHOLD_RANGE.contains(&down.0);

@@ -21,7 +21,8 @@ impl ResponseHeader {
     /// Collects headers in order, up to the count and size limits. A header that does not fit is
     /// skipped, so that shorter headers after it are still included.
     pub fn bounded(headers: &mut dyn Iterator<Item = Self>) -> Vec<Self> {
-        let (mut kept, mut remaining_bytes) = (Vec::new(), MAX_STORED_HEADER_BYTES);
+        let mut kept = Vec::new();
+        let mut remaining_bytes = MAX_STORED_HEADER_BYTES;
         for header in headers {
             if kept.len() == MAX_STORED_HEADERS {
                 break;

@@ -25,10 +25,11 @@ pub(crate) fn node_suffix(node: &str) -> String {
 /// Truncates `text` to `max_bytes`. The trailing ellipsis lets redaction recognise a secret that
 /// was cut short.
 pub(crate) fn truncate_with_ellipsis(text: &str, max_bytes: usize) -> String {
-    match text.len() <= max_bytes {
-        true => text.to_owned(),
-        false => format!("{}…", &text[..text.floor_char_boundary(max_bytes - '…'.len_utf8())]),
-    }
+    if text.len() <= max_bytes {
+text.to_owned()
+} else {
+format!("{}…", &text[..text.floor_char_boundary(max_bytes - '…'.len_utf8())])
+}
 }
 
 #[cfg(test)]

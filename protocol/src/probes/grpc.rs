@@ -55,7 +55,8 @@ fn check(spec: &MonitorSpec, problems: &mut Problems) {
     let metadata = &spec.grpc.metadata;
     problems.require(metadata.len() <= MAX_HEADERS, "grpc.metadata", "must be at most 64");
     for (name, value) in metadata.iter().take(MAX_HEADERS) {
-        let (field, name) = (format!("grpc.metadata.{name}"), name.to_ascii_lowercase());
+        let field = format!("grpc.metadata.{name}");
+        let name = name.to_ascii_lowercase();
         let is_valid_name = !name.is_empty()
             && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
         problems.require(is_valid_name, &field, "must have a name of letters, digits, `-`, `_` and `.`");

@@ -48,10 +48,11 @@ fn redact_cookie(part: &str) -> String {
 pub(crate) fn redact_prose(prose: &str) -> String {
     let mask_word = |word: &str| {
         let trimmed = word.trim_matches(|c: char| !c.is_alphanumeric());
-        match is_credential(trimmed) && !trimmed.contains(':') {
-            true => word.replacen(trimmed, MASK, 1),
-            false => word.to_owned(),
-        }
+        if is_credential(trimmed) && !trimmed.contains(':') {
+word.replacen(trimmed, MASK, 1)
+} else {
+word.to_owned()
+}
     };
     redact_jwts(&replace_spans(prose, &text::spans(prose, 0, false), |span| {
         prose[span.range.clone()].split_inclusive([' ', '"', ',', ';']).map(mask_word).collect()

@@ -128,7 +128,8 @@ pub fn bytes(&self, text: &[u8], truncation_points: &[usize]) -> Vec<u8> { self.
 
     /// Masks the sorted ranges in `found`, which may extend beyond `text`.
     fn mask_ranges(&self, text: &[u8], found: &[Range<usize>]) -> Vec<u8> {
-        let (mut out, mut cursor) = (Vec::with_capacity(text.len()), 0);
+        let mut out = Vec::with_capacity(text.len());
+        let mut cursor = 0;
         for range in found.iter().take_while(|range| range.start < text.len()) {
             if range.start >= cursor {
                 out.extend_from_slice(&text[cursor..range.start]);

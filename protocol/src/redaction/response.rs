@@ -27,7 +27,8 @@ pub fn redact_response(body: &str) -> String {
 
 pub(super) fn redact_jwts(text: &str) -> String {
     let is_jwt_char = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    let (mut output, mut rest) = (String::new(), text);
+    let mut output = String::new();
+    let mut rest = text;
     while let Some((before, tail)) = rest.find(JWT_PREFIX).map(|index| rest.split_at(index)) {
         let token;
         (token, rest) = tail.split_at(tail.find(|c| !is_jwt_char(c)).unwrap_or(tail.len()));

@@ -50,19 +50,23 @@ const MAX_RESCANS: usize = 64;
 
 /// Returns the spans of the secrets in `body`, sorted by position.
 pub(super) fn find_secrets(body: &str) -> Vec<Span> {
-    let (mut candidates, mut secrets, mut rescans) = (fields::spans(body), find_undelimited_credentials(body), 0);
+    let mut candidates = fields::spans(body);
+    let mut secrets = find_undelimited_credentials(body);
+    let mut rescans = 0;
     while let Some(span) = candidates.pop() {
-        let (start, end) = (span.range.start, span.range.end);
+        let start = span.range.start;
+        let end = span.range.end;
         let secret_end =
             start + if rescans < MAX_RESCANS { secret_prefix_len(body, &span) } else { end - start };
         if secret_end < end {
             rescans += 1;
             let to_absolute =
                 |inner: Span| Span { range: secret_end + inner.range.start..secret_end + inner.range.end, ..inner };
-            match span.json {
-                true => candidates.extend(fields::spans(&body[secret_end..end]).into_iter().map(to_absolute)),
-                false => candidates.extend(text::spans(&body[secret_end..end], secret_end, false)),
-            }
+            if span.json {
+candidates.extend(fields::spans(&body[secret_end..end]).into_iter().map(to_absolute))
+} else {
+candidates.extend(text::spans(&body[secret_end..end], secret_end, false))
+}
         }
         secrets.extend((start < secret_end).then_some(Span { range: start..secret_end, ..span }));
     }
@@ -71,7 +75,8 @@ pub(super) fn find_secrets(body: &str) -> Vec<Span> {
 
 /// Returns how many leading bytes of the value in `span` are secret.
 fn secret_prefix_len(body: &str, span: &Span) -> usize {
-    let (before, mut value) = (&body[..span.range.start], &body[span.range.clone()]);
+    let before = &body[..span.range.start];
+    let mut value = &body[span.range.clone()];
     if span.json && value.starts_with(['{', '[']) {
         let status = serde_json::from_str(value).map(|json: Value| json["status"].to_string());
         return if is_status_value(value) || status.is_ok_and(|status| is_status_value(&status)) {
@@ -98,7 +103,9 @@ fn secret_prefix_len(body: &str, span: &Span) -> usize {
 /// cells.
 fn find_undelimited_credentials(body: &str) -> Vec<Span> {
     let is_word_char = |c: char| c.is_ascii_alphanumeric() || "_-".contains(c);
-    let (mut spans, mut name, mut pos) = (Vec::new(), "", 0);
+    let mut spans = Vec::new();
+    let mut name = "";
+    let mut pos = 0;
     while let Some(start) = body[pos..].find(is_word_char).map(|offset| pos + offset) {
         let find_end = |is_end: &dyn Fn(char) -> bool| {
             body[start..].find(is_end).map_or(body.len(), |offset| start + offset)

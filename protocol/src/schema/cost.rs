@@ -76,7 +76,9 @@ impl SchemaGraph {
     pub(super) fn new(root: &Value) -> Result<Self, SchemaError> {
         let is_draft_4 = root["$schema"].as_str().is_some_and(|uri| uri.contains("draft-04"));
         let has_inner_id = has_inner_id(root, if is_draft_4 { "id" } else { "$id" });
-        let (subschemas, indices, patterns) = (Vec::new(), BTreeMap::new(), PatternBudget::default());
+        let subschemas = Vec::new();
+        let indices = BTreeMap::new();
+        let patterns = PatternBudget::default();
         let mut builder = GraphBuilder { root, subschemas, indices, patterns, has_inner_id };
         builder.intern(root);
 
@@ -87,7 +89,8 @@ impl SchemaGraph {
 
         // Walk every subschema with `null` to detect reference cycles, and schemas that are too
         // expensive even for the smallest response.
-        let (graph, mut counter) = (Self(nodes), StepCounter::new(MAX_SCHEMA_STEPS));
+        let graph = Self(nodes);
+        let mut counter = StepCounter::new(MAX_SCHEMA_STEPS);
         let completed = (0..graph.0.len()).try_for_each(|index| counter.visit(&graph, index, &Value::Null, 0));
         completed.map(|()| graph).ok_or(SchemaError::TooMuchWork)
     }
@@ -110,7 +113,9 @@ impl SchemaGraph {
             return (bound.depth <= remaining_depth).then_some(bound);
         }
 
-        let (node, remaining_depth, mut max_depth) = (&self.0[index], remaining_depth.checked_sub(1)?, 0);
+        let node = &self.0[index];
+        let remaining_depth = remaining_depth.checked_sub(1)?;
+        let mut max_depth = 0;
         let mut total_cost = |children: &[usize]| {
             children.iter().try_fold(0_u64, |sum, child| {
                 let child_bound = self.node_cost_bound(*child, remaining_depth, cache)?;

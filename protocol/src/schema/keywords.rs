@@ -24,7 +24,8 @@ const LEAF_KEYWORDS: &str = "$anchor $comment $dynamicAnchor $id $recursiveAncho
 /// Returns a warning for each unknown keyword, ignoring `x-` extensions.
 pub(crate) fn unknown_keywords(root: &Value) -> Vec<String> {
     let is_listed = |words: &str, keyword: &str| words.split(' ').any(|word| word == keyword);
-    let (mut stack, mut unknown) = (vec![(root, "#".to_owned())], BTreeMap::new());
+    let mut stack = vec![(root, "#".to_owned())];
+    let mut unknown = BTreeMap::new();
 
     while let Some((schema, pointer)) = stack.pop() {
         for (keyword, value) in schema.as_object().into_iter().flatten() {
@@ -49,7 +50,8 @@ pub(crate) fn unknown_keywords(root: &Value) -> Vec<String> {
 }
 
 fn format_warning(keyword: &str, pointer: &str) -> String {
-    let (name, pointer) = (excerpt(keyword, MAX_EXCERPT_CHARS), excerpt(pointer, MAX_EXCERPT_CHARS));
+    let name = excerpt(keyword, MAX_EXCERPT_CHARS);
+    let pointer = excerpt(pointer, MAX_EXCERPT_CHARS);
     let known: Vec<&str> =
         [SUBSCHEMA_KEYWORDS, SCHEMA_MAP_KEYWORDS, LEAF_KEYWORDS].iter().flat_map(|keywords| keywords.split(' ')).collect();
     let hint = crate::json::closest_match(&name, &known).map(|word| format!("; did you mean `{word}`?"));

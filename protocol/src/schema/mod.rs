@@ -76,7 +76,8 @@ impl Schema {
         }
         let graph = SchemaGraph::new(source)?;
 
-        let (mut compiler, mut compiled) = (Compiler::new(), Schemas::new());
+        let mut compiler = Compiler::new();
+        let mut compiled = Schemas::new();
         // Replace the default loader, which can read local files.
         compiler.use_loader(Box::new(SchemeUrlLoader::new()));
         if checks_formats(source) {

@@ -75,7 +75,8 @@ fn validation_errors_identify_field() {
 
 #[test]
 fn expressions_support_times_values_and_string_functions() {
-    let (observation, values) = (Observation::new(Outcome::Ok, None, ""), json!({ "id": 7 }));
+    let observation = Observation::new(Outcome::Ok, None, "");
+    let values = json!({ "id": 7 });
     let body = br#"{"id": 7, "html": "<i name=\"csrf\" value=\"a/b\">"}"#;
     let facts =
         Facts::new(&observation, &[], body, false, 1_767_225_600_000).with_values(values.as_object());

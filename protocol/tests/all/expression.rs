@@ -42,7 +42,8 @@ fn sample_headers() -> Vec<(String, String)> {
 fn evaluate_with_body(source: &str, body: &[u8]) -> Result<(), String> {
     let expression =
         Expression::parse(source, Kind::Http).unwrap_or_else(|error| panic!("{source} {error}"));
-    let (observation, headers) = (sample_observation(), sample_headers());
+    let observation = sample_observation();
+    let headers = sample_headers();
     expression.check(&Facts::new(&observation, &headers, body, false, 0))
 }
 
@@ -197,7 +198,8 @@ fn evaluation_errors_have_readable_messages() {
     let depth_error = evaluate_with_body("response.json().a == 1", &nested_body).expect_err("deep");
     assert!(depth_error.contains("recursion limit"), "{depth_error}");
 
-    let (observation, body) = (sample_observation(), b"{\"a\":");
+    let observation = sample_observation();
+    let body = b"{\"a\":";
     let expression = Expression::parse("response.json().a == 1", Kind::Http).expect("good");
     let truncation_error = expression.check(&Facts::new(&observation, &[], body, true, 0)).expect_err("cut");
     assert!(

@@ -295,7 +295,8 @@ fn traceroute_messages_match_golden_files() {
     assert_golden("trace_order", &order);
 
     let hops = vec![Hop::default(), Hop { address: "::1".into(), round_trip_us: Some(7) }];
-    let (end, message) = (TraceEnd::Refused.into(), "a".into());
+    let end = TraceEnd::Refused.into();
+    let message = "a".into();
     let response = TraceAnswer { trace_id: byte_sequence(64, 2), hops, end, message };
     assert_agent_frame("agent_trace", agent_frame::Body::Trace(response));
 }

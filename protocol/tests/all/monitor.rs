@@ -618,7 +618,8 @@ fn ip_literal_must_match_address_family() {
         }
         validation_errors(&spec)
     };
-    let (v4, v6) = (json!({ "family": "ipv4" }), json!({ "family": "ipv6" }));
+    let v4 = json!({ "family": "ipv4" });
+    let v6 = json!({ "family": "ipv6" });
     let with_proxy = |proxy: &str| json!({ "http": { "proxy": proxy }, "network": v6 });
     let with_dns_server = |server: &str| json!({ "dns": { "server": server }, "network": v6 });
 

@@ -209,7 +209,8 @@ impl Fixture {
         slot: i64,
         should_fail: impl Fn(usize) -> bool,
     ) -> Envelope {
-        let (slot, interval_ms) = (self.first_slot + slot, self.interval);
+        let slot = self.first_slot + slot;
+        let interval_ms = self.interval;
         let agent = &mut self.agents[agent];
         let number = agent.next_number;
         agent.next_number += 1;
@@ -301,7 +302,8 @@ async fn enrol(
 ) -> Agent {
     let key = SigningKey::from_bytes(&[index as u8 + 1; 32]);
     let public_key = key.verifying_key();
-    let (region_id, agent_id) = (clock::new_id(), Fingerprint::from_key(&public_key).to_string());
+    let region_id = clock::new_id();
+    let agent_id = Fingerprint::from_key(&public_key).to_string();
     regions::insert(
         tx,
         organisation_id,

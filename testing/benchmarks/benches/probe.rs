@@ -146,7 +146,8 @@ async fn raw_request(address: SocketAddr) {
     let request = b"GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
     stream.write_all(request).await.expect("sent");
 
-    let (mut response, mut length) = ([0; 4096], 0);
+    let mut response = [0; 4096];
+    let mut length = 0;
     loop {
         match stream.read(&mut response[length..]).await.expect("an answer") {
             0 => break,
@@ -214,7 +215,9 @@ fn report_ratios(runner: &Runner) {
 
     for (name, mut ratios) in [("hyper", hyper_ratios), ("bare", raw_ratios)] {
         ratios.sort_by(f64::total_cmp);
-        let (low, median, high) = (ratios[0], ratios[ROUNDS / 2], ratios[ROUNDS - 1]);
+        let low = ratios[0];
+        let median = ratios[ROUNDS / 2];
+        let high = ratios[ROUNDS - 1];
         println!("check / {name}: {median:.2} (lowest {low:.2}, highest {high:.2})");
     }
 }

@@ -164,7 +164,8 @@ async fn populate(
     let mut tx = store.begin().await.unwrap();
     let mut regions = Vec::new();
     for index in 0..REGION_COUNT {
-        let (id, name) = (clock::new_id(), format!("region-{index}"));
+        let id = clock::new_id();
+        let name = format!("region-{index}");
         regions::insert(&mut tx, organisation, id, &name, Timestamp::from_millis(1)).await.unwrap();
         regions.push(id);
     }
@@ -307,7 +308,8 @@ fn process_cpu_time() -> Duration {
 async fn bench_compaction(dir: &std::path::Path) {
     let store = open_store(dir, "compaction.db").await;
     let mut tx = store.begin().await.unwrap();
-    let (organisation, region) = (clock::new_id(), clock::new_id());
+    let organisation = clock::new_id();
+    let region = clock::new_id();
     let now = tx.now().await.unwrap();
     let agent_id = "a".repeat(64);
     let insert_agent =
@@ -335,8 +337,10 @@ async fn bench_compaction(dir: &std::path::Path) {
     tx.execute("UPDATE series SET compacted_at = 0", params![]).await.unwrap();
     tx.commit().await.unwrap();
 
-    let (start, cpu_start) = (clock::monotonic(), process_cpu_time());
-    let (mut longest_write, mut packed_checks) = (Duration::ZERO, 0);
+    let start = clock::monotonic();
+    let cpu_start = process_cpu_time();
+    let mut longest_write = Duration::ZERO;
+    let mut packed_checks = 0;
     loop {
         let mut tx = store.read().await.unwrap();
         let due = compaction::list_due(&mut tx, now, 50).await.unwrap();
@@ -366,7 +370,8 @@ async fn bench_compaction(dir: &std::path::Path) {
         longest_write = longest_write.max(write_start.elapsed());
     }
 
-    let (cpu_secs, elapsed_secs) = ((process_cpu_time() - cpu_start).as_secs_f64(), start.elapsed().as_secs_f64());
+    let cpu_secs = (process_cpu_time() - cpu_start).as_secs_f64();
+    let elapsed_secs = start.elapsed().as_secs_f64();
     println!(
         "{packed_checks} of {checks} checks packed in {elapsed_secs:.1} s and {cpu_secs:.1} s of CPU: {:.0} for each second of \
          CPU; the longest turn of the writer took {:.0} ms",

@@ -56,18 +56,21 @@ impl Agent {
         warm_up: Duration,
         seconds: u64,
     ) -> anyhow::Result<AgentRun> {
-        let (offered_rate, interval_ms) = (workload.rate(), workload.interval_ms);
-        let (known_names, monitor_count) = (workload.use_mock_dns, workload.specs.len());
+        let offered_rate = workload.rate();
+        let interval_ms = workload.interval_ms;
+        let known_names = workload.use_mock_dns;
+        let monitor_count = workload.specs.len();
         let control_plane = MockControlPlane::start(workload)?;
         let dir = tempfile::tempdir_in(&self.dir)?;
         let config = self.write_config(dir.path(), nginx)?;
         self.enroll(&config, &control_plane).await?;
 
         let log = std::fs::File::create(self.dir.join("agent.log"))?;
-        let mut command = match known_names {
-            true => command_with_mock_dns(dir.path(), &self.binary)?,
-            false => pinned_command(PROBER_CORE, &self.binary),
-        };
+        let mut command = if known_names {
+command_with_mock_dns(dir.path(), &self.binary)?
+} else {
+pinned_command(PROBER_CORE, &self.binary)
+};
         command.args(["run", "--config"]).arg(&config).stderr(log).stdout(Stdio::null());
         let agent = ChildProcess::start(&mut command)?;
 

@@ -141,7 +141,8 @@ async fn check(mode: Mode, tls: Option<&TlsConnector>, iteration: u32) -> anyhow
 
 async fn get<S: AsyncRead + AsyncWrite + Unpin>(stream: &mut S) -> anyhow::Result<()> {
     stream.write_all(REQUEST).await?;
-    let (mut response, mut length) = ([0; 4_096], 0);
+    let mut response = [0; 4_096];
+    let mut length = 0;
     loop {
         match stream.read(&mut response[length..]).await {
             Ok(0) | Err(_) => break,

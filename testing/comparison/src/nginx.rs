@@ -100,7 +100,8 @@ impl Nginx {
         let line = text.lines().skip_while(|line| !line.starts_with("server accepts")).nth(1);
         let mut numbers = line.unwrap_or_default().split_whitespace().map(str::parse::<u64>);
         let mut next = || numbers.next().and_then(Result::ok).context("a strange status page");
-        let (accepted, _handled) = (next()?, next()?);
+        let accepted = next()?;
+        let _handled = next()?;
         Ok(Counters { accepted, requests: next()? })
     }
 
@@ -152,7 +153,8 @@ fn render_config(dir: &Path) -> String {
             })
             .collect()
     };
-    let (http, https) = (listen(HTTP_PORT, ""), listen(HTTPS_PORT, " ssl"));
+    let http = listen(HTTP_PORT, "");
+    let https = listen(HTTPS_PORT, " ssl");
     let locations = "location / { return 200 \"ok\\n\"; } location /fail { return 503 \"bad\\n\"; }";
     format!(
         "user root; daemon off; master_process off; pid {dir}/nginx.pid; error_log {dir}/error.log error;

@@ -13,7 +13,8 @@ const ID: MonitorId = MonitorId::from_u128(7);
 const NOW: Timestamp = Timestamp::from_millis(100_000);
 
 pub(crate) fn target() -> Target {
-    let (slots, last_slot) = (Slots::new(Timestamp::UNIX_EPOCH, TimeDelta::from_secs(1)), None);
+    let slots = Slots::new(Timestamp::UNIX_EPOCH, TimeDelta::from_secs(1));
+    let last_slot = None;
     let assigned = AssignedSlots { monitor_id: ID, revision: 1, slots, first_slot: 0, last_slot };
     let order = ConfirmationOrder {
         monitor_id: ID,
@@ -49,8 +50,9 @@ pub(crate) fn target() -> Target {
 
 fn seed_batch() -> ResultBatch {
     let monitor_id = ID.as_bytes().to_vec();
-    let (tls, dns, icmp) =
-        (Some(Default::default()), Some(Default::default()), Some(Default::default()));
+    let tls = Some(Default::default());
+    let dns = Some(Default::default());
+    let icmp = Some(Default::default());
     let row = ResultRow {
         monitor_id: monitor_id.clone().into(),
         revision: 1,

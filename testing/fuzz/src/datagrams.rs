@@ -27,7 +27,8 @@ fn dns() -> Target {
         json!({ "kind": "dns", "target": "a.invalid", "dns": { "record": record, "server": "SERVER", "transport": "tcp" } })
     });
     let seeds = (0..).zip(records).map(|(monitor, (_, code, data))| {
-        let (code, length) = (code.to_be_bytes(), (data.len() as u16).to_be_bytes());
+        let code = code.to_be_bytes();
+        let length = (data.len() as u16).to_be_bytes();
         let header: &[u8] = b"\x81\x80\0\x01\0\x01\0\0\0\0\x01a\x07invalid\0";
         seed(
             monitor,
@@ -54,7 +55,8 @@ fn ntp() -> Target {
     let checks = CheckRunner::new(runtime, socket.local_addr().expect("its address"), &[monitor]);
     let run = move |input: &[u8]| {
         checks.run(0, async {
-            let (mut request, mut response) = ([0; 48], input.to_vec());
+            let mut request = [0; 48];
+            let mut response = input.to_vec();
             let (_, from) = socket.recv_from(&mut request).await.expect("a request");
             // A valid response must echo the request's transmit timestamp.
             if let Some(origin) = response.get_mut(24..32) {

@@ -34,7 +34,8 @@ fn fuzz_expansion(input: &[u8]) -> bool {
     let steps: Vec<_> = (0..4).map(step).collect();
     let flow = json!({ "name": "a", "kind": "flow", "target": "https://a.example", "flow": { "steps": steps } });
     let Ok(spec) = serde_json::from_value::<MonitorSpec>(flow) else { return false };
-    let (name, hosts) = ("K".to_owned(), vec!["a.example".to_owned()]);
+    let name = "K".to_owned();
+    let hosts = vec!["a.example".to_owned()];
     let secrets = [("k".to_owned(), NamedSecret { name, hosts, value: "\"".repeat(MAX_VALUE_BYTES) })];
 
     expand_template(&text, |name| time(name, 0).unwrap_or_default());

@@ -77,7 +77,8 @@ pub async fn wait_for_no_gaps(database: &Database, series_count: usize, timeout:
         }
 
         for (name, slots) in &accounted {
-            let (first, last) = (slots.first(), slots.last());
+            let first = slots.first();
+            let last = slots.last();
             let (first, last) = first.zip(last).context("a series without slots")?;
             let gaps: Vec<_> = (*first..=*last).filter(|slot| !slots.contains(slot)).collect();
             if !gaps.is_empty() {

@@ -142,8 +142,9 @@ impl Database {
         let mut tx = self.0.begin().await?;
         for sql in [CHECKS_SQL, LEGACY_RESULTS_SQL] {
             for row in sqlx::query(sql).fetch_all(&mut *tx).await? {
-                let (monitor, region, revision) =
-                    (row.try_get(0)?, row.try_get(1)?, row.try_get(2)?);
+                let monitor = row.try_get(0)?;
+                let region = row.try_get(1)?;
+                let revision = row.try_get(2)?;
                 let series = slots.entry(Series { monitor, region, revision }).or_default();
                 let copies = series.entry(row.try_get(3)?).or_default();
                 *copies = row.try_get::<i64, _>(4)?.max(*copies);
@@ -151,10 +152,12 @@ impl Database {
         }
 
         for row in sqlx::query(SEGMENTS_SQL).fetch_all(&mut *tx).await? {
-            let (monitor, region): (Uuid, String) = (row.try_get(0)?, row.try_get(1)?);
+            let monitor: Uuid = row.try_get(0)?;
+            let region: String = row.try_get(1)?;
             let day = DaySegment::unpack(&row.try_get::<Vec<u8>, _>(2)?)?;
             for check in day.checks().iter().filter(|check| check.confirmation_index == 0) {
-                let (region, revision) = (region.clone(), check.revision);
+                let region = region.clone();
+                let revision = check.revision;
                 let series = slots.entry(Series { monitor, region, revision }).or_default();
                 series.entry(check.slot).or_insert(1);
             }

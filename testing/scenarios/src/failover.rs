@@ -68,7 +68,9 @@ impl PostgresPair {
         .await?;
         let mut slots: BTreeMap<Series, BTreeMap<i64, i64>> = BTreeMap::new();
         for row in rows {
-            let (monitor, region, revision) = (row.try_get(0)?, row.try_get(1)?, row.try_get(2)?);
+            let monitor = row.try_get(0)?;
+            let region = row.try_get(1)?;
+            let revision = row.try_get(2)?;
             let series = Series { monitor, region, revision };
             slots.entry(series).or_default().insert(row.try_get(3)?, row.try_get(4)?);
         }

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 /// Searches `dir` recursively. Returns the number of files searched and the paths of those
 /// containing `text`.
 pub fn find_files_containing(dir: &Path, text: &str) -> Result<(usize, Vec<PathBuf>)> {
-    let (mut file_count, mut matches) = (0, Vec::new());
+    let mut file_count = 0;
+    let mut matches = Vec::new();
     let entries = fs::read_dir(dir).with_context(|| dir.display().to_string())?;
     for entry in entries {
         let path = entry?.path();

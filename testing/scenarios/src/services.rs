@@ -64,7 +64,8 @@ impl Services {
         }
         workspace.control_plane_env = shared_env;
 
-        let (database, control_plane) = (Some(database), Vec::new());
+        let database = Some(database);
+        let control_plane = Vec::new();
         let mut services = Self {
             workspace,
             control_plane,
@@ -85,7 +86,8 @@ impl Services {
     async fn start_service(&mut self, index: usize, roles: &str) -> Result<()> {
         let log = self.workspace.dir.join("logs").join(format!("{roles}.log"));
         let arguments = ["serve", "--roles", roles];
-        let (binary, env) = (&self.workspace.binaries.control_plane, &self.workspace.control_plane_env);
+        let binary = &self.workspace.binaries.control_plane;
+        let env = &self.workspace.control_plane_env;
         let mut process = Process::start(roles, binary, &arguments, env, &log)?;
 
         let url = format!("{}/ready", self.url(index));

@@ -51,7 +51,8 @@ fn handle_connection(mut stream: TcpStream, reply: fn(&str) -> String) -> std::i
     // Wait for the first byte without a timeout, because a busy client may be slow to start.
     stream.peek(&mut [0])?;
     stream.set_read_timeout(Some(IDLE_TIMEOUT))?;
-    let (mut request, mut buffer) = (Vec::new(), [0; 4_096]);
+    let mut request = Vec::new();
+    let mut buffer = [0; 4_096];
     while let Ok(length @ 1..) = stream.read(&mut buffer) {
         request.extend(&buffer[..length]);
     }

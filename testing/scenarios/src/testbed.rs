@@ -108,7 +108,9 @@ impl Testbed {
         let client = owner_client(&control_plane)?;
         let target =
             Target::start_at(setup.target_ip.unwrap_or(Ipv4Addr::LOCALHOST.into())).await?;
-        let (receiver, dir, agents) = (Some(receiver), Some(dir), Vec::new());
+        let receiver = Some(receiver);
+        let dir = Some(dir);
+        let agents = Vec::new();
         let mut testbed =
             Self { control_plane, gateways, postgres, agents, client, target, receiver, dir };
 

@@ -73,7 +73,8 @@ pub async fn upgrade(released_dir: &Path, format: u8) -> Result<()> {
 /// Upgrades the control plane and returns the incident states from before the upgrade.
 async fn replace_control_plane(testbed: &mut Testbed, binary: PathBuf) -> Result<IncidentStates> {
     testbed.control_plane.terminate().await?;
-    let (downtime_start, stopped_at) = (clock::monotonic(), clock::timestamp());
+    let downtime_start = clock::monotonic();
+    let stopped_at = clock::timestamp();
 
     // Run only the API, so that agents and periodic tasks can't change the responses between
     // versions.

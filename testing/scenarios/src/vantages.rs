@@ -77,7 +77,8 @@ pub fn start_split_proxy(divergent: DivergentAgents, [first, second]: [SocketAdd
 
 fn forward(client: TcpStream, upstream: SocketAddr) -> std::io::Result<()> {
     let server = TcpStream::connect(upstream)?;
-    let (mut from_client, mut to_server) = (client.try_clone()?, server.try_clone()?);
+    let mut from_client = client.try_clone()?;
+    let mut to_server = server.try_clone()?;
     std::thread::spawn(move || {
         copy(&mut from_client, &mut to_server).ok();
         to_server.shutdown(Shutdown::Write).ok();

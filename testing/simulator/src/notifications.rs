@@ -28,7 +28,8 @@ pub fn render_page(scenario: &Scenario) -> String {
         let channels: Vec<&str> = channels.collect();
         let outgoing = build_message(notice, openings.get(&notice.incident_id), &channels, now);
 
-        let (timestamp, recipients) = (format_utc(Timestamp::from_millis(now)), channels.join(", "));
+        let timestamp = format_utc(Timestamp::from_millis(now));
+        let recipients = channels.join(", ");
         page.push_str(&format!("\n## {timestamp}, to {recipients}\n\n"));
         page.push_str(&format!("Subject: **{}**\n\n", outgoing.message.headline));
         let text = outgoing.message.to_plain_text("(why the reader gets it)");

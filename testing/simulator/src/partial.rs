@@ -58,7 +58,8 @@ impl fmt::Display for FailureRateStats {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let minutes = |ms: i64| format!("{:.1} min", ms as f64 / 60_000.0);
         let median = self.median_ms().map_or_else(|| "never".to_owned(), minutes);
-        let (Self { percent, runs, noisy_seeds, failed_seeds, .. }, alerted_runs) = (self, self.delays_ms.len());
+        let Self { percent, runs, noisy_seeds, failed_seeds, .. } = self;
+        let alerted_runs = self.delays_ms.len();
         let goal = minutes(self.goal_ms);
         write!(
             f,
@@ -91,7 +92,8 @@ pub fn run(seeds: u64) -> Result<Vec<FailureRateStats>, ScenarioError> {
 }
 
 fn build_scenario(percent: u32, seed: u64) -> Result<Scenario, ScenarioError> {
-    let (at, failure_rate) = (FAULT_START_SECS.0 + seed % FAULT_START_SECS.1, f64::from(percent) / 100.0);
+    let at = FAULT_START_SECS.0 + seed % FAULT_START_SECS.1;
+    let failure_rate = f64::from(percent) / 100.0;
     let text = format!(
         r#"
         settle = "20m"

@@ -27,7 +27,8 @@ type ValidityThreshold = (Option<u32>, Option<Percentage>);
 
 impl CertificateRules {
     pub(super) fn new(spec: &MonitorSpec) -> Self {
-        let (expect, warn) = (&spec.expect, &spec.warn);
+        let expect = &spec.expect;
+        let warn = &spec.warn;
         Self {
             expect: MinValidity {
                 leaf: (expect.certificate_days, expect.certificate_share),

@@ -30,7 +30,8 @@ pub(super) struct DnsRules {
 
 impl DnsRules {
     pub(super) fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
-        let (expect, record_type) = (&spec.expect, spec.dns.record);
+        let expect = &spec.expect;
+        let record_type = spec.dns.record;
         let (answers, authority) = match spec.kind {
             Kind::Dns => (expect.answers.as_slice(), expect.authority.as_slice()),
             _ => (Default::default(), Default::default()),
@@ -135,7 +136,8 @@ impl DnsRules {
     }
 
     fn ttl_violation(&self, facts: &DnsFacts, min_ttl: Option<Span>) -> Option<FailureMessage> {
-        let (ttl, min_ttl) = (facts.ttl_s?, min_ttl?);
+        let ttl = facts.ttl_s?;
+        let min_ttl = min_ttl?;
         (u64::from(ttl) < min_ttl.0.as_secs()).then(|| {
             let record = self.record_type.as_str();
             let observed = Observed::DnsTtl { record: record.to_owned(), seconds: ttl };

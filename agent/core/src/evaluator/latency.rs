@@ -60,7 +60,8 @@ fn first_byte_violation(observation: &Observation, limit: Option<Span>) -> Optio
 }
 
 fn latency_violation(observation: &Observation, limit: Option<Span>) -> Option<FailureMessage> {
-    let (elapsed, limit) = (observation.phases.total(), limit?);
+    let elapsed = observation.phases.total();
+    let limit = limit?;
     if elapsed <= limit.0 {
         return None;
     }
@@ -103,7 +104,9 @@ mod tests {
     fn only_dominant_phase_is_reported() {
         let describe = |connect, tls, processing| {
             let ms = |ms: u64| (ms > 0).then(|| Duration::from_millis(ms));
-            let (connect, tls, processing) = (ms(connect), ms(tls), ms(processing));
+            let connect = ms(connect);
+            let tls = ms(tls);
+            let processing = ms(processing);
             describe_dominant_phase(&Phases { connect, tls, processing, ..Phases::default() })
         };
         assert_eq!(describe(880, 40, 30), Some((SlowPhase::Connect, 880)));

@@ -135,8 +135,10 @@ impl Evaluator {
     /// Compiles the rules in `spec`. On failure, the error identifies the invalid field.
     pub fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
         let assertions = assertions::Assertions::new(spec)?;
-        let (headers, schemas) = (headers::HeaderRules::new(spec)?, schema::SchemaRules::new(spec)?);
-        let (inputs, is_graphql) = (assertions.required_inputs(), spec.http.graphql.is_some());
+        let headers = headers::HeaderRules::new(spec)?;
+        let schemas = schema::SchemaRules::new(spec)?;
+        let inputs = assertions.required_inputs();
+        let is_graphql = spec.http.graphql.is_some();
         Ok(Self {
             status: status::StatusRule::new(spec),
             needs_headers: !headers.is_empty() || inputs.headers,
@@ -171,8 +173,10 @@ impl Evaluator {
     /// Evaluates a response and extracts values and measurements from it, parsing the body only
     /// once.
     pub fn evaluate_and_extract(&self, observation: &Observation, response: &ResponseData<'_>, now_ms: i64) -> Evaluation {
-        let (facts, assertions) = (self.expression_context(observation, response, now_ms), &self.assertions);
-        let (until_result, mut extracted) = (assertions.check_until(&facts), Vec::new());
+        let facts = self.expression_context(observation, response, now_ms);
+        let assertions = &self.assertions;
+        let until_result = assertions.check_until(&facts);
+        let mut extracted = Vec::new();
         let is_pending = until_result.is_err();
         let mut result = until_result.and_then(|()| self.check_rules(observation, response, &facts, now_ms));
 
@@ -272,7 +276,8 @@ mod tests {
         let expect = json!({ "body": "x", "certificate_days": 20, "latency": "400ms" });
         let warn = json!({ "certificate_days": 30, "latency": "300ms" });
         let mut spec = json!({ "expect": expect, "assert": ["false"], "warn": warn });
-        let (fail, degraded) = (Outcome::Fail, Outcome::Degraded);
+        let fail = Outcome::Fail;
+        let degraded = Outcome::Degraded;
         for (section, field, expected) in [
             ("expect", "body", Some((fail, Reason::Body))),
             ("expect", "certificate_days", Some((fail, Reason::CertificateDays))),

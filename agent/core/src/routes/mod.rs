@@ -29,10 +29,11 @@ pub enum Route {
 impl Route {
     /// Creates a WebSocket route from a URL, or a QUIC route from `host:port`.
     pub fn from_address(address: &str) -> Self {
-        match address.contains("://") {
-            true => Self::WebSocket(address.to_owned()),
-            false => Self::Quic(address.to_owned()),
-        }
+        if address.contains("://") {
+Self::WebSocket(address.to_owned())
+} else {
+Self::Quic(address.to_owned())
+}
     }
 
     pub fn address(&self) -> &str {

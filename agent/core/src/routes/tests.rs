@@ -31,7 +31,8 @@ fn agents_spread_evenly_across_gateways() {
 
 #[test]
 fn websocket_session_fails_back_to_quic() {
-    let (mut routes, current) = (routes(1, &["a:1", URL], None), Route::from_address(URL));
+    let mut routes = routes(1, &["a:1", URL], None);
+    let current = Route::from_address(URL);
     routes.handle_connected(0);
     assert_eq!(routes.poll_alternatives(&current, None, FAILBACK_INTERVAL_MS - 1), []);
     assert_eq!(delays(&routes.poll_alternatives(&current, None, FAILBACK_INTERVAL_MS)), [("a:1", 0)]);
@@ -40,7 +41,8 @@ fn websocket_session_fails_back_to_quic() {
 
 #[test]
 fn repeated_stalls_double_route_penalty() {
-    let (mut routes, quic) = (routes(1, &["a:1", URL], None), Route::from_address("a:1"));
+    let mut routes = routes(1, &["a:1", URL], None);
+    let quic = Route::from_address("a:1");
     let mut now = 0;
     for penalty_ms in [1, 2, 4].map(|factor| factor * ROUTE_PENALTY_RANGE_MS.0) {
         routes.handle_connected(now);

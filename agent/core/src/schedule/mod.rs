@@ -377,9 +377,11 @@ impl<C: Clone> Schedule<C> {
     ) {
         let entry = &mut self.entries[entry_index];
         entry.on_check_started(now.boot_ms);
-        let (monitor, revision) = (entry.assignment.monitor, entry.assignment.revision);
+        let monitor = entry.assignment.monitor;
+        let revision = entry.assignment.revision;
         let check = entry.assignment.check.clone();
-        let (target, is_slow) = (entry.target_index, entry.is_slow);
+        let target = entry.target_index;
+        let is_slow = entry.is_slow;
         self.admission.on_check_started(target, is_slow);
 
         let running = RunningCheck {

@@ -55,10 +55,11 @@ fn secret_prefix<'a>(name: &str, value: &'a str) -> Option<&'a str> {
 }
 
 fn extract_secret<'a>(name: &str, value: &'a str) -> Option<&'a str> {
-    let secret = match is_cookie(name) {
-        true => value.split(';').next()?.split_once('=')?.1.trim_matches([' ', '"']),
-        false => has_secret_name(name).then_some(value)?,
-    };
+    let secret = if is_cookie(name) {
+value.split(';').next()?.split_once('=')?.1.trim_matches([' ', '"'])
+} else {
+has_secret_name(name).then_some(value)?
+};
     (secret.len() >= MIN_TOKEN_BYTES).then_some(secret)
 }
 

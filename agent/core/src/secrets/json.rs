@@ -6,7 +6,9 @@ use std::ops::Range;
 /// Returns the byte range of each string (including its quotes), bare value and punctuation
 /// character.
 pub(super) fn tokenise(text: &str) -> Vec<Range<usize>> {
-    let (bytes, mut tokens, mut offset) = (text.as_bytes(), Vec::new(), 0);
+    let bytes = text.as_bytes();
+    let mut tokens = Vec::new();
+    let mut offset = 0;
     let is_bare = |byte: &u8| !byte.is_ascii_whitespace() && !b"{}[],:\"".contains(byte);
     while let Some(first) = bytes.get(offset) {
         let start = offset;

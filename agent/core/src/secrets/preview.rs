@@ -52,7 +52,8 @@ pub fn redact_preview(preview: &mut Preview, spec: &MonitorSpec, received_secret
     let mut spec_without_bodies = spec.clone();
     (spec_without_bodies.http.body, spec_without_bodies.http.graphql) = (None, None);
     spec_without_bodies.flow.steps.iter_mut().for_each(|step| step.body = None);
-    let (value_secrets, key_secrets) = (secrets(spec), secrets(&spec_without_bodies));
+    let value_secrets = secrets(spec);
+    let key_secrets = secrets(&spec_without_bodies);
 
     for response in &mut preview.answers {
         for header in &mut response.headers {
@@ -82,7 +83,8 @@ fn redact_json(body: &str, value_secrets: &Secrets, key_secrets: &Secrets) -> Op
         _ => String::new(),
     };
     let texts: Vec<String> = raw_tokens.iter().map(decode).collect();
-    let (values, names) = (redact_all(&texts, value_secrets)?, redact_all(&texts, key_secrets)?);
+    let values = redact_all(&texts, value_secrets)?;
+    let names = redact_all(&texts, key_secrets)?;
 
     let mut output = String::new();
     for (index, text) in texts.iter().enumerate() {

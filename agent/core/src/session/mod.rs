@@ -275,7 +275,8 @@ impl Session {
     }
 
     fn handle_sequence_mismatch(&mut self, lane: Lane, rejection: &Refusal, boot_ms: i64) {
-        let (number, expected) = (rejection.number, rejection.expected_number);
+        let number = rejection.number;
+        let expected = rejection.expected_number;
         let sender = self.lane_mut(lane);
         if !sender.is_in_flight(number) {
             return; // Stale response: the lane has already been rewound.

@@ -68,7 +68,8 @@ pub struct TokenState<T, E> {
 
 impl<T, E> Default for TokenState<T, E> {
     fn default() -> Self {
-        let (token, error) = (None, None);
+        let token = None;
+        let error = None;
         Self {
             token,
             error,

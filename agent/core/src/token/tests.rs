@@ -50,7 +50,8 @@ fn expires_in_accepts_numbers_and_strings() {
 
 #[test]
 fn repeated_rejections_refresh_with_exponential_backoff() {
-    let (mut state, mut fetched) = (State::default(), Vec::new());
+    let mut state = State::default();
+    let mut fetched = Vec::new();
     for second in 0..86_400 {
         let now = second * 1_000;
         if let Some(&sent_token) = state.token(now) {

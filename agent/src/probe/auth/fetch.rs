@@ -117,8 +117,8 @@ impl TokenServer {
 
 /// Sends a token request, and returns the response status and body.
 async fn send(context: &ProbeContext, probe: &HttpProbe) -> Result<(u16, Vec<u8>), Failure> {
-    let (check, mut session) =
-        (CheckId { monitor_name: "", region: "", slot: 0, trace: None }, Session::with_response_capture());
+    let check = CheckId { monitor_name: "", region: "", slot: 0, trace: None };
+    let mut session = Session::with_response_capture();
     let output = timed!(TIMEOUT, |deadline, observation| {
         probe.send(context, &check, None, &mut session, &mut deadline, &mut observation).await
     });

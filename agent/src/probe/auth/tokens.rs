@@ -77,10 +77,11 @@ impl TokenClient {
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<HeaderValue>, Failure> {
         let is_first_rejection = !self.is_rejected.swap(true, Relaxed);
-        self.update_state(|state| match is_first_rejection {
-            true => _ = state.handle_rejection(sent_token, clock::boot_ms()),
-            false => state.handle_repeated_rejection(sent_token, clock::boot_ms()),
-        });
+        self.update_state(|state| if is_first_rejection {
+_ = state.handle_rejection(sent_token, clock::boot_ms());
+} else {
+state.handle_repeated_rejection(sent_token, clock::boot_ms())
+});
         if let Some(other) = self.cached_token(context).filter(|token| token != sent_token) {
             return Ok(Some(other));
         }
@@ -122,7 +123,8 @@ impl TokenClient {
         let (is_due, token) =
             self.update_state(|state| (state.try_start_fetch(now), state.token(now).cloned()));
         if is_due {
-            let (client, context) = (Arc::clone(&self.client), context.clone());
+            let client = Arc::clone(&self.client);
+            let context = context.clone();
             tokio::spawn(async move {
                 let fetched = client.server.fetch(&context).await;
                 client.state.send_modify(|state| state.handle_fetched(fetched, clock::boot_ms()));

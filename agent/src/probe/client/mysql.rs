@@ -105,8 +105,9 @@ fn server_error(conn: &Conversation<'_>, error: &[u8]) -> Failure {
     let text = String::from_utf8_lossy(text);
     // Skip the optional SQLSTATE prefix, such as `#28000`.
     let text = if text.starts_with('#') { text.get(6..).unwrap_or_default() } else { &text };
-    match LOGIN_ERROR_CODES.contains(&u16::from_le_bytes([*low, *high])) {
-        true => login_rejected(conn, &mysql::LOGIN, text),
-        false => unexpected_response(conn, text),
-    }
+    if LOGIN_ERROR_CODES.contains(&u16::from_le_bytes([*low, *high])) {
+login_rejected(conn, &mysql::LOGIN, text)
+} else {
+unexpected_response(conn, text)
+}
 }

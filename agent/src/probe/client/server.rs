@@ -60,7 +60,8 @@ impl Server {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let (destination, port) = (&self.target.destination, self.target.port);
+        let destination = &self.target.destination;
+        let port = self.target.port;
         let display_name = &self.target.display_name;
         let mut conn = if let Some(tunnel) = &self.tunnel {
             // Box this large future, since most checks don't use a proxy.

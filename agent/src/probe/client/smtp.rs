@@ -53,10 +53,11 @@ impl Dialogue for Smtp {
         } else if offers("LOGIN") {
             vec!["AUTH LOGIN".to_owned(), STANDARD.encode(user), STANDARD.encode(password)]
         } else {
-            return Err(match offered.is_empty() {
-                true => login_rejected(conn, &smtp::LOGIN, "it offers no login"),
-                false => unsupported(conn, &format!("a login with {}", offered.join(" or "))),
-            });
+            return Err(if offered.is_empty() {
+login_rejected(conn, &smtp::LOGIN, "it offers no login")
+} else {
+unsupported(conn, &format!("a login with {}", offered.join(" or ")))
+});
         };
 
         let mut reply = (0, String::new());

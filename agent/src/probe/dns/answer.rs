@@ -199,7 +199,8 @@ fn format_sample(message: &Sections) -> Vec<u8> {
     let mut text = String::new();
     for (section, record) in records {
         if let (Some(owner), Some(data)) = (convert_name(&record.name), convert_rdata(&record.data)) {
-            let (ttl, kind) = (effective_ttl(record), record.record_type());
+            let ttl = effective_ttl(record);
+            let kind = record.record_type();
             text += &format!("{section}: {owner} {ttl} IN {kind} {data}\n");
         }
         if text.len() > MAX_SAMPLE_BYTES {

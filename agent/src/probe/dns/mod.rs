@@ -153,7 +153,8 @@ impl DnsProbe {
                 self.query_any(question, &servers, deadline, observation).await
             }
             (Server::Custom(server), DnsTransport::Tcp) => {
-                let (destination, port) = (&server.destination, server.port);
+                let destination = &server.destination;
+                let port = server.port;
                 let wire = dial(context, &self.route, destination, port, deadline, observation).await?;
                 stream::send_query(question, wire, &server.display_name, deadline, observation).await
             }
@@ -192,7 +193,8 @@ impl DnsProbe {
         observation: &mut Observation,
     ) -> Result<TlsStream<TimedTcpStream>, Failure> {
         let tls = self.tls.as_ref().ok_or_else(missing_transport)?;
-        let (destination, port) = (&server.destination, server.port);
+        let destination = &server.destination;
+        let port = server.port;
         let wire = dial(context, &self.route, destination, port, deadline, observation).await?;
         let secured =
             handshake_tls(&tls.new_handshake(&server.server_name), &server.display_name, wire, deadline, observation).await?;
@@ -212,7 +214,8 @@ impl DnsProbe {
             return self.query_one(question, *only, deadline, observation).await;
         }
 
-        let (start, end) = (clock::monotonic(), deadline.expires_at());
+        let start = clock::monotonic();
+        let end = deadline.expires_at();
         let attempt = |server| async move {
             let timer = pin!(tokio::time::sleep_until(tokio::time::Instant::from_std(end)));
             let mut deadline = Deadline::new(end, self.timeout, timer);
@@ -224,7 +227,8 @@ impl DnsProbe {
         let mut race = AddressRace::default();
         match race.run(servers.iter().copied().take(limits::MAX_CONNECT_ADDRESSES), attempt).await {
             Ok((reply, winner)) => {
-                let (total, winner_phases) = (&mut observation.phases, winner.phases);
+                let total = &mut observation.phases;
+                let winner_phases = winner.phases;
                 add_duration(&mut total.connect, winner_phases.connect);
                 add_duration(&mut total.processing, winner_phases.processing);
                 add_duration(&mut total.transfer, winner_phases.transfer);

@@ -63,7 +63,8 @@ impl DomainProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<Registration, Failure> {
-        let (name, registries) = (&self.name, &context.0.registries);
+        let name = &self.name;
+        let registries = &context.0.registries;
         if self.request_spec.domain.server.is_none() {
             registries.refresh(context, check, self.request_spec.timeout().0 / 3).await;
         }
@@ -111,7 +112,9 @@ impl DomainProbe {
         registration: &Registration,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let (name, options, now_ms) = (&self.name, &self.request_spec.domain, context.0.time.unix_ms());
+        let name = &self.name;
+        let options = &self.request_spec.domain;
+        let now_ms = context.0.time.unix_ms();
         let expiry = registration.expiry().map(|(text, expires_ms)| {
             let days = (expires_ms - now_ms).div_euclid(DAY_MS);
             let facts = &mut observation.details_mut().facts;

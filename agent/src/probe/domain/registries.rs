@@ -73,7 +73,8 @@ impl Registries {
 
     /// Returns `true` if a refresh is due, and claims it so that other checks don't start one too.
     fn try_start_refresh(&self) -> bool {
-        let (mut cache, now) = (self.lock(), clock::monotonic());
+        let mut cache = self.lock();
+        let now = clock::monotonic();
         let is_due = cache.next_refresh_at.is_none_or(|at| at <= now);
         if is_due {
             cache.next_refresh_at = Some(now + RETRY_DELAY);

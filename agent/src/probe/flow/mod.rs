@@ -50,7 +50,9 @@ impl FlowProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let (mut passed, mut steps, mut flow_result) = (0, Vec::new(), Ok::<_, Failure>(()));
+        let mut passed = 0;
+        let mut steps = Vec::new();
+        let mut flow_result = Ok::<_, Failure>(());
         let mut warning = None;
         for (index, step) in self.steps.iter().enumerate() {
             if flow_result.is_err() && !(step.spec.cleanup && step.has_required_values(session)) {

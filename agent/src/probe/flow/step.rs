@@ -30,11 +30,14 @@ impl Step {
         flow: &MonitorSpec,
         step: &FlowStep,
     ) -> Result<Self, Failure> {
-        let (url, dummy_value) = (step.address(&flow.target), |_: &str| "x".to_owned());
+        let url = step.address(&flow.target);
+        let dummy_value = |_: &str| "x".to_owned();
         let mut request_spec = derive_request_spec(flow, &expand_template(&url, dummy_value));
         request_spec.http.body_limit = flow.http.body_limit;
         let has_auth_header = step.headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
-        let (method, headers, body) = (step.method, step.headers.clone(), step.body.clone());
+        let method = step.method;
+        let headers = step.headers.clone();
+        let body = step.body.clone();
         let options =
             HttpOptions { method, headers, body, auth: step.auth.clone(), ..request_spec.http.clone() };
         let mut template = RawRequest { url, options };
@@ -109,7 +112,8 @@ impl Step {
             Err(failure) => return (Observation::new(Outcome::Ok, None, ""), Err(failure)),
         }
 
-        let (mut tries, mut last_pending) = (0, None);
+        let mut tries = 0;
+        let mut last_pending = None;
         // When polling, retry on an unexpected status too, because the resource may not exist or be
         // ready yet.
         let is_not_ready = |failure: &Failure| self.spec.until.is_some() && failure.reason == Reason::Status;

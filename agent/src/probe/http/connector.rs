@@ -118,14 +118,16 @@ impl Connector {
         observation: &mut Observation,
     ) -> Result<Exchange<'t>, Failure> {
         let target: &Target = &hop.target;
-        let (route, tls) = (self.routes.get(is_monitor_host), self.tls_clients.get(!hop.is_cross_origin));
+        let route = self.routes.get(is_monitor_host);
+        let tls = self.tls_clients.get(!hop.is_cross_origin);
         let config = HopConfig { route, tls };
         let name = target.server_name.as_ref();
         let proxy = self.proxy_for(context, target, is_monitor_host)?;
 
         if self.version == HttpVersion::Http3 {
             let Some(name) = name else { return Err(plaintext_http3_failure(target)) };
-            let (destination, port) = (&target.destination, target.port);
+            let destination = &target.destination;
+            let port = target.port;
             let quic_target = QuicTarget { destination, port, name, display_name: &target.display_name };
             // Box the future, because it is large and few checks use HTTP/3.
             let connecting =

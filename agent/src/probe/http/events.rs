@@ -31,7 +31,8 @@ impl HttpProbe {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let (mut evaluated_bytes, mut last_evaluated_len) = (0, 0);
+        let mut evaluated_bytes = 0;
+        let mut last_evaluated_len = 0;
         loop {
             let chunk = match exchange.next_chunk(deadline).await {
                 Ok(Some(chunk)) if chunk.is_empty() => continue,
@@ -77,7 +78,8 @@ impl HttpProbe {
         (context, metadata): (&ProbeContext, ResponseData<'_>),
         observation: &Observation,
     ) -> Result<(), Failure> {
-        let (reader, now_ms) = (decoder.reader(), context.0.time.unix_ms());
+        let reader = decoder.reader();
+        let now_ms = context.0.time.unix_ms();
         let response = ResponseData { values: metadata.values, ..reader.response_data(metadata.headers) };
         if reader.bytes_read() == 0 {
             let message = format!("the stream has sent nothing within {}", self.timeout);

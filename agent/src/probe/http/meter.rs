@@ -250,7 +250,8 @@ impl AsyncRead for MeteredStream {
         let this = &mut *self;
         let read = ready!(Pin::new(&mut this.stream).poll_read(cx, buffer));
         let result = read.and_then(|()| {
-            let (received, received_at) = (&buffer.filled()[filled_before..], this.stream.last_received_at());
+            let received = &buffer.filled()[filled_before..];
+            let received_at = this.stream.last_received_at();
             this.meter.record_read(received, received_at, &mut this.scanner)
         });
         Poll::Ready(result.map_err(|error| this.meter.store_error(error)))

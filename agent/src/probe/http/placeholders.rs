@@ -29,7 +29,8 @@ impl RawRequest {
     pub(in crate::probe) fn fill_placeholders(&self, lookup: impl Fn(&str) -> String) -> Self {
         // Strip control characters, because a newline in a value would inject another header.
         let header_value = |name: &str| lookup(name).chars().filter(|c| !c.is_control()).collect::<String>();
-        let (original, body_format) = (&self.options, BodyFormat::detect(&self.options));
+        let original = &self.options;
+        let body_format = BodyFormat::detect(&self.options);
         let headers = original.headers.iter().map(|(name, text)| (name.clone(), expand_template(text, header_value)));
         let options = HttpOptions {
             headers: headers.collect(),

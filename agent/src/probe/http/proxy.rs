@@ -274,7 +274,8 @@ impl Proxy {
         match (self.send_and_read(stream, greeting).await?, credentials) {
             ([5, 0], _) => {}
             ([5, 2], Some(SocksCredentials(user, password))) => {
-                let (user, password) = (user.as_bytes(), password.as_bytes());
+                let user = user.as_bytes();
+                let password = password.as_bytes();
                 let lengths = u8::try_from(user.len()).ok().zip(u8::try_from(password.len()).ok());
                 let Some((user_len, password_len)) = lengths else { return Err(self.malformed()) };
                 let message = [&[1, user_len], user, &[password_len], password].concat();

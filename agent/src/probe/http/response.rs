@@ -24,7 +24,8 @@ impl HttpProbe {
     ) -> Result<(), Failure> {
         // Hold the memory reservation until the body has been evaluated.
         let mut reservation = context.0.body_budget.reservation();
-        let (step, status_result) = (self.step_name.as_deref(), self.evaluator.check_status(head.status.as_u16()));
+        let step = self.step_name.as_deref();
+        let status_result = self.evaluator.check_status(head.status.as_u16());
         // Fail early on an unexpected status, except when a flow step receives a 2xx. That step may
         // have created a resource, and the clean-up steps need the values from its response.
         if let Err(error) = status_result.clone()

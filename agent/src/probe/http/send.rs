@@ -51,8 +51,8 @@ impl HttpProbe {
     ) -> Result<(), Failure> {
         let mut hop: Hop = first_hop.clone();
         loop {
-            let (previous_phases, is_monitor_host) =
-                (observation.phases, hop.target.url.host() == first_hop.target.url.host());
+            let previous_phases = observation.phases;
+            let is_monitor_host = hop.target.url.host() == first_hop.target.url.host();
             let mut exchange = self.connector.connect(context, &hop, is_monitor_host, deadline, observation).await?;
             let proxy = self.connector.proxy_for(context, &hop.target, is_monitor_host)?;
             let login = login.as_mut().filter(|_| !hop.is_cross_origin);

@@ -119,7 +119,8 @@ fn checksum(bytes: &[u8]) -> u16 {
 /// error.
 pub fn parse(version: Version, message: &[u8]) -> Option<Message> {
     let (header, rest) = message.split_first_chunk::<HEADER_BYTES>()?;
-    let (kind, code) = (header[0], header[1]);
+    let kind = header[0];
+    let code = header[1];
     if kind == version.echo_types().1 {
         return Token::parse(rest).map(Message::Reply);
     }

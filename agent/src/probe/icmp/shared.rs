@@ -298,7 +298,8 @@ fn register(socket: Socket) -> io::Result<AsyncFd<Socket>> {
 
 /// Returns the serial number of the latest request that matches an ICMP error without a token.
 fn find_by_sequence(in_flight: &BTreeMap<u64, InFlightRequest>, quoted: &QuotedRequest) -> Option<u64> {
-    let (min_serial, max_serial) = (*in_flight.first_key_value()?.0, *in_flight.last_key_value()?.0);
+    let min_serial = *in_flight.first_key_value()?.0;
+    let max_serial = *in_flight.last_key_value()?.0;
     let sequence_period = u64::from(u16::MAX) + 1;
     let candidate = max_serial - (max_serial.wrapping_sub(quoted.sequence.into()) % sequence_period).min(max_serial);
     std::iter::successors(Some(candidate), |serial| serial.checked_sub(sequence_period))
@@ -332,7 +333,8 @@ mod tests {
 
     #[test]
     fn tokenless_error_matches_by_sequence_and_destination() {
-        let (host_a, host_b): (IpAddr, IpAddr) = ([192, 0, 2, 1].into(), [192, 0, 2, 2].into());
+        let host_a: IpAddr = [192, 0, 2, 1].into();
+        let host_b: IpAddr = [192, 0, 2, 2].into();
         let collector = Arc::new(ResponseCollector::new(1, clock::monotonic()));
         let request_to =
             |destination| InFlightRequest { destination, sent_at: clock::monotonic(), collector: Arc::clone(&collector), index: 0 };

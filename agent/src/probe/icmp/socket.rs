@@ -175,7 +175,9 @@ impl RecvBuffer {
         let mut iov = [IoSliceMut::new(&mut self.bytes)];
         let received = recvmsg::<SockaddrStorage>(fd, &mut iov, Some(&mut self.control), flags)?;
 
-        let (mut timestamp, mut drop_count, mut error) = (None, None, None);
+        let mut timestamp = None;
+        let mut drop_count = None;
+        let mut error = None;
         for message in received.cmsgs().into_iter().flatten() {
             match message {
                 ControlMessageOwned::ScmTimestampns(at) => timestamp = Some(Duration::from(at)),

@@ -52,7 +52,8 @@ mod tests {
 
     #[test]
     fn scrambles_match_pymysql() {
-        let (password, challenge) = (b"s3cret-pass", b"challenge-of-20bytes");
+        let password = b"s3cret-pass";
+        let challenge = b"challenge-of-20bytes";
         let expected = "4b12cad5d9c59c8fbbfda162bdee531d683e26a399fb27650eab8a6b6cb5376b";
         assert_eq!(hex::encode(scramble_sha256(password, challenge)), expected);
         let expected = "d69a79ddfb897ae023bfd38463b266cce846e0ac";

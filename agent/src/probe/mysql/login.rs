@@ -81,7 +81,8 @@ impl<'a> Login<'a> {
 
     /// Creates a login without credentials, used only to close the connection cleanly.
     pub fn anonymous(uses_tls: bool) -> Self {
-        let (plugin, challenge) = (NATIVE_PLUGIN.to_owned(), Vec::new());
+        let plugin = NATIVE_PLUGIN.to_owned();
+        let challenge = Vec::new();
         Self { user: ANONYMOUS_USER, password: b"", database: "", uses_tls, plugin, challenge, rounds: 0 }
     }
 
@@ -89,7 +90,8 @@ impl<'a> Login<'a> {
     pub fn handshake_response(&self) -> Vec<u8> {
         let auth_response = self.auth_response().unwrap_or_default();
         let length = [u8::try_from(auth_response.len()).unwrap_or(0)];
-        let (user, database) = (self.user.as_bytes(), self.database.as_bytes());
+        let user = self.user.as_bytes();
+        let database = self.database.as_bytes();
         let parts = [user, &[0], &length, &auth_response, database, &[0], self.plugin.as_bytes(), &[0]];
         encode_packet(
             1 + u8::from(self.uses_tls),
@@ -135,10 +137,11 @@ impl<'a> Login<'a> {
     /// Returns the password if TLS protects it. Otherwise requests the server's public key so that
     /// the password can be encrypted.
     fn password_or_key_request(&self, key_request: u8) -> Vec<u8> {
-        match self.uses_tls || self.password.is_empty() {
-            true => [self.password, &[0]].concat(),
-            false => vec![key_request],
-        }
+        if self.uses_tls || self.password.is_empty() {
+[self.password, &[0]].concat()
+} else {
+vec![key_request]
+}
     }
 
     /// Returns the 20-byte challenge without its trailing NUL.

@@ -132,10 +132,11 @@ fn parse_response(expected: ExpectedResponse, received: &[u8]) -> Option<Respons
             ExpectedResponse::Line(prefix) if line.starts_with(prefix.as_bytes()) => return accept(),
             ExpectedResponse::Line(_) => return Some(ResponseStatus::Rejected(String::new())),
             ExpectedResponse::Tagged(tag, success_prefix) if line.starts_with(tag.as_bytes()) => {
-                return match line.starts_with(success_prefix.as_bytes()) {
-                    true => accept(),
-                    false => Some(ResponseStatus::Rejected(String::new())),
-                };
+                return if line.starts_with(success_prefix.as_bytes()) {
+accept()
+} else {
+Some(ResponseStatus::Rejected(String::new()))
+};
             }
             ExpectedResponse::Tagged(..) => {}
             ExpectedResponse::Code(code) => match (multiline_code, line) {

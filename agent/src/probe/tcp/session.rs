@@ -88,7 +88,8 @@ impl Session {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let (destination, port) = (&self.target.destination, self.target.port);
+        let destination = &self.target.destination;
+        let port = self.target.port;
         let socket = dial(context, &self.route, destination, port, deadline, observation).await?;
         let mut conn = Conversation::new(socket, &self.target.display_name);
         let protocol_result = self.run_protocol(&mut conn, deadline, observation).await;

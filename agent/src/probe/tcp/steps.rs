@@ -153,7 +153,8 @@ fn is_timeout(failure: &Failure) -> bool {
 /// Returns the failure for an unexpected response. The expected data is omitted because it may be
 /// secret.
 fn mismatch_failure(step_index: usize, action: &str, conn: &Conversation<'_>) -> Failure {
-    let (display_name, count) = (conn.display_name(), conn.response().len());
+    let display_name = conn.display_name();
+    let count = conn.response().len();
     let message =
         format!("{display_name} {action} after {count} bytes that are not what tcp.steps[{step_index}] expects");
     Failure::target(Reason::Response, message)

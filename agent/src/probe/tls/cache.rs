@@ -117,7 +117,8 @@ mod tests {
 
     #[test]
     fn cache_entry_matches_only_identical_chain() {
-        let (leaf, other) = (certificate("a.test"), certificate("b.test"));
+        let leaf = certificate("a.test");
+        let other = certificate("b.test");
         let info = ChainInfo::parse(&leaf, &[]).expect("certificates");
         let chain = [leaf.clone(), other.clone()];
         let entry = CacheEntry::new(&leaf, &chain, info.clone()).expect("small enough");
@@ -133,7 +134,8 @@ mod tests {
 
         // The same bytes with different certificate boundaries must not match.
         let (head, tail) = other.split_at(10);
-        let (head, tail) = (CertificateDer::from(head), CertificateDer::from(tail));
+        let head = CertificateDer::from(head);
+        let tail = CertificateDer::from(tail);
         let entry =
             CacheEntry::new(&leaf, std::slice::from_ref(&other), info.clone()).expect("small enough");
         assert!(!entry.matches(&leaf, &[head, tail]));

@@ -150,8 +150,9 @@ mod tests {
             CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key"))
                 .expect("an authority")
         };
-        let (valid, expired, unrelated) =
-            (new_ca("Good", 2040), new_ca("Good", 2020), new_ca("Stray", 2020));
+        let valid = new_ca("Good", 2040);
+        let expired = new_ca("Good", 2020);
+        let unrelated = new_ca("Stray", 2020);
         let key = KeyPair::generate().expect("a key");
         let mut params = CertificateParams::new(vec!["a.test".to_owned()]).expect("a name");
         params.not_after = date_time_ymd(2050, 1, 1);
@@ -161,8 +162,12 @@ mod tests {
             ChainInfo::parse(leaf.der(), &intermediates).expect("certificates").facts(None).chain_expires_s
         };
 
-        let (valid, expired, unrelated) = (valid.der(), expired.der(), unrelated.der());
-        let (in_2020, in_2040, in_2050) = (1_577_836_800, 2_208_988_800, 2_524_608_000);
+        let valid = valid.der();
+        let expired = expired.der();
+        let unrelated = unrelated.der();
+        let in_2020 = 1_577_836_800;
+        let in_2040 = 2_208_988_800;
+        let in_2050 = 2_524_608_000;
         assert_eq!(chain_expiry(&[]), in_2050);
         assert_eq!(chain_expiry(&[unrelated]), in_2050);
         assert_eq!(chain_expiry(&[unrelated, valid]), in_2040);

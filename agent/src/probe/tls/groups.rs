@@ -76,8 +76,10 @@ mod tests {
 
     #[test]
     fn key_exchange_derives_same_secret_on_both_sides() {
-        let (client, server) = (Secp521r1.start().expect("a key"), Secp521r1.start().expect("a key"));
-        let (client_share, server_share) = (client.pub_key().to_vec(), server.pub_key().to_vec());
+        let client = Secp521r1.start().expect("a key");
+        let server = Secp521r1.start().expect("a key");
+        let client_share = client.pub_key().to_vec();
+        let server_share = server.pub_key().to_vec();
         assert_eq!((client_share.len(), client_share[0]), (133, 4));
         let client_secret = client.complete(&server_share).expect("a secret");
         let server_secret = server.complete(&client_share).expect("a secret");

@@ -140,7 +140,8 @@ mod tests {
     #[test]
     fn invalid_options_return_specific_errors() {
         let generated = rcgen::generate_simple_self_signed(vec!["a.test".to_owned()]).expect("one");
-        let (certificate, key) = (Some(generated.cert.pem()), Some(generated.signing_key.serialize_pem()));
+        let certificate = Some(generated.cert.pem());
+        let key = Some(generated.signing_key.serialize_pem());
         let other_key = Some(KeyPair::generate().expect("a key").serialize_pem());
         let invalid_pem = Some("nonsense".to_owned());
         let defaults = TlsOptions::default;

@@ -50,7 +50,8 @@ impl PathBuilder<'_> {
     /// original.
     pub(super) fn verify_ca_as_leaf(&self, leaf: &CertificateDer<'_>) -> Result<CertPath, Error> {
         let copy = certificate::clear_ca_flag(leaf).ok_or(Error::CaUsedAsEndEntity)?;
-        let (modified, original) = (certificate::tbs_bytes(&copy), certificate::tbs_bytes(leaf));
+        let modified = certificate::tbs_bytes(&copy);
+        let original = certificate::tbs_bytes(leaf);
         let (modified, original) = modified.zip(original).ok_or(Error::CaUsedAsEndEntity)?;
         let verifiers: Vec<SubstitutingVerifier<'_>> = self
             .algorithms

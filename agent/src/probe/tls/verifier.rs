@@ -91,7 +91,8 @@ impl TrustStore {
                 certificate::verify_validity_period(leaf, now)?;
                 // The certificate is trusted, but its X.509 version has no way to specify a host
                 // name.
-                let (expected, presented) = (name.to_owned(), Vec::new());
+                let expected = name.to_owned();
+                let presented = Vec::new();
                 return Err(E::NotValidForNameContext { expected, presented });
             }
             Err(W::UnsupportedCriticalExtension) if is_explicitly_trusted() => {
@@ -149,10 +150,11 @@ impl Verifier {
 
     fn reject(&self, rejection: CertRejection, error: E) -> Result<ServerCertVerified, Error> {
         self.recorder.record_rejection(rejection);
-        match self.recorder.is_rejection_deferred() {
-            true => Ok(ServerCertVerified::assertion()),
-            false => Err(error.into()),
-        }
+        if self.recorder.is_rejection_deferred() {
+Ok(ServerCertVerified::assertion())
+} else {
+Err(error.into())
+}
     }
 
     /// Records why a handshake signature was rejected, for example because the key is too short.

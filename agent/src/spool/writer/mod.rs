@@ -121,7 +121,8 @@ impl Writer {
 
     fn publish_state(&self) {
         let next_number = |lane| self.spool.next_number(lane);
-        let (live, backlog) = (next_number(Lane::Live), next_number(Lane::Backlog));
+        let live = next_number(Lane::Live);
+        let backlog = next_number(Lane::Backlog);
         self.next_numbers.send_if_modified(|numbers| {
             let changed = *numbers != SequenceNumbers { live, backlog };
             *numbers = SequenceNumbers { live, backlog };

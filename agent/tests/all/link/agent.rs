@@ -77,7 +77,8 @@ impl TestHost {
 
     pub(crate) fn run_with<P: Prober>(&self, prober: Arc<P>) -> AgentHandle {
         let stop = CancellationToken::new();
-        let (config, shutdown) = (self.config.clone(), stop.clone());
+        let config = self.config.clone();
+        let shutdown = stop.clone();
         let task = tokio::spawn(async move { app::run(&config, prober, shutdown).await });
         AgentHandle { stop, task }
     }

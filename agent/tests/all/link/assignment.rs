@@ -92,7 +92,8 @@ async fn forged_or_outdated_assignment_set_is_ignored() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
     let forged_key = SigningKey::from_bytes(&[66; 32]);
-    let (agent_key, other_agent_key) = (host.key(), SigningKey::from_bytes(&[67; 32]));
+    let agent_key = host.key();
+    let other_agent_key = SigningKey::from_bytes(&[67; 32]);
     let mut tampered = server.assignment_frames(&agent_key, 12, vec![healthy_monitor(5)]);
     let last = tampered[1].len() - 1;
     tampered[1][last] ^= 1;

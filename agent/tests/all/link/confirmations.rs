@@ -38,7 +38,8 @@ fn outcomes(server: &MockControlPlane, id: u128) -> Vec<(u32, String)> {
 async fn confirmation_runs_immediately_and_retries_on_failure() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
-    let (agent_key, signer) = (host.key(), &server.assignment_key);
+    let agent_key = host.key();
+    let signer = &server.assignment_key;
     server.state().initial_frames = [
         server.assignment_frames(&agent_key, 1, vec![hourly_monitor(1, "down"), hourly_monitor(2, "good")]),
         vec![confirmation_frame(signer, &agent_key, confirmation_request(7, 1, 3)), confirmation_frame(signer, &agent_key, confirmation_request(8, 2, 3))],
@@ -78,8 +79,10 @@ async fn confirmation_runs_immediately_and_retries_on_failure() {
 async fn invalid_confirmation_requests_are_ignored() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
-    let (agent_key, signer) = (host.key(), &server.assignment_key);
-    let (forged_key, other_agent_key) = (SigningKey::from_bytes(&[66; 32]), SigningKey::from_bytes(&[67; 32]));
+    let agent_key = host.key();
+    let signer = &server.assignment_key;
+    let forged_key = SigningKey::from_bytes(&[66; 32]);
+    let other_agent_key = SigningKey::from_bytes(&[67; 32]);
     let mut tampered = confirmation_frame(signer, &agent_key, confirmation_request(3, 1, 1));
     let last = tampered.len() - 1;
     tampered[last] ^= 1;
@@ -114,7 +117,8 @@ async fn invalid_confirmation_requests_are_ignored() {
 async fn duplicate_confirmation_request_runs_once() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
-    let (agent_key, signer) = (host.key(), &server.assignment_key);
+    let agent_key = host.key();
+    let signer = &server.assignment_key;
     let first_request = confirmation_frame(signer, &agent_key, confirmation_request(1, 1, 1));
     let set = server.assignment_frames(&agent_key, 1, vec![hourly_monitor(1, "down")]);
     server.state().initial_frames = [set.clone(), vec![first_request.clone(), first_request.clone()]].concat();
@@ -136,7 +140,8 @@ async fn duplicate_confirmation_request_runs_once() {
 async fn each_slot_is_reported_once_during_confirmation() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
-    let (agent_key, signer) = (host.key(), &server.assignment_key);
+    let agent_key = host.key();
+    let signer = &server.assignment_key;
     let assignment = monitor(1, "down", "https://example.com/");
     server.state().initial_frames =
         [server.assignment_frames(&agent_key, 1, vec![assignment]), vec![confirmation_frame(signer, &agent_key, confirmation_request(1, 1, 4))]]

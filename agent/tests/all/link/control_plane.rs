@@ -73,7 +73,8 @@ impl MockState {
     /// Returns the number of stored rows for each of the monitor's slots, and the slots reported as
     /// missed.
     pub(crate) fn slot_coverage(&self, monitor: u128) -> (BTreeMap<i64, usize>, BTreeSet<i64>) {
-        let (mut rows, mut missed) = (BTreeMap::new(), BTreeSet::new());
+        let mut rows = BTreeMap::new();
+        let mut missed = BTreeSet::new();
         for batch in self.decoded_batches() {
             for row in batch.rows.iter().filter(|row| row.monitor_id[..] == monitor.to_be_bytes()) {
                 *rows.entry(row.slot).or_default() += 1;

@@ -10,7 +10,8 @@ use hyperverge_protocol::wire::TraceOrder;
 async fn only_valid_trace_requests_are_executed() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
-    let (agent_key, signer) = (host.key(), &server.assignment_key);
+    let agent_key = host.key();
+    let signer = &server.assignment_key;
     let unknown_key = SigningKey::from_bytes(&[66; 32]);
     let request = |id: u8, ttl_ms: i64| TraceOrder {
         trace_id: vec![id; 16].into(),

@@ -21,7 +21,8 @@ fn trial_request(id: u128, expires_ms: i64) -> TrialOrder {
 async fn unsaved_monitor_runs_once_without_storing_results() {
     let server = MockControlPlane::start();
     let host = TestHost::new_enrolled(&server).await;
-    let (agent_key, signer) = (host.key(), &server.assignment_key);
+    let agent_key = host.key();
+    let signer = &server.assignment_key;
     let forged_key = SigningKey::from_bytes(&[66; 32]);
     let expires_ms = now_ms() + 60_000;
     server.state().initial_frames = vec![

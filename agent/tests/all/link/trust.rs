@@ -54,7 +54,8 @@ async fn serve(ca: &CertifiedIssuer<'static, KeyPair>) -> u16 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn private_ca_is_trusted_via_ca_file_or_system_store() {
-    let (server_ca, other_ca) = (new_ca("The Company"), new_ca("A Stranger"));
+    let server_ca = new_ca("The Company");
+    let other_ca = new_ca("A Stranger");
     let target = format!("https://localhost:{}/", serve(&server_ca).await);
     for (env_var, trusted_ca) in [
         ("HYPERVERGE_TLS__CA_FILE", &server_ca),

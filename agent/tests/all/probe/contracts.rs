@@ -25,10 +25,11 @@ async fn event_stream_server(events: &'static str) -> Server {
 async fn graphql_query_is_posted_and_errors_fail_check() {
     let server = Server::with_handler(|request| {
         assert!(request.starts_with("POST ") && header(request, "content-type").is_some());
-        match request.ends_with(r#"{"query":"{ a }","variables":{"id":1}}"#) {
-            true => ok_response(r#"{"data": {"a": 1}, "errors": []}"#),
-            false => ok_response(r#"{"data": {"a": null}, "errors": [{"message": "no such order"}]}"#),
-        }
+        if request.ends_with(r#"{"query":"{ a }","variables":{"id":1}}"#) {
+ok_response(r#"{"data": {"a": 1}, "errors": []}"#)
+} else {
+ok_response(r#"{"data": {"a": null}, "errors": [{"message": "no such order"}]}"#)
+}
     })
     .await;
 

@@ -112,7 +112,8 @@ where
     let acceptor: TlsAcceptor = ca.acceptor(&[HOST]);
     let serve = Arc::new(serve);
     Server::spawn(move |stream| {
-        let (acceptor, serve) = (acceptor.clone(), Arc::clone(&serve));
+        let acceptor = acceptor.clone();
+        let serve = Arc::clone(&serve);
         async move {
             if let Ok(stream) = acceptor.accept(stream).await {
                 serve(stream).await;

@@ -79,7 +79,8 @@ async fn failure_message_identifies_step() {
 async fn assertion_messages_redact_received_secrets() {
     let assert_step = |assert: &str, take: Value| json!({ "name": "b", "path": "/", "assert": [assert], "take": take });
     let extract_step = |take: &str| json!({ "name": "a", "path": "/", "take": { "token": take } });
-    let (token, padded) = ("response.json().token", "response.json().padded == \"\"");
+    let token = "response.json().token";
+    let padded = "response.json().padded == \"\"";
     let is_empty = "response.json().token == \"\"";
     for length in [8, 80, 4_000] {
         let secret: String = (0..)

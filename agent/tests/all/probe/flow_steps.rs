@@ -14,10 +14,11 @@ async fn counting_server() -> (Server, RequestLog) {
     let server = Server::with_handler(move |request| {
         let mut log = log.lock().expect("the log");
         log.push(request.to_owned());
-        match request.contains("/broken") {
-            true => http_response("500 Oops", "", ""),
-            false => ok_response(&json!({ "count": log.len(), "price": "2.5" }).to_string()),
-        }
+        if request.contains("/broken") {
+http_response("500 Oops", "", "")
+} else {
+ok_response(&json!({ "count": log.len(), "price": "2.5" }).to_string())
+}
     })
     .await;
     (server, requests)
@@ -39,7 +40,8 @@ async fn run_flow(server: &Server, steps: Value, mut overrides: Value) -> Observ
 
 #[tokio::test]
 async fn credentials_are_scoped_to_each_host() {
-    let ((target, target_log), (other, other_log)) = (counting_server().await, counting_server().await);
+    let (target, target_log) = counting_server().await;
+    let (other, other_log) = counting_server().await;
     let steps = json!([
         { "name": "a", "path": "/", "take": { "n": "response.json().count" } },
         { "name": "b", "url": other.url("/{{n}}"), "assert": ["response.json().count == values.n"] },

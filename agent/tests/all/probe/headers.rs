@@ -44,7 +44,8 @@ async fn redirect_loop_records_location_header() {
 async fn echoed_secrets_are_redacted_even_when_truncated() {
     let server = Server::with_handler(|request| {
         let request_header = |name| header(request, name).unwrap_or_default();
-        let (key, padding) = (request_header("x-key"), ".".repeat(244));
+        let key = request_header("x-key");
+        let padding = ".".repeat(244);
         let headers = [
             format!("X-Whole: got {}", request_header("x-tenant")),
             format!("X-Cut: {padding}{}", request_header("x-tenant")),

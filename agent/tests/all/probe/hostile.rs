@@ -329,7 +329,8 @@ async fn hung_target_does_not_delay_other_checks() {
         Arc::new(PreparedMonitor::new(&context, &monitor(&hung_server.url("/"), json!({ "timeout": "20s" }))));
     let hung_checks: Vec<_> = (0..200)
         .map(|_| {
-            let (prepared, context) = (Arc::clone(&prepared), context.clone());
+            let prepared = Arc::clone(&prepared);
+            let context = context.clone();
             tokio::spawn(async move { prepared.run(&context, &check_id()).await })
         })
         .collect();

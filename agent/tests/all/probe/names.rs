@@ -183,10 +183,11 @@ async fn error_rcode_is_target_failure_when_servers_are_healthy() {
 
     // A recent valid response also marks the servers as healthy, even if they refuse the root
     // query.
-    let dns_server = serve_zone(|name, kind| match name.is_root() {
-        true => Some((ResponseCode::Refused, Vec::new())),
-        false => test_zone(name, kind),
-    })
+    let dns_server = serve_zone(|name, kind| if name.is_root() {
+Some((ResponseCode::Refused, Vec::new()))
+} else {
+test_zone(name, kind)
+})
     .await;
     let context = context_with_server(dns_server, ConnectionConfig::udp());
     let observation = check_name(&context, "refused.test", 80).await;

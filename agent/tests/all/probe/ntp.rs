@@ -120,7 +120,8 @@ async fn unsynchronised_or_rate_limiting_server_reports_reason() {
 
 /// Returns datagrams that are each an invalid response to `query` in a different way.
 fn stray_datagrams(query: &[u8]) -> Vec<Vec<u8>> {
-    let (mut other_origin, mut other_mode) = (ntp_response(query, 0), ntp_response(query, 0));
+    let mut other_origin = ntp_response(query, 0);
+    let mut other_mode = ntp_response(query, 0);
     other_origin[ORIGIN_OFFSET] ^= 1;
     other_mode[0] = 0x23;
     vec![other_origin, other_mode, ntp_response(query, 0)[..47].to_vec(), Vec::new()]

@@ -174,10 +174,12 @@ async fn https_proxy_is_supported_and_verified() {
     let ca = TestCa::new();
     let target = start_https_target(&ca).await;
     let log = RequestLog::default();
-    let (server_log, upstream) = (Arc::clone(&log), target.address);
+    let server_log = Arc::clone(&log);
+    let upstream = target.address;
     let acceptor = ca.acceptor(&["127.0.0.1"]);
     let proxy = Server::spawn(move |stream| {
-        let (acceptor, log) = (acceptor.clone(), Arc::clone(&server_log));
+        let acceptor = acceptor.clone();
+        let log = Arc::clone(&server_log);
         async move {
             if let Ok(stream) = acceptor.accept(stream).await {
                 tunnel(stream, upstream, log).await;

@@ -9,7 +9,8 @@ use std::sync::{Arc, Mutex};
 /// its request log.
 async fn redirect_server(status: u16, location: &str) -> (Server, Arc<Mutex<Vec<String>>>) {
     let requests = Arc::new(Mutex::new(Vec::new()));
-    let (log, location) = (Arc::clone(&requests), location.to_owned());
+    let log = Arc::clone(&requests);
+    let location = location.to_owned();
     let server = Server::with_handler(move |request| {
         log.lock().expect("the log").push(request.to_owned());
         if request.split(' ').nth(1) == Some("/") {
@@ -226,7 +227,8 @@ async fn returning_to_origin_does_not_restore_sensitive_headers() {
     let return_url = Arc::new(Mutex::new(String::new()));
     let target = Arc::clone(&return_url);
     let other_server = Server::with_handler(move |_| redirect(302, &target.lock().expect("set"))).await;
-    let (other_url, requests) = (other_server.url("/"), Arc::new(Mutex::new(Vec::new())));
+    let other_url = other_server.url("/");
+    let requests = Arc::new(Mutex::new(Vec::new()));
     let log = Arc::clone(&requests);
     let server = Server::with_handler(move |request| {
         log.lock().expect("the log").push(request.to_owned());

@@ -139,7 +139,8 @@ async fn timed_out_check_reports_phase_times() {
     let observation =
         crate::support::serving::check(&server.url("/"), json!({ "timeout": "200ms" })).await;
     assert_eq!(observation.reason, Some(Reason::TimeoutProcessing));
-    let (processing, elapsed) = (observation.phases.processing.expect("measured"), started_at.elapsed());
+    let processing = observation.phases.processing.expect("measured");
+    let elapsed = started_at.elapsed();
     assert!(elapsed >= Duration::from_millis(200) && elapsed < TOLERANCE, "{elapsed:?}");
     assert!(processing > Duration::from_millis(100) && processing <= elapsed, "{processing:?}");
 }

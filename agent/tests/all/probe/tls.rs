@@ -21,7 +21,8 @@ pub(crate) async fn accept_tls(acceptor: &TlsAcceptor, stream: TcpStream) -> Tls
 /// Starts an HTTPS server that sends `response` for every request.
 pub(crate) async fn https_server(acceptor: TlsAcceptor, response: Vec<u8>) -> Server {
     Server::spawn(move |stream| {
-        let (acceptor, response) = (acceptor.clone(), response.clone());
+        let acceptor = acceptor.clone();
+        let response = response.clone();
         async move {
             let Ok(mut stream) = acceptor.accept(stream).await else { return };
             let mut request = [0; 4096];
@@ -86,7 +87,8 @@ async fn valid_certificate_succeeds_and_reports_details() {
 #[tokio::test]
 async fn invalid_certificates_report_specific_reasons() {
     let ca = TestCa::new();
-    let (other_ca, same_name_ca) = (TestCa::with_name("Stranger"), TestCa::new());
+    let other_ca = TestCa::with_name("Stranger");
+    let same_name_ca = TestCa::new();
     let mut expired = leaf_params(&["good.test"]);
     expired.not_after = rcgen::date_time_ymd(2020, 1, 1);
     let mut not_yet_valid = leaf_params(&["good.test"]);

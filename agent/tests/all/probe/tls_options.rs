@@ -34,7 +34,8 @@ fn fingerprint(observation: &Observation) -> String {
 
 #[tokio::test]
 async fn monitor_ca_replaces_default_roots() {
-    let (monitor_ca, agent_ca) = (TestCa::new(), TestCa::new());
+    let monitor_ca = TestCa::new();
+    let agent_ca = TestCa::new();
     let context = context_with_ca(&agent_ca);
     let with_ca = json!({ "tls": { "ca": pem_string(monitor_ca.pem()) } });
     let server = https_server(monitor_ca.acceptor(&["good.test"]), ok_response("")).await;
@@ -133,7 +134,8 @@ async fn check_with_client_cert(context: &ProbeContext, server: &Server, ca: &Te
 
 #[tokio::test]
 async fn mtls_succeeds_only_with_trusted_client_certificate() {
-    let (ca, other_ca) = (TestCa::new(), TestCa::with_name("Stranger"));
+    let ca = TestCa::new();
+    let other_ca = TestCa::with_name("Stranger");
     let context = context_with_ca(&ca);
     for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
         let server = https_server(mtls_acceptor(&ca, version), ok_response("welcome")).await;
@@ -184,7 +186,8 @@ async fn mismatched_client_key_reports_unsupported_spec() {
 
 #[tokio::test]
 async fn post_handshake_client_certificate_rejection_is_detected() {
-    let (ca, other_ca) = (TestCa::new(), TestCa::with_name("Stranger"));
+    let ca = TestCa::new();
+    let other_ca = TestCa::with_name("Stranger");
     let context = context_with_ca(&ca);
     for version in [&rustls::version::TLS12, &rustls::version::TLS13] {
         let server = https_server(mtls_acceptor(&ca, version), ok_response("")).await;
@@ -201,10 +204,11 @@ async fn post_handshake_client_certificate_rejection_is_detected() {
                 }
                 overrides["tcp"] = tcp.clone();
                 let observation = crate::probe::tcp::check(&context, kind, &server, overrides).await;
-                match is_rejected {
-                    true => assert_failed(&observation, Reason::TlsClientCertificate),
-                    false => assert_outcome(&observation, Outcome::Ok, None),
-                }
+                if is_rejected {
+assert_failed(&observation, Reason::TlsClientCertificate)
+} else {
+assert_outcome(&observation, Outcome::Ok, None)
+}
             }
         }
     }

@@ -62,12 +62,14 @@ async fn start_api(min_token: u32) -> Server {
 #[tokio::test]
 async fn monitors_share_one_token() {
     for secret in [BASIC_AUTH_HEADER, "client_id=me&client_secret=s3cret%2B"] {
-        let ((_provider, issued, http), api, context) =
-            (start_token_server(secret).await, start_api(1).await, test_context());
+        let (_provider, issued, http) = start_token_server(secret).await;
+        let api = start_api(1).await;
+        let context = test_context();
         let prepare = |n| {
             PreparedMonitor::new(&context, &monitor(&api.url(&format!("/{n}")), json!({ "http": http })))
         };
-        let (monitors, id): (Vec<_>, _) = ((0..20).map(prepare).collect(), check_id());
+        let monitors: Vec<_> = (0..20).map(prepare).collect();
+        let id = check_id();
         for observation in
             join_all(monitors.iter().chain(&monitors).map(|prepared| prepared.run(&context, &id))).await
         {
@@ -84,7 +86,8 @@ async fn rejected_token_is_renewed_for_every_probe_kind() {
     for mut fields in
         [json!({}), flow, json!({ "kind": "websocket", "websocket": { "expect": "ok" } })]
     {
-        let ((_provider, issued, http), api) = (start_token_server(BASIC_AUTH_HEADER).await, start_api(2).await);
+        let (_provider, issued, http) = start_token_server(BASIC_AUTH_HEADER).await;
+        let api = start_api(2).await;
         fields["http"] = http;
         assert_outcome(&check(&api.url("/"), fields).await, Outcome::Ok, None);
         assert_eq!(issued.load(SeqCst), 2);
@@ -93,8 +96,10 @@ async fn rejected_token_is_renewed_for_every_probe_kind() {
 
 #[tokio::test]
 async fn persistent_rejection_renews_token_only_once() {
-    let ((_provider, issued, http), context) = (start_token_server(BASIC_AUTH_HEADER).await, test_context());
-    let (accepting, rejecting) = (start_api(1).await, start_api(u32::MAX).await);
+    let (_provider, issued, http) = start_token_server(BASIC_AUTH_HEADER).await;
+    let context = test_context();
+    let accepting = start_api(1).await;
+    let rejecting = start_api(u32::MAX).await;
     let [accepting, rejecting] = [&accepting, &rejecting]
         .map(|server| PreparedMonitor::new(&context, &monitor(&server.url("/"), json!({ "http": http }))));
     for _ in 0..5 {
@@ -108,7 +113,8 @@ async fn persistent_rejection_renews_token_only_once() {
 
 #[tokio::test]
 async fn token_server_failure_is_not_attributed_to_target() {
-    let ((provider, _, http), api) = (start_token_server("another secret").await, start_api(1).await);
+    let (provider, _, http) = start_token_server("another secret").await;
+    let api = start_api(1).await;
     let observation = check(&api.url("/"), json!({ "http": http })).await;
     assert_outcome(&observation, Outcome::Unsupported, Some(Reason::TokenServer));
     let message = format!(

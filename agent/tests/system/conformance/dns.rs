@@ -128,10 +128,8 @@ async fn bind_serves_all_record_types_over_all_transports() {
 
         let observation = tester.assert_succeeds("www.example.test", "A", json!({})).await;
         assert_eq!(dns_facts(&observation).ttl_s, Some(60));
-        let (soa, ns) = (
-            "ns1.example.test host\\.master.example.test 2024010100 7200 900 1209600 60",
-            "NS1.child.example.test",
-        );
+        let soa = "ns1.example.test host\\.master.example.test 2024010100 7200 900 1209600 60";
+        let ns = "NS1.child.example.test";
         let expect_nxdomain = json!({ "expect": { "rcode": ["NXDOMAIN"], "authority": [soa] } });
         tester.assert_succeeds("gone.example.test", "A", expect_nxdomain).await;
         let expect_no_data = json!({ "expect": { "answers_only": true, "authority": [soa] } });

@@ -130,7 +130,8 @@ impl Site {
         );
 
         let daemon = start_caddy(dir, &sites, &[http_addr, https_addr]);
-        let (http1_only_addr, mtls_addr) = (https_addr, https_addr);
+        let http1_only_addr = https_addr;
+        let mtls_addr = https_addr;
         Self { ca, http_addr, https_addr, http1_only_addr, mtls_addr, _daemon: daemon, _backend: backend }
     }
 

@@ -69,7 +69,9 @@ fn assert_no_loss(observation: &Observation) {
     assert_outcome(observation, Outcome::Ok, None, "");
     let facts = icmp_facts(observation);
     assert_eq!((facts.sent, facts.received), (3, 3), "{observation:?}");
-    let (min, mean, max) = (facts.min_us, facts.mean_us, facts.max_us);
+    let min = facts.min_us;
+    let mean = facts.mean_us;
+    let max = facts.max_us;
     assert!(min > Some(0) && min <= mean && mean <= max, "{observation:?}");
     assert!(max < Some(2_000_000) && facts.jitter_us.is_some(), "{observation:?}");
     let processing = observation.phases.processing.expect("measured");

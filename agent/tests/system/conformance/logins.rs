@@ -178,7 +178,8 @@ async fn ssh_probe_verifies_host_keys() {
         (&["ed25519 -b 256", "ecdsa -b 256", "rsa -b 2048"], "curve25519-sha256"),
     ] {
         let (_sshd, port, fingerprints) = logins::start_sshd(key_types, kex_algorithm);
-        let (first_fingerprint, fingerprint) = (&fingerprints[0], &fingerprints[key_types.len() - 1]);
+        let first_fingerprint = &fingerprints[0];
+        let fingerprint = &fingerprints[key_types.len() - 1];
         let keys = json!({ "ssh": { "host_keys": [fingerprint] }, "assert": ["ssh.version.startsWith(\"OpenSSH\")"] });
         assert_eq!(check_reason(&context, "ssh", port, keys).await, "", "{key_types:?}");
         let wrong_fingerprint = format!("SHA256:{}", "A".repeat(43));

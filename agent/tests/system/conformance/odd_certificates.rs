@@ -60,7 +60,8 @@ async fn ecdsa_sha512_is_accepted_with_any_curve() {
                     -extfile extensions -out cert.pem";
         run_openssl(dir.path(), sign_command);
 
-        let (context, addr) = (context_with_root(read_file(&dir, "ca.pem")), reserve_address());
+        let context = context_with_root(read_file(&dir, "ca.pem"));
+        let addr = reserve_address();
         // In TLS 1.2, a server may combine its key's curve with any offered digest.
         let _server = start_openssl_server(dir, addr, &["-tls1_2", "-sigalgs", "ECDSA+SHA512"]);
         assert_outcome(&check(&context, "tls", addr, json!({})).await, Outcome::Ok, None);
@@ -75,7 +76,8 @@ async fn unparseable_certificates_are_accepted_without_verification() {
     let unknown_extension = san_extension() + UNKNOWN_CRITICAL_EXTENSION;
     for (key, extensions) in [(P256, ""), (RSA, ""), (P256, unknown_extension.as_str())] {
         for version in ["-tls1_2", "-tls1_3"] {
-            let (dir, addr) = (create_ca(), reserve_address());
+            let dir = create_ca();
+            let addr = reserve_address();
             issue(dir.path(), key, extensions);
             let _server = start_openssl_server(dir, addr, &[version]);
             for kind in ["tls", "http"] {
@@ -89,7 +91,8 @@ async fn unparseable_certificates_are_accepted_without_verification() {
 
 #[tokio::test]
 async fn trusted_v1_certificate_fails_hostname_verification() {
-    let (dir, addr) = (create_ca(), reserve_address());
+    let dir = create_ca();
+    let addr = reserve_address();
     let command = format!("req -new {P256} -nodes -subj /CN={SERVER_NAME} -keyout key.pem -out request");
     run_openssl(dir.path(), &command);
     run_openssl(dir.path(), "x509 -req -in request -signkey key.pem -days 30 -out cert.pem");
@@ -120,9 +123,11 @@ async fn invalid_certificates_have_descriptive_messages() {
         (key_usage("clientAuth"), Reason::TlsHandshake, wrong_usage_message),
         (key_usage("anyExtendedKeyUsage"), Reason::TlsHandshake, wrong_usage_message),
     ] {
-        let (dir, addr) = (create_ca(), reserve_address());
+        let dir = create_ca();
+        let addr = reserve_address();
         issue(dir.path(), P256, &extensions);
-        let (ca, leaf) = (read_file(&dir, "ca.pem"), read_file(&dir, "cert.pem"));
+        let ca = read_file(&dir, "ca.pem");
+        let leaf = read_file(&dir, "cert.pem");
         let _server = start_openssl_server(dir, addr, &[]);
 
         for kind in ["tls", "http"] {
@@ -155,7 +160,8 @@ async fn leaf_with_ca_flag_is_accepted() {
             Some(Reason::TlsWrongHost),
         ),
     ] {
-        let (dir, addr) = (create_ca(), reserve_address());
+        let dir = create_ca();
+        let addr = reserve_address();
         issue(dir.path(), key, &extensions);
         let ca_pem = read_file(&dir, "ca.pem");
         let _server = start_openssl_server(dir, addr, &[]);

@@ -426,10 +426,11 @@ async fn mtls_succeeds_only_with_trusted_client_certificate() {
                 }
                 let observation = pki.check(kind, addr, overrides).await;
                 let reason = Reason::TlsClientCertificate;
-                match should_succeed {
-                    true => assert_outcome(&observation, Outcome::Ok, None),
-                    false => assert_outcome(&observation, Outcome::Fail, Some(reason)),
-                }
+                if should_succeed {
+assert_outcome(&observation, Outcome::Ok, None)
+} else {
+assert_outcome(&observation, Outcome::Fail, Some(reason))
+}
             }
         }
     }
@@ -470,10 +471,11 @@ async fn mtls_results_match_across_http_versions() {
                 overrides["tls"] = json!({ "certificate": identity.chain, "key": identity.key });
             }
             let observation = pki.check("http", addr, overrides).await;
-            match should_succeed {
-                true => assert_outcome(&observation, Outcome::Ok, None),
-                false => assert_outcome(&observation, Outcome::Fail, Some(Reason::TlsClientCertificate)),
-            }
+            if should_succeed {
+assert_outcome(&observation, Outcome::Ok, None)
+} else {
+assert_outcome(&observation, Outcome::Fail, Some(Reason::TlsClientCertificate))
+}
             assert_eq!(tls_facts(&observation).subject, "Beast", "{version}");
         }
     }

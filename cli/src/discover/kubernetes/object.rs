@@ -90,7 +90,8 @@ impl<S: Spec> Item<S> {
             return Ok(());
         }
 
-        let (namespace, name) = (metadata.namespace.clone(), metadata.name.clone());
+        let namespace = metadata.namespace.clone();
+        let name = metadata.name.clone();
         let title = format!("{} {namespace}/{name}", S::KIND);
         let exposed_hosts = self.spec.as_ref().map(|spec| spec.exposed_hosts(metadata)).unwrap_or_default();
         if exposed_hosts.is_empty() {

@@ -108,14 +108,16 @@ pub(super) async fn admit(
 
 fn charge_token(api: &Api, token: Uuid) -> Result<(), Problem> {
     let per_second = api.shared.settings().limits.token_requests_per_second;
-    let (rate, now) = (Rate::per_second(per_second, RATE_LIMIT_BURST), api.admission.started_at.elapsed());
+    let rate = Rate::per_second(per_second, RATE_LIMIT_BURST);
+    let now = api.admission.started_at.elapsed();
     let result = lock(&api.admission.token_buckets).try_acquire(token, rate, now);
     result.map_err(|retry_after| rate_limit_error(&api.shared.metrics, RequestLimit::Token, retry_after))
 }
 
 fn charge_address(api: &Api, network: Network) -> Result<(), Problem> {
     let per_second = api.shared.settings().limits.address_requests_per_second;
-    let (rate, now) = (Rate::per_second(per_second, RATE_LIMIT_BURST), api.admission.started_at.elapsed());
+    let rate = Rate::per_second(per_second, RATE_LIMIT_BURST);
+    let now = api.admission.started_at.elapsed();
     let result = lock(&api.admission.address_buckets).try_acquire(network, rate, now);
     result.map_err(|retry_after| rate_limit_error(&api.shared.metrics, RequestLimit::Address, retry_after))
 }

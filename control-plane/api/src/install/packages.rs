@@ -29,7 +29,8 @@ impl PackageCache {
     /// Lists the packages in `dir`, most recently modified first. A missing directory is treated as
     /// empty.
     pub(super) async fn list(&self, dir: &str) -> Vec<Package> {
-        let (mut cached, dir) = (self.packages.clone().lock_owned().await, PathBuf::from(dir));
+        let mut cached = self.packages.clone().lock_owned().await;
+        let dir = PathBuf::from(dir);
         let listing = tokio::task::spawn_blocking(move || {
             *cached = scan_directory(&dir, &cached);
             cached.clone()
@@ -61,7 +62,8 @@ fn is_package_name(name: &str) -> bool {
 fn load_package(dir: &Path, name: &str, cached: &[Package]) -> io::Result<Package> {
     let path = dir.join(name);
     let metadata = std::fs::metadata(&path)?;
-    let (size, modified) = (metadata.len(), metadata.modified()?);
+    let size = metadata.len();
+    let modified = metadata.modified()?;
     let unchanged =
         cached.iter().find(|package| (&package.path, package.size, package.modified) == (&path, size, modified));
     if let Some(package) = unchanged {

@@ -28,7 +28,8 @@ pub(super) async fn acknowledge(api: &Api, link: ResolvedLink, form: &ActionForm
     let ResolvedLink { caller, incident, linked_incident_id, .. } = link;
 
     let mut tx = api.shared.store.begin().await?;
-    let (now, name) = (tx.now().await?, submitted_name(form));
+    let now = tx.now().await?;
+    let name = submitted_name(form);
     let acknowledger = incidents::Acknowledger { id: caller.user, description: &actor, name: name.as_deref() };
     incidents::acknowledge_as(&mut tx, caller.organisation, linked_incident_id, acknowledger, now).await?;
 
@@ -65,7 +66,8 @@ pub(super) async fn silence(
         starts_at: now,
         ends_at: now.saturating_add(i64::from(hours) * HOUR),
     };
-    let (id, created_by) = (suppression.id, caller.user);
+    let id = suppression.id;
+    let created_by = caller.user;
     let row = StoredSuppression {
         suppression,
         repeats: None,

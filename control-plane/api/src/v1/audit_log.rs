@@ -130,7 +130,8 @@ async fn export(
     let header_row = if extension == "csv" { CSV_HEADER } else { "" };
     // Stream the entries one page at a time to keep memory use low.
     let chunks = stream::try_unfold((AuditEntryId::max(), MAX_AUDIT_EXPORT_ENTRIES), move |(before, remaining)| {
-        let (shared, filter) = (api.shared.clone(), filter.clone());
+        let shared = api.shared.clone();
+        let filter = filter.clone();
         async move {
             let mut tx = shared.store.read().await?;
             let page_size = remaining.min(MAX_PAGE_SIZE);
@@ -178,10 +179,8 @@ fn build_filter(
     subject: Option<String>,
     (from, to): (Option<ApiTimestamp>, Option<ApiTimestamp>),
 ) -> Filter {
-    let (from, to) = (
-        from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from),
-        to.map_or(Timestamp::MAX, Timestamp::from),
-    );
+    let from = from.map_or(Timestamp::UNIX_EPOCH, Timestamp::from);
+    let to = to.map_or(Timestamp::MAX, Timestamp::from);
     Filter { actor, kind, subject, from, to }
 }
 

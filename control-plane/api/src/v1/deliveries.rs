@@ -84,7 +84,8 @@ async fn list(
     };
 
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let (before, rows) = (page.cursor_id()?, page.fetch_limit()?);
+    let before = page.cursor_id()?;
+    let rows = page.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let items = deliveries::list_page(&mut tx, caller.organisation, &filter, before, rows).await?;
     Ok(Paged::new(items, &page, |delivery| delivery.id.to_string())?.map(DeliveryView::from))

@@ -117,7 +117,8 @@ async fn history(
     Viewer(caller): Viewer,
     Params(query): Params<HistoryQuery>,
 ) -> Result<Json<HistoryView>, Problem> {
-    let (organisation, ids) = (caller.organisation, parse_monitor_ids(&query.monitor)?);
+    let organisation = caller.organisation;
+    let ids = parse_monitor_ids(&query.monitor)?;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let requested = query.resolve_period(now)?;
@@ -133,7 +134,8 @@ async fn history(
     };
 
     let specs = monitors::latest_specs(&mut tx, organisation, ids.clone()).await?;
-    let (mut items, include_checks) = (Vec::new(), query.checks.unwrap_or(ids.len() == 1));
+    let mut items = Vec::new();
+    let include_checks = query.checks.unwrap_or(ids.len() == 1);
     for id in ids.into_iter().filter(|id| specs.contains_key(id)) {
         let monitor_history = histories.remove(&id).unwrap_or_default();
         let corrected = monitor_history.corrected_timeline();
@@ -142,10 +144,11 @@ async fn history(
             Some(true) => charts::load_last_day_medians(&mut tx, organisation, id, now).await?,
             _ => charts::HalfHourlyMedians::default(),
         };
-        let checks = match include_checks {
-            true => Some(charts::count_checks(&mut tx, (organisation, id), &requested.range, now).await?),
-            false => None,
-        };
+        let checks = if include_checks {
+Some(charts::count_checks(&mut tx, (organisation, id), &requested.range, now).await?)
+} else {
+None
+};
 
         items.push(MonitorHistoryView {
             monitor: id.as_uuid(),
@@ -182,10 +185,11 @@ impl HistoryQuery {
         let first_day = now.floor(DAY) - (days - 1) * DAY;
         let range = self.from.map_or(first_day, Timestamp::from)
             ..self.to.map_or(now, |to| Timestamp::from(to).min(now));
-        match range.start < range.end {
-            true => Ok(RequestedPeriod { first_day, range }),
-            false => Err(Problem::invalid_field("from", "must be before `to`, and before now")),
-        }
+        if range.start < range.end {
+Ok(RequestedPeriod { first_day, range })
+} else {
+Err(Problem::invalid_field("from", "must be before `to`, and before now"))
+}
     }
 }
 

@@ -27,7 +27,8 @@ async fn change(
 ) -> Result<Json<Organisation>, Problem> {
     let OrganisationChange { name } = body.parse()?;
     let name = validate_organisation_name(&name).map_err(|problem| Problem::invalid(vec![problem]))?;
-    let (id, settings) = (caller.organisation, api.shared.settings());
+    let id = caller.organisation;
+    let settings = api.shared.settings();
     let mut tx = api.shared.store.begin().await?;
     organisations::lock(&mut tx, id).await?;
     let before = Organisation {

@@ -106,7 +106,8 @@ impl CrudResource for ReportSchedule {
     }
 
     async fn from_rows(ctx: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
-        let (mut owners, mut responses) = (ctx.load_sources("ReportSchedule", &rows).await?, Vec::new());
+        let mut owners = ctx.load_sources("ReportSchedule", &rows).await?;
+        let mut responses = Vec::new();
         for row in rows {
             let emails = report_mails::latest_per_recipient(ctx.tx, ctx.caller.organisation, &row).await?;
             responses.push(Self {

@@ -26,7 +26,8 @@ async fn list(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<Source>, Problem> {
-    let (after, rows) = (query.decode_cursor()?.unwrap_or_default(), query.fetch_limit()?);
+    let after = query.decode_cursor()?.unwrap_or_default();
+    let rows = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let resource_counts = sources::count_by_source(&mut tx, caller.organisation, now).await?.into_iter();
@@ -45,7 +46,8 @@ async fn rename(
     body: JsonBody,
 ) -> Result<Json<Source>, Problem> {
     let SourceRename { from, to } = body.parse()?;
-    let (from, to) = (parse_name("from", &from)?, parse_name("to", &to)?);
+    let from = parse_name("from", &from)?;
+    let to = parse_name("to", &to)?;
 
     let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let now = tx.now().await?;
@@ -68,11 +70,12 @@ async fn rename(
 /// Trims and validates a source name, reporting any error against `field`.
 pub(super) fn parse_name(field: &str, input: &str) -> Result<String, Problem> {
     let name = input.trim();
-    match (1..=MAX_SOURCE_CHARS).contains(&name.chars().count()) && !name.contains(char::is_control) {
-        true => Ok(name.to_owned()),
-        false => Err(Problem::invalid_field(
+    if (1..=MAX_SOURCE_CHARS).contains(&name.chars().count()) && !name.contains(char::is_control) {
+Ok(name.to_owned())
+} else {
+Err(Problem::invalid_field(
             field,
             format!("must be 1 to {MAX_SOURCE_CHARS} characters of one line"),
-        )),
-    }
+        ))
+}
 }

@@ -24,7 +24,8 @@ async fn list(
     Editor(caller): Editor,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::StatusSubscriber>, Problem> {
-    let (after, rows) = (query.cursor_id()?, query.fetch_limit()?);
+    let after = query.cursor_id()?;
+    let rows = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let subscribers =
         status_subscribers::list_page(&mut tx, &api.shared.keys, caller.organisation, after, rows)

@@ -122,7 +122,8 @@ impl<V: SuppressionView> CrudResource for V {
     };
 
     async fn build_row(ctx: &mut Context<'_>, new: NewSuppression) -> Result<StoredSuppression, Problem> {
-        let (caller, now) = (ctx.caller, ctx.now);
+        let caller = ctx.caller;
+        let now = ctx.now;
         let repeats = new.repeats.clone().map(Recurrence::from);
         let period = first_period(&new, repeats.as_ref(), now);
 
@@ -193,7 +194,8 @@ impl<V: SuppressionView> CrudResource for V {
             current.text = text;
         }
 
-        let (mut end_changed, mut repeats_changed) = (false, false);
+        let mut end_changed = false;
+        let mut repeats_changed = false;
         match (&mut row.repeats, change.repeats.map(Recurrence::from)) {
             (Some(current_repeats), Some(requested)) => {
                 current_repeats.until = requested.until;
@@ -290,10 +292,11 @@ impl<V: SuppressionView> CrudResource for V {
         let types::Suppression { revision, state, unknown_monitors, source, .. } = self.common_fields();
         let state =
             self.next_starts_at().map_or(state.to_string(), |next| format!("{state}-{}", next.0));
-        let tag = match unknown_monitors.is_empty() {
-            true => etag_with_state(*revision, &state),
-            false => etag_with_state(*revision, &format!("{state}-{}", short_hash(unknown_monitors))),
-        };
+        let tag = if unknown_monitors.is_empty() {
+etag_with_state(*revision, &state)
+} else {
+etag_with_state(*revision, &format!("{state}-{}", short_hash(unknown_monitors)))
+};
         etag_with_source(tag, source.as_ref())
     }
 }

@@ -13,7 +13,8 @@ fn credentials(email: &str) -> Value {
 #[tokio::test]
 async fn only_first_registration_succeeds_and_becomes_owner() {
     let app = TestApp::new().await;
-    let (app, mut responses) = (&app, Vec::new());
+    let app = &app;
+    let mut responses = Vec::new();
     let attempts = (0..5).map(async |n| {
         let body = credentials(&format!("User{n}@Example.com"));
         app.post("/api/v1/auth/register", "", body).await

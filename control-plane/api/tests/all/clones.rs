@@ -7,7 +7,8 @@ use serde_json::json;
 #[tokio::test]
 async fn clone_keeps_secrets_only_for_same_host_and_organisation() {
     let app = TestApp::new().await;
-    let ((_, token), (_, other_token)) = (app.create_organisation().await, app.create_organisation().await);
+    let (_, token) = app.create_organisation().await;
+    let (_, other_token) = app.create_organisation().await;
     let shop = json!({ "name": "shop", "target": "https://example.com/", "http": { "auth": { "bearer": "tiger-7" } } });
     let mut copy = app.post("/monitors", &token, shop).await.assert_status(201).json();
     let path = format!("/monitors?clone_of={}", copy["id"].as_str().unwrap());

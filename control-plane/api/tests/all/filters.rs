@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 
 /// Fetches every page of a monitor list and returns the names, separated by spaces.
 async fn list_monitor_names(app: &TestApp, token: &str, endpoint: &str, filter: &str) -> String {
-    let (mut path, mut names) = (format!("{endpoint}?limit=1&{filter}"), Vec::new());
+    let mut path = format!("{endpoint}?limit=1&{filter}");
+    let mut names = Vec::new();
     loop {
         let page = app.get(&path, token).await.assert_status(200);
         for item in page.json()["items"].as_array().unwrap() {

@@ -47,7 +47,8 @@ async fn idempotent_retry_returns_same_token_without_storing_plaintext() {
             .header("idempotency-key", "once");
         app.send(request.body(Body::from(r#"{"region":"eu-west"}"#)).unwrap()).await.assert_status(201)
     };
-    let (first, second) = (send().await, send().await);
+    let first = send().await;
+    let second = send().await;
     assert_eq!(first.text, second.text);
     let mut tx = app.shared.store.read().await.unwrap();
     let stored = hyperverge_control_store::idempotency::find(&mut tx, organisation, "once");

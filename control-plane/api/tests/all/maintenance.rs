@@ -31,7 +31,8 @@ async fn backdate_with_outage(editor: &EditorClient) -> Timestamp {
 
 /// Returns the seconds of maintenance and downtime between 90 and 30 minutes before `now`.
 async fn maintenance_and_downtime(editor: &EditorClient, monitor: &str, now: Timestamp) -> Value {
-    let (from, to) = (now - 3 * HOUR / 2, now - HOUR / 2);
+    let from = now - 3 * HOUR / 2;
+    let to = now - HOUR / 2;
     let path = format!("/api/v1/history?monitor={}&from={from}&to={to}", id_from_path::<MonitorId>(monitor));
     let time = editor.get(&path).await["items"][0]["time"].clone();
     json!([time["maintenance"], time["down"]])
@@ -98,7 +99,8 @@ async fn silence_follows_monitor_across_rename() {
         editor.rename(&monitor, "new").await;
         let new_monitor = editor.create_monitor("old", json!({})).await;
 
-        let (organisation, range) = (editor.organisation, now - HOUR..now + HOUR / 2);
+        let organisation = editor.organisation;
+        let range = now - HOUR..now + HOUR / 2;
         let mut tx = store.read().await.unwrap();
         let covered = suppressed_periods(&mut tx, organisation, id_from_path(&monitor), &range).await;
         assert_eq!(covered.unwrap(), std::slice::from_ref(&range));
@@ -117,13 +119,15 @@ async fn recurring_window_in_progress_is_active_from_creation() {
         let editor = EditorClient::new(store.clone()).await;
         let monitor = editor.create_monitor("shop", json!({})).await;
         let now = editor.now().await;
-        let (start, end) = (now - HOUR, now + HOUR);
+        let start = now - HOUR;
+        let end = now + HOUR;
         let body = json!({ "name": "nightly", "matchers": { "monitors": ["*"] },
             "starts_at": timestamp_json(start), "ends_at": timestamp_json(end), "repeats": { "time_zone": "UTC" } });
         let created = editor.get(&editor.create("maintenance-windows", body).await).await;
         assert_eq!((&created["state"], &created["starts_at"]), (&json!("active"), &timestamp_json(start)));
 
-        let (organisation, day) = (editor.organisation, 24 * HOUR);
+        let organisation = editor.organisation;
+        let day = 24 * HOUR;
         let mut tx = store.read().await.unwrap();
         let periods =
             suppressed_periods(&mut tx, organisation, id_from_path(&monitor), &(Timestamp::UNIX_EPOCH..end + day))

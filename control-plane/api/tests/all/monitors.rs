@@ -73,7 +73,8 @@ async fn mismatched_tls_key_and_invalid_assertions_are_rejected() {
     let app = TestApp::new().await;
     let (_, token) = app.create_organisation().await;
     let generate_cert = || rcgen::generate_simple_self_signed(vec!["probe.test".to_owned()]).unwrap();
-    let (client_cert, other_cert) = (generate_cert(), generate_cert());
+    let client_cert = generate_cert();
+    let other_cert = generate_cert();
     let certificate = client_cert.cert.pem();
     let monitor_with = |overrides: Value| {
         let mut body = monitor_body("checkout");

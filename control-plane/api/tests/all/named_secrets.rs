@@ -62,7 +62,8 @@ fn monitor_body(name: &str, host: &str) -> Value {
 async fn secret_update_propagates_to_monitors_and_channels() {
     on_both_databases(async |store| {
         let fixture = SecretsFixture::with_secret(store).await;
-        let (app, id) = (&fixture.app, fixture.create_monitor("orders").await);
+        let app = &fixture.app;
+        let id = fixture.create_monitor("orders").await;
         let url = "https://api.test/?key={{secret.shop_token}}";
         let webhook = json!({ "name": "hook", "kind": "webhook", "config": { "url": url } });
         let created = app.post("/api/v1/channels", &fixture.editor_token, webhook).await.assert_status(201).json();
@@ -98,7 +99,8 @@ async fn secret_update_propagates_to_monitors_and_channels() {
 async fn editor_cannot_send_secret_to_unlisted_host() {
     on_both_databases(async |store| {
         let fixture = SecretsFixture::with_secret(store).await;
-        let (app, editor) = (&fixture.app, &fixture.editor_token);
+        let app = &fixture.app;
+        let editor = &fixture.editor_token;
         let path = format!("/monitors/{}", fixture.create_monitor("orders").await);
         for route in ["/monitors", "/api/v1/checks"] {
             app.post(route, editor, monitor_body("a", "b.test"))
@@ -127,7 +129,9 @@ async fn editor_cannot_send_secret_to_unlisted_host() {
 async fn secret_changes_that_break_monitors_are_rejected() {
     on_both_databases(async |store| {
         let fixture = SecretsFixture::with_secret(store).await;
-        let (app, admin, id) = (&fixture.app, &fixture.admin_token, fixture.create_monitor("orders").await);
+        let app = &fixture.app;
+        let admin = &fixture.admin_token;
+        let id = fixture.create_monitor("orders").await;
         fixture.patch(SECRET_PATH, admin, json!({ "hosts": ["b.test"] })).await.assert_status(422).assert_field_error("hosts");
         fixture.patch(SECRET_PATH, admin, json!({ "value": "a\nb" })).await.assert_status(422).assert_field_error("value");
         fixture.patch(SECRET_PATH, admin, json!({ "name": "other" })).await.assert_status(409);

@@ -34,7 +34,8 @@ async fn rename_updates_account_and_audit_log() {
 #[tokio::test]
 async fn rename_cannot_release_or_claim_sso_organisation_name() {
     let app = TestApp::new().await;
-    let ((_, owner), (_, other_owner)) = (app.create_organisation().await, app.create_organisation().await);
+    let (_, owner) = app.create_organisation().await;
+    let (_, other_owner) = app.create_organisation().await;
     let rename = async |token: &str, name: &str| {
         app.request(Method::PATCH, PATH, token, json!({ "name": name })).await
     };

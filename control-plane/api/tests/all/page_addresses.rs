@@ -10,7 +10,8 @@ use serde_json::json;
 async fn old_url_redirects_until_name_is_reused() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
-        let (app, path) = (&editor.app, editor.create("status-pages", status_page_json(&[])).await);
+        let app = &editor.app;
+        let path = editor.create("status-pages", status_page_json(&[])).await;
         for name in ["shop", "store", "market"] {
             editor.rename(&path, name).await;
         }
@@ -42,7 +43,8 @@ async fn old_url_redirects_until_name_is_reused() {
 async fn invalid_page_name_is_rejected_unless_already_stored() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
-        let (app, token) = (&editor.app, &editor.token);
+        let app = &editor.app;
+        let token = &editor.token;
         let path = editor.create("status-pages", status_page_json(&[])).await;
         for name in ["", "acme/status", "Müller Status"] {
             let body = json!({ "name": name, "title": "Acme" });

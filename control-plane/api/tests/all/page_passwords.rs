@@ -53,7 +53,8 @@ fn has_private_cache_control(response: &TestResponse) -> bool {
 async fn all_routes_except_subscriber_links_require_password() {
     on_both_databases(async |store| {
         let (editor, path) = create_protected_page(store).await;
-        let (app, shared) = (&editor.app, &editor.app.shared);
+        let app = &editor.app;
+        let shared = &editor.app.shared;
         let cookie = unlock_page(app).await;
         editor.rename(&path, "shop").await;
         shared.status_pages.refresh(&shared.store, &shared.settings().server).await.unwrap();
@@ -103,7 +104,8 @@ async fn all_routes_except_subscriber_links_require_password() {
 async fn password_is_kept_until_explicitly_removed() {
     on_both_databases(async |store| {
         let (editor, path) = create_protected_page(store).await;
-        let (app, cookie) = (&editor.app, unlock_page(&editor.app).await);
+        let app = &editor.app;
+        let cookie = unlock_page(&editor.app).await;
         let mut page_json = editor.patch(&path, json!({ "title": "Other", "password": null })).await;
         assert_eq!(editor.patch(&path, page_json.clone()).await, page_json);
         let mut file = page_definition();

@@ -82,7 +82,8 @@ async fn last_owner_is_protected_and_self_promotion_fails() {
         let me = app.get("/api/v1/me", token).await.json();
         format!("/api/v1/people/{}", me["id"].as_str().unwrap())
     };
-    let (owner_path, admin_path) = (user_path(&owner).await, user_path(&admin).await);
+    let owner_path = user_path(&owner).await;
+    let admin_path = user_path(&admin).await;
     let role = |role: &str| json!({ "role": role });
 
     app.request(Method::PATCH, &owner_path, &owner, role("admin")).await.assert_status(409);

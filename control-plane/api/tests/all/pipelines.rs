@@ -24,7 +24,8 @@ async fn get(fixture: &SecretsFixture, path: &str) -> Value {
 #[tokio::test]
 async fn apply_rejects_resources_owned_by_other_source() {
     on_both_databases(async |store| {
-        let (fixture, options) = (SecretsFixture::new(store).await, json!({ "take_over": false, "prune": true }));
+        let fixture = SecretsFixture::new(store).await;
+        let options = json!({ "take_over": false, "prune": true });
         apply(&fixture, "payments", json!([monitor("api", "payments")]), options.clone()).await;
         let mut renamed = monitor("other", "search");
         renamed["renamed_from"] = json!("api");
@@ -86,7 +87,8 @@ async fn omitting_templates_from_file_restores_defaults() {
         let fixture = SecretsFixture::new(store).await;
         let plain = json!({ "kind": "Channel", "type": "pagerduty", "name": "a", "config": { "routing_key": "k" } });
         apply(&fixture, "git", json!([plain]), json!({})).await;
-        let (default_templates, mut customized) = (get(&fixture, "channels/a").await["templates"].clone(), plain.clone());
+        let default_templates = get(&fixture, "channels/a").await["templates"].clone();
+        let mut customized = plain.clone();
         customized["templates"] = json!({ "title": "Ours: {{headline}}" });
         for (channel, expect_defaults) in [(customized, false), (plain.clone(), true)] {
             apply(&fixture, "git", json!([channel]), json!({})).await;
@@ -100,9 +102,11 @@ async fn omitting_templates_from_file_restores_defaults() {
 #[tokio::test]
 async fn renamed_from_preserves_monitor_id() {
     on_both_databases(async |store| {
-        let (fixture, prune) = (SecretsFixture::new(store).await, json!({ "prune": true }));
+        let fixture = SecretsFixture::new(store).await;
+        let prune = json!({ "prune": true });
         apply(&fixture, "git", json!([monitor("old", "")]), prune.clone()).await;
-        let (id, mut renamed) = (get(&fixture, "monitors/old").await["id"].clone(), monitor("new", ""));
+        let id = get(&fixture, "monitors/old").await["id"].clone();
+        let mut renamed = monitor("new", "");
         renamed["renamed_from"] = json!("old");
         for unchanged in [0, 2] {
             let result = apply(&fixture, "git", json!([monitor("old", "b"), renamed]), prune.clone()).await;
@@ -152,7 +156,8 @@ async fn viewer_dry_run_does_not_leak_secrets() {
 #[tokio::test]
 async fn reapplying_maintenance_windows_is_idempotent() {
     on_both_databases(async |store| {
-        let (fixture, prune) = (SecretsFixture::new(store).await, json!({ "prune": true }));
+        let fixture = SecretsFixture::new(store).await;
+        let prune = json!({ "prune": true });
         let in_one_hour = hyperverge_api_types::Timestamp::from(
             hyperverge_control_base::clock::wall() + TimeDelta::from_hours(1),
         );
@@ -160,7 +165,8 @@ async fn reapplying_maintenance_windows_is_idempotent() {
             json!({ "kind": "maintenance-window", "name": name, "matchers": { "monitors": ["*"] },
                 "starts_at": starts_at, "ends_at": ends_at, "repeats": repeats })
         };
-        let (start, end) = (json!("2024-01-07T02:00:00Z"), json!("2024-01-07T04:00:00Z"));
+        let start = json!("2024-01-07T02:00:00Z");
+        let end = json!("2024-01-07T04:00:00Z");
         let one_hour_ago = hyperverge_api_types::Timestamp(in_one_hour.0 - 7_200_000);
         let mut resources = json!([
             window(

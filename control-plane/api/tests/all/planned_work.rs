@@ -13,7 +13,8 @@ use serde_json::{Value, json};
 async fn setup_page_with_window(store: Store) -> (EditorClient, String, String) {
     let editor = EditorClient::new(store).await;
     editor.create_monitor("db", json!({ "labels": { "team": "data" } })).await;
-    let (path, now) = (editor.create("status-pages", status_page_json(&["db"])).await, editor.now().await);
+    let path = editor.create("status-pages", status_page_json(&["db"])).await;
+    let now = editor.now().await;
     let subscription = PendingSubscription {
         page: id_from_path(&path),
         address: "a@example.com".into(),
@@ -72,7 +73,8 @@ async fn rescheduling_window_updates_existing_post() {
         let (initial_posts, _) = run_announcements(&editor).await;
         let now = editor.now().await;
         for (from, until, updates) in [(2, 4, 2), (6, 7, 3)] {
-            let (from, until) = (timestamp_json(now + from * HOUR), timestamp_json(now + until * HOUR));
+            let from = timestamp_json(now + from * HOUR);
+            let until = timestamp_json(now + until * HOUR);
             let mut body = editor.get(&window).await;
             (body["starts_at"], body["ends_at"]) = (json!(from), json!(until));
             let replacement =

@@ -59,7 +59,8 @@ async fn monitor_rename_updates_pages_suppressions_and_dependents() {
 async fn references_track_monitors_through_name_swap() {
     on_both_databases(async |store| {
         let editor = EditorClient::new(store).await;
-        let (monitor_a, monitor_b) = (editor.create_monitor("a", json!({})).await, editor.create_monitor("b", json!({})).await);
+        let monitor_a = editor.create_monitor("a", json!({})).await;
+        let monitor_b = editor.create_monitor("b", json!({})).await;
         let window = editor.create_maintenance_window(json!({ "monitors": ["a"] })).await;
         let page = editor.create("status-pages", status_page_json(&["a", "b"])).await;
         for (monitor, name) in [(&monitor_a, "aside"), (&monitor_b, "a"), (&monitor_a, "b")] {

@@ -54,7 +54,8 @@ async fn concurrent_writes_across_replicas_stay_consistent() {
     on_both_databases(async |store| {
         let apps = replicas(&store);
         let token = register_owner_concurrently(&apps).await;
-        let (token, apps) = (token.as_str(), &apps);
+        let token = token.as_str();
+        let apps = &apps;
 
         let monitor = json!({ "name": "one", "target": "https://example.com/" });
         let key = ("idempotency-key", "k");
@@ -134,7 +135,8 @@ async fn concurrent_channel_delete_leaves_no_dangling_references() {
     on_both_databases(async |store| {
         let apps = replicas(&store);
         let token = register_owner_concurrently(&apps).await;
-        let (token, apps) = (token.as_str(), &apps);
+        let token = token.as_str();
+        let apps = &apps;
         for round in 0..6 {
             let name = format!("c{round}");
             let channel = json!({ "name": name, "kind": "webhook",
@@ -165,7 +167,8 @@ async fn concurrent_acknowledgements_and_comments_keep_timeline_consistent() {
         let other_token = apps[0].create_member_token(organisation, Role::Editor).await;
         let (incident, _) = insert_open_incident(&apps[0], organisation, "checkout").await;
         let path = format!("/api/v1/incidents/{incident}");
-        let (acknowledge_path, comments_path) = (format!("{path}/acknowledge"), format!("{path}/comments"));
+        let acknowledge_path = format!("{path}/acknowledge");
+        let comments_path = format!("{path}/comments");
 
         let ack_requests = join_all((0..6).map(|n| {
             let token = if n % 3 == 0 { &token } else { &other_token };

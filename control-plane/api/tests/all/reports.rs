@@ -36,7 +36,8 @@ async fn past_report_is_unaffected_by_rename_relabel_and_deletion() {
 
         let path = format!("reports?{period}&label=team:shop");
         let before = fixture.get(&path).await;
-        let (total, objectives) = (&before["total"], &before["objectives"]);
+        let total = &before["total"];
+        let objectives = &before["objectives"];
         assert_eq!(
             json!([total["monitors"], total["time"]["uptime"], total["time"]["unknown"]]),
             json!([1, 0.975, 72_000.0])

@@ -23,8 +23,10 @@ fn file_secret_body(file: &Path) -> Value {
 #[tokio::test]
 async fn secret_source_is_restricted_to_allowed_directory() {
     on_both_databases(async |store| {
-        let (fixture, root) = (SecretsFixture::new(store).await, tempfile::tempdir().unwrap());
-        let (allowed_dir, outside_file) = (root.path().join("own"), root.path().join("other"));
+        let fixture = SecretsFixture::new(store).await;
+        let root = tempfile::tempdir().unwrap();
+        let allowed_dir = root.path().join("own");
+        let outside_file = root.path().join("other");
         fs::create_dir(&allowed_dir).unwrap();
         fs::write(allowed_dir.join("token"), "a").unwrap();
         fs::write(&outside_file, "b").unwrap();
@@ -52,8 +54,10 @@ async fn secret_source_is_restricted_to_allowed_directory() {
 #[tokio::test]
 async fn last_value_is_kept_while_source_is_unavailable() {
     on_both_databases(async |store| {
-        let (fixture, dir) = (SecretsFixture::new(store).await, tempfile::tempdir().unwrap());
-        let (file, shared) = (dir.path().join("token"), &fixture.app.shared);
+        let fixture = SecretsFixture::new(store).await;
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("token");
+        let shared = &fixture.app.shared;
         fs::write(&file, "first\n").unwrap();
         allow_secret_dir(&fixture, dir.path());
         fixture.app.post("/api/v1/secrets", &fixture.admin_token, file_secret_body(&file)).await.assert_status(201);

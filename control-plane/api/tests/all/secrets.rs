@@ -202,7 +202,8 @@ async fn slack_webhook_path_is_fully_redacted() {
     let patch = async |body| fixture.app.request(Method::PATCH, &path, &fixture.editor_token, body).await;
     assert_eq!(patch(fetched.clone()).await.assert_status(200).json()["revision"], 1, "nothing changed");
     let stored_config = async || {
-        let (id, organisation) = (fetched["id"].as_str().unwrap().parse().unwrap(), fixture.organisation);
+        let id = fetched["id"].as_str().unwrap().parse().unwrap();
+        let organisation = fixture.organisation;
         let mut tx = fixture.app.shared.store.read().await.unwrap();
         let stored = channels::get(&mut tx, organisation, id).await.unwrap().unwrap();
         serde_json::to_value(decrypt_config(&fixture.app.shared.keys, &stored).unwrap()).unwrap()

@@ -38,7 +38,8 @@ async fn create_page_with_subscribers(app: &TestApp, owner: &str, name: &str, ad
     let (organisation_id, page) = status_pages::find_by_name(&mut tx, name).await.unwrap().unwrap();
     for address in addresses {
         let (kind, address) = SubscriberKind::parse_address(address).unwrap();
-        let (id, page_id) = (clock::new_id(), page.id);
+        let id = clock::new_id();
+        let page_id = page.id;
         let subscriber = Subscriber {
             organisation_id,
             id,
@@ -74,7 +75,8 @@ fn webhook_urls(receiver: &MockReceiver, count: usize) -> Vec<String> {
 #[tokio::test]
 async fn hanging_subscribers_do_not_delay_other_pages() {
     on_both_databases(async |store| {
-        let (app, mut server) = (TestApp::with_store(store), SmtpServer::start().await);
+        let app = TestApp::with_store(store);
+        let mut server = SmtpServer::start().await;
         let mut settings = Settings::clone(&app.shared.settings());
         settings.mail.connections = 100;
         app.shared.set_settings(settings);
@@ -83,7 +85,8 @@ async fn hanging_subscribers_do_not_delay_other_pages() {
         let hanging = MockReceiver::start(vec![MockResponse::Hang; 1_000]).await;
         let mut addresses = webhook_urls(&hanging, 40);
         addresses.extend((0..40).map(|number| format!("hang-{number}@example.com")));
-        let ((_, owner), (_, other_owner)) = (app.create_organisation().await, app.create_organisation().await);
+        let (_, owner) = app.create_organisation().await;
+        let (_, other_owner) = app.create_organisation().await;
         for page in ["a", "b", "c", "d", "e"] {
             create_page_with_subscribers(&app, &owner, page, &addresses).await;
             publish_post(&app, &owner, page).await;
@@ -107,11 +110,13 @@ async fn hanging_subscribers_do_not_delay_other_pages() {
 #[tokio::test]
 async fn subscriber_emails_respect_daily_limit() {
     on_both_databases(async |store| {
-        let (app, mut server) = (TestApp::with_store(store), SmtpServer::start().await);
+        let app = TestApp::with_store(store);
+        let mut server = SmtpServer::start().await;
         let mut settings = Settings::clone(&app.shared.settings());
         settings.mail.bulk_per_day = 2;
         app.shared.set_settings(settings);
-        let (_notifier, (_, owner)) = (spawn_notifier(&app, Some(&server)), app.create_organisation().await);
+        let _notifier = spawn_notifier(&app, Some(&server));
+        let (_, owner) = app.create_organisation().await;
         let addresses: Vec<_> =
             (0..3).map(|number| format!("reader-{number}@example.com")).collect();
         create_page_with_subscribers(&app, &owner, "a", &addresses).await;
@@ -134,7 +139,8 @@ async fn subscriber_emails_respect_daily_limit() {
 
 #[tokio::test]
 async fn hanging_subscribers_leave_smtp_connection_for_alerts() {
-    let (app, server) = (TestApp::new().await, SmtpServer::start().await);
+    let app = TestApp::new().await;
+    let server = SmtpServer::start().await;
     let _notifier = spawn_notifier(&app, Some(&server));
     let (_, owner) = app.create_organisation().await;
     let hanging = MockReceiver::start(vec![MockResponse::Hang; 10]).await;

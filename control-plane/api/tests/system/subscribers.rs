@@ -200,7 +200,8 @@ async fn page_supports_custom_domain_and_network_allowlist() {
     // Run the background task that each control plane uses to refresh status pages every few
     // seconds.
     let stop = CancellationToken::new();
-    let (shared, roles) = (app.shared.clone(), Roles::new(&[]));
+    let shared = app.shared.clone();
+    let roles = Roles::new(&[]);
     let process = TaskContext { shared, roles, can_scrub_database: false, stop: stop.clone() };
     let refresh_task = tokio::spawn(table::STATUS_PAGES.run(process));
     let get_via_custom_domain = async |path: &str| {

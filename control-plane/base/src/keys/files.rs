@@ -63,7 +63,9 @@ pub fn load(
 ) -> Result<Keys, KeyFileError> {
     let load_kind = |kind| load_ring(settings, kind, signs_assignments, on_missing);
     let [link, assignment, session, wrapping] = KeyKind::ALL;
-    let (link, session, wrapping) = (load_kind(link)?, load_kind(session)?, load_kind(wrapping)?);
+    let link = load_kind(link)?;
+    let session = load_kind(session)?;
+    let wrapping = load_kind(wrapping)?;
     let keys = Keys::new([link, load_kind(assignment)?, session, wrapping]);
 
     let dir = settings.keys_dir();
@@ -92,10 +94,11 @@ pub fn read_seeds(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFi
     }
 
     let path = settings.keys_dir().join(kind.file_name());
-    let (location, text) = match kind.is_inline(key_settings) {
-        true => (format!("keys.{kind}"), kind.inline_value(key_settings).expose().to_owned()),
-        false => (path.display().to_string(), read_private_file(path)?),
-    };
+    let (location, text) = if kind.is_inline(key_settings) {
+(format!("keys.{kind}"), kind.inline_value(key_settings).expose().to_owned())
+} else {
+(path.display().to_string(), read_private_file(path)?)
+};
     kind.parse(&text).ok_or(KeyFileError::Format { location, rule: kind.format_hint() })
 }
 
@@ -118,7 +121,8 @@ fn load_ring(
 }
 
 fn public_assignment_keys(settings: &Settings) -> Result<Vec<Key>, KeyFileError> {
-    let (kind, path) = (KeyKind::Assignment, settings.keys_dir().join(PUBLIC_KEY_FILE));
+    let kind = KeyKind::Assignment;
+    let path = settings.keys_dir().join(PUBLIC_KEY_FILE);
     let format_error = |rule| KeyFileError::Format { location: path.display().to_string(), rule };
     if path.exists() && !kind.is_inline(&settings.keys) {
         let text = fs::read_to_string(&path).map_err(|error| io_error(&path, error))?;

@@ -143,8 +143,10 @@ mod tests {
 
     #[test]
     fn parse_accepts_multiple_pem_and_hex_keys() {
-        let (kind, seeds) = (KeyKind::Link, vec![[1; 32], [2; 32]]);
-        let (first, second) = (kind.encode(&seeds[..1]), hex::encode(seeds[1]));
+        let kind = KeyKind::Link;
+        let seeds = vec![[1; 32], [2; 32]];
+        let first = kind.encode(&seeds[..1]);
+        let second = hex::encode(seeds[1]);
         for text in [
             kind.encode(&seeds),
             kind.encode(&seeds).replace('\n', "\r\n"),

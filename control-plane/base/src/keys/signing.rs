@@ -44,8 +44,8 @@ impl Keys {
     /// after old keys are retired.
     pub fn enrolment_keys(&self) -> TokenKeys {
         let rings = self.rings();
-        let (link, assignment) =
-            (rings[KeyKind::Link].active(), rings[KeyKind::Assignment].current());
+        let link = rings[KeyKind::Link].active();
+        let assignment = rings[KeyKind::Assignment].current();
         TokenKeys {
             link: link.iter().filter_map(|key| key.public).collect(),
             assignment: assignment.public.expect(MISSING_KEY_MESSAGE),

@@ -44,10 +44,11 @@ pub struct LoadedSettings {
 impl LoadedSettings {
     /// Returns the settings, or all of the errors if there were any.
     pub fn into_result(self) -> Result<(Settings, SettingSources), LoadError> {
-        match self.errors.is_empty() {
-            true => Ok((self.settings, self.sources)),
-            false => Err(LoadError::Multiple(self.errors)),
-        }
+        if self.errors.is_empty() {
+Ok((self.settings, self.sources))
+} else {
+Err(LoadError::Multiple(self.errors))
+}
     }
 }
 
@@ -260,7 +261,8 @@ mod tests {
         environment: &[(String, String)],
         flags: &[Override],
     ) -> Result<(Settings, SettingSources), LoadError> {
-        let (environment, flags) = (environment.to_vec(), flags.to_vec());
+        let environment = environment.to_vec();
+        let flags = flags.to_vec();
         ConfigLoader { file: file.map(Path::to_owned), environment, flags }
             .load(&|_, _| Err("no manager".into()))?
             .into_result()

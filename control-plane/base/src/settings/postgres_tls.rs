@@ -11,7 +11,8 @@ const ROOT_CERT_PARAMS: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
 
 /// Adjusts `options`, which must have been parsed from `url`, to match libpq's TLS behaviour.
 pub(super) fn apply_libpq_semantics(options: PgConnectOptions, url: &str) -> sqlx::Result<PgConnectOptions> {
-    let (mode, root_cert) = (options.get_ssl_mode(), connection_param(url, &ROOT_CERT_PARAMS, "PGSSLROOTCERT"));
+    let mode = options.get_ssl_mode();
+    let root_cert = connection_param(url, &ROOT_CERT_PARAMS, "PGSSLROOTCERT");
     let has_mode = connection_param(url, &SSL_MODE_PARAMS, "PGSSLMODE").is_some();
     Ok(match (root_cert.as_deref(), mode) {
         (Some("system"), mode) if has_mode && !matches!(mode, PgSslMode::VerifyFull) => {

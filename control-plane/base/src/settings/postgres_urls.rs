@@ -34,7 +34,8 @@ pub fn are_same_databases(left: &[PgConnectOptions], right: &[PgConnectOptions])
 /// Merges `database.password` and `tls.ca_file` into `database.url`, so that every command uses
 /// them.
 pub(super) fn merge_password_and_ca(settings: &mut Settings) {
-    let (text, password) = (settings.database.url.expose(), settings.database.password.expose());
+    let text = settings.database.url.expose();
+    let password = settings.database.password.expose();
     let ca_file = settings.tls.ca_file.as_str();
     let is_postgres = SCHEMES.iter().any(|scheme| text.starts_with(scheme));
     if !is_postgres || (password.is_empty() && ca_file.is_empty()) {

@@ -62,10 +62,11 @@ impl SmtpServer {
         let user = percent_decode(url.username()).ok().filter(|user| !user.is_empty());
         let port = url.port().unwrap_or(if url.scheme() == "smtps" { 465 } else { 25 });
         let server = Self { url, port, tls, user, credentials };
-        match server.credentials.is_some() && !server.is_secure() {
-            true => Err(SmtpUrlError::PasswordWithoutTls),
-            false => Ok(server),
-        }
+        if server.credentials.is_some() && !server.is_secure() {
+Err(SmtpUrlError::PasswordWithoutTls)
+} else {
+Ok(server)
+}
     }
 
     /// Returns `true` if credentials can be sent without risk of eavesdropping.

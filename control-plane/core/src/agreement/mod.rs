@@ -99,7 +99,8 @@ impl Difference {
     /// Returns the observation from `region`, or `None` if this difference is for another revision.
     pub fn for_region(&self, revision: i64, region: &str) -> Option<RegionMismatch> {
         let observed = self.values_by_region.get(region).filter(|_| self.revision == revision)?;
-        let (reason, message) = (reason_code(self.aspect).to_owned(), observed.clone());
+        let reason = reason_code(self.aspect).to_owned();
+        let message = observed.clone();
         Some(RegionMismatch { since: self.since, reason, message })
     }
 }

@@ -30,10 +30,11 @@ pub fn extract_reading(aspect: Aspect, at: Timestamp, details: &Details) -> Opti
     match aspect {
         Aspect::Answers => {
             let dns = details.dns.as_ref()?;
-            let values = match dns.answers.is_empty() {
-                true => vec![dns.rcode.clone()],
-                false => dns.answers.clone(),
-            };
+            let values = if dns.answers.is_empty() {
+vec![dns.rcode.clone()]
+} else {
+dns.answers.clone()
+};
             let ttl_s = dns.ttl_s.filter(|_| !dns.authoritative).unwrap_or(0);
             let description = format!("answers {}", values.join(", "));
             Some(Reading { at, values, description, ttl: TimeDelta::from_secs(ttl_s.into()) })
@@ -41,7 +42,8 @@ pub fn extract_reading(aspect: Aspect, at: Timestamp, details: &Details) -> Opti
         Aspect::Certificate => {
             let tls = details.tls.as_ref()?;
             let expires_at = format_utc(Timestamp::from_millis(tls.leaf_expires_s.saturating_mul(1_000)));
-            let (fingerprint, issuer) = (short_hash(&tls.fingerprint), &tls.issuer);
+            let fingerprint = short_hash(&tls.fingerprint);
+            let issuer = &tls.issuer;
             single_value(&tls.fingerprint, format!("certificate {fingerprint} by {issuer}, good until {expires_at}"))
         }
         Aspect::Body => {

@@ -14,7 +14,8 @@ pub(super) fn mismatch_since(
     regions: &[&RegionReadings],
     is_ongoing: bool,
 ) -> Option<Timestamp> {
-    let (fail_after, recover_after) = (spec.policy.fail_after, spec.policy.recover_after);
+    let fail_after = spec.policy.fail_after;
+    let recover_after = spec.policy.recover_after;
     let latest = timeline(regions, if is_ongoing { recover_after as usize } else { 1 });
     let all_equal = latest.windows(2).all(|pair| pair[0].1 == pair[1].1);
     if all_equal {
@@ -23,7 +24,9 @@ pub(super) fn mismatch_since(
 
     let check_count = fail_after.max(if is_ongoing { recover_after } else { 0 }) as usize;
     let checks = timeline(regions, check_count.saturating_add(1));
-    let (mut seen, mut recurrences, mut since) = (BTreeSet::new(), 0, None);
+    let mut seen = BTreeSet::new();
+    let mut recurrences = 0;
+    let mut since = None;
     for (index, (at, value)) in checks.iter().enumerate() {
         let is_new = seen.insert(value);
         let has_changed = index > 0 && checks[index - 1].1 != *value;

@@ -68,7 +68,9 @@ pub fn initial_max_part_bytes(total: usize) -> usize {
 ///
 /// An item larger than `limit` gets its own range. Always returns at least one range.
 pub fn split_by_size(sizes: &[usize], limit: usize) -> Vec<Range<usize>> {
-    let (mut pieces, mut start, mut piece_size) = (Vec::new(), 0, 0);
+    let mut pieces = Vec::new();
+    let mut start = 0;
+    let mut piece_size = 0;
     for (index, size) in sizes.iter().enumerate() {
         if piece_size + size > limit && index > start {
             pieces.push(start..index);

@@ -87,10 +87,11 @@ pub fn compare(proposed: &[Outage], baseline: &[Outage]) -> Vec<OutageComparison
     for (index, notified_at) in unmatched {
         let outage = &proposed[index];
         let had_incident = baseline.iter().any(|baseline_outage| overlaps(outage, baseline_outage));
-        let reason = match had_incident {
-            true => "there was an incident, and it had no notification of its own",
-            false => "there was no incident",
-        };
+        let reason = if had_incident {
+"there was an incident, and it had no notification of its own"
+} else {
+"there was no incident"
+};
         comparisons.push(OutageComparison {
             difference: Difference::New,
             proposed: Some(index),

@@ -50,7 +50,8 @@ pub caveats: Vec<String>,
 pub fn build_report(params: &BacktestParams, history: &History, actual: Vec<Outage>, input_stats: InputStats) -> Report {
     let BacktestParams { proposed, current, from, until, group_wait } = params;
     let simulate = |spec| trim_before(run(history, ReplayPolicy::Override(spec), *group_wait, *until), *from);
-    let (proposed_outages, current_outages) = (simulate(proposed), simulate(current));
+    let proposed_outages = simulate(proposed);
+    let current_outages = simulate(current);
     let compared_to_actual = compare(&proposed_outages, &actual);
     let compared_to_current = compare(&proposed_outages, &current_outages);
     Report {

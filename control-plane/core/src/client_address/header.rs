@@ -33,8 +33,10 @@ fn parse_element(element: &str) -> Hop {
 
 /// Splits `text` at each `separator` that is not inside a quoted string.
 fn split_outside_quotes(text: &str, separator: char) -> Vec<&str> {
-    let (mut parts, mut start) = (Vec::new(), 0);
-    let (mut quoted, mut escaped) = (false, false);
+    let mut parts = Vec::new();
+    let mut start = 0;
+    let mut quoted = false;
+    let mut escaped = false;
     for (index, char) in text.char_indices() {
         match char {
             _ if escaped => escaped = false,
@@ -56,7 +58,8 @@ fn unquote(value: &str) -> Option<String> {
     let Some(rest) = value.strip_prefix('"') else {
         return (!value.contains('"')).then(|| value.to_owned());
     };
-    let (mut text, mut chars) = (String::new(), rest.chars());
+    let mut text = String::new();
+    let mut chars = rest.chars();
     loop {
         match chars.next()? {
             '"' => return chars.next().is_none().then_some(text),

@@ -132,8 +132,10 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
     };
     let voting_regions = u32::try_from(regions.len()).unwrap_or(u32::MAX);
     let required_votes = quorum.votes(voting_regions);
-    let (down, degraded) = (count(RegionState::Down), count(RegionState::Degraded));
-    let (up, no_data) = (count(RegionState::Up), count(RegionState::Unknown));
+    let down = count(RegionState::Down);
+    let degraded = count(RegionState::Degraded);
+    let up = count(RegionState::Up);
+    let no_data = count(RegionState::Unknown);
 
     let verdict = if voting_regions < required_votes {
         Verdict::Unknown

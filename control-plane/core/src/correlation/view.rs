@@ -134,7 +134,8 @@ fn apply_failure_rate(view: RegionView, region: &MonitorRegion) -> RegionView {
         (Some(RegionFailureRate::Failing { state, since, message, .. }), base_state)
             if base_state != RegionState::Unknown =>
         {
-            let (reason, message) = (Some(FAILURE_RATE.to_owned()), Some(message.clone()));
+            let reason = Some(FAILURE_RATE.to_owned());
+            let message = Some(message.clone());
             RegionView {
                 state: *state,
                 since: Some(*since),
@@ -330,7 +331,8 @@ mod tests {
         assert_eq!(last_observation(&test_region(None), ms(5_000), NOW), Some(healthy));
 
         let failing_region = test_region(Some((1, "connect_refused", NOW - ms(10))));
-        let (at, since) = (NOW - ms(10), Some(NOW - ms(10)));
+        let at = NOW - ms(10);
+        let since = Some(NOW - ms(10));
         let failing = LastObservation { failing_since: since, healthy_since: None, at };
         assert_eq!(last_observation(&failing_region, ms(5_000), NOW), Some(failing));
 

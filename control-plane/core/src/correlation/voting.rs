@@ -52,10 +52,11 @@ pub fn vote_exclusions(regions: &[VoteEligibility]) -> Vec<Option<VoteExclusion>
         let is_initial_region =
             region.assigned_at.is_some_and(|at| first_check.is_none_or(|first| at <= first));
         let has_vote = region.able_at.is_some() || (is_initial_region && !region.has_refused);
-        match region.is_revoked {
-            true => Some(VoteExclusion::Revoked),
-            false => (!has_vote).then_some(VoteExclusion::NeverAble),
-        }
+        if region.is_revoked {
+Some(VoteExclusion::Revoked)
+} else {
+(!has_vote).then_some(VoteExclusion::NeverAble)
+}
     };
     regions.iter().map(exclusion_for).collect()
 }

@@ -102,7 +102,9 @@ impl ComparedMonitor {
             _ => OtherRegionsStatus::from_region(other),
         };
         let other_regions = others.map(status).max().unwrap_or(OtherRegionsStatus::NoRegion);
-        let (detail, since, region) = (description.clone(), region.since, Some(region));
+        let detail = description.clone();
+        let since = region.since;
+        let region = Some(region);
         Finding {
             monitor: self,
             region,
@@ -187,7 +189,8 @@ fn find_outdated_certificate<'a>(
 
     let format_date =
         |seconds: i64| date::utc(seconds.saturating_mul(1_000)).strftime("%Y-%m-%d").to_string();
-    let (expiry_date, newer_expiry_date) = (format_date(certificate.expires_s), format_date(first_newer.expires_s));
+    let expiry_date = format_date(certificate.expires_s);
+    let newer_expiry_date = format_date(first_newer.expires_s);
     Some(Finding {
         since: certificate.since.max(first_newer.since),
         detail: format!("the certificate expires on {expiry_date}, elsewhere on {newer_expiry_date}"),

@@ -63,9 +63,11 @@ pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
             None => resolution_condition(incident, *end, input.selectors, now),
         };
         let Incident { verdict, scope, started_at, opened_at, .. } = *incident;
-        let (cause, details) = (incident.cause.clone(), incident.details.clone());
+        let cause = incident.cause.clone();
+        let details = incident.details.clone();
         let open = OpenIncident { cause, details, ..OpenIncident::new(verdict, scope, started_at, opened_at) };
-        let (name, change) = (&incident.subject_name, reconcile(Some(&open), condition, now));
+        let name = &incident.subject_name;
+        let change = reconcile(Some(&open), condition, now);
         let is_resolved = change.as_ref().is_some_and(|change| change.kind() == EventKind::Resolved);
         let recovered_at = end.filter(|_| is_resolved).map(|(at, _)| at.max(started_at));
         changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at }));
@@ -86,7 +88,8 @@ pub fn plan<'a>(input: &Input<'a>, now: Timestamp) -> Vec<SubjectChange<'a>> {
 /// Returns the unsuppressed findings keyed by subject ID, and the IDs of all subjects that are
 /// still slow.
 fn collect_slow_subjects<'a>(input: &Input<'a>) -> (BTreeMap<String, Vec<Finding<'a>>>, BTreeSet<String>) {
-    let (mut findings_by_subject, mut still_slow) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
+    let mut findings_by_subject = BTreeMap::<_, Vec<_>>::new();
+    let mut still_slow = BTreeSet::new();
     for monitor in input.monitors {
         let matches_monitor = |suppression: &Suppression| suppression.matchers.matches_monitor(&monitor.name, &monitor.labels);
         let is_suppressed = input.suppressions.iter().any(matches_monitor);
@@ -137,7 +140,8 @@ fn list_monitor_names(findings: &[Finding<'_>]) -> String {
 
 fn build_failure(findings: &[Finding<'_>]) -> Failure {
     let largest = group_findings(findings.iter().cloned()).remove(0);
-    let (representative, names) = (&largest.representative, list_monitor_names(findings));
+    let representative = &largest.representative;
+    let names = list_monitor_names(findings);
     let summary = format!("{} {names}", largest.summary());
 
     // Response times change with every check, so only update the incident when its region, its

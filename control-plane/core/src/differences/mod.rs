@@ -85,7 +85,8 @@ impl Difference<'_> {
             [finding] => finding.monitor.name.clone(),
             findings => format!("{} monitors", findings.len()),
         };
-        let (since, other_regions) = (format_utc(*since), other_regions.description());
+        let since = format_utc(*since);
+        let other_regions = other_regions.description();
         format!("{location}: {description} since {since}, for {monitors}. {other_regions}").trim_end().to_owned()
     }
 }

@@ -126,10 +126,11 @@ impl ConfirmationBudget {
     /// Returns whether the rate limits allow rechecking `monitor`. Only requires the `recent` field
     /// to be loaded.
     pub fn recheck_availability(&self, monitor: &MonitorWithRegions) -> RecheckAvailability {
-        match self.recent_counts(RECHECK_ORIGIN, &monitor.spec.connection_host()).allows_recheck() {
-            true => RecheckAvailability::Available,
-            false => RecheckAvailability::RateLimited,
-        }
+        if self.recent_counts(RECHECK_ORIGIN, &monitor.spec.connection_host()).allows_recheck() {
+RecheckAvailability::Available
+} else {
+RecheckAvailability::RateLimited
+}
     }
 
     fn try_confirm(

@@ -36,13 +36,16 @@ pub fn count_reports(
     let row_before_edit = row.clone().filter(|row| row.revision != revision);
     let mut first_started_at = None;
     let mut counter = StreakCounter::new(revision, thresholds, row, previous_check);
-    let (mut needs_confirmation, mut recovered, mut outdated_history) = (false, None, None);
+    let mut needs_confirmation = false;
+    let mut recovered = None;
+    let mut outdated_history = None;
     let state = |counter: &StreakCounter| counter.row().map_or(RegionState::Up, |row| row.state);
     let mut latest_check_at =
         counter.row().map_or(previous_check.map(|check| check.started_at), |row| row.latest_check_at);
 
     for report in reports {
-        let (previous_state, latest_slot) = (state(&counter), counter.latest_slot());
+        let previous_state = state(&counter);
+        let latest_slot = counter.latest_slot();
         counter.record(report, now);
         let SlotReport::Check(check) = report else { continue };
         first_started_at.get_or_insert(check.started_at);
@@ -108,7 +111,9 @@ pub fn update_failure_rate<'a>(
 /// if the region wasn't failing before the edit.
 fn recovery_row_after_edit(row: StateRow, revision: i64, started_at: Timestamp) -> Option<StateRow> {
     let since = row.streak_started_at.filter(|_| row.successes > 0).or(Some(started_at));
-    let (state, reason, message) = (RegionState::Up, None, None);
+    let state = RegionState::Up;
+    let reason = None;
+    let message = None;
     matches!(row.state, RegionState::Down | RegionState::Degraded).then_some(StateRow {
         revision,
         state,

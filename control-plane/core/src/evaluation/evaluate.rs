@@ -72,15 +72,13 @@ pub(super) fn evaluate_with_override(
     }
 
     let Plan { change, settle_until, transitions } =
-        match is_awaiting_restarted_region(snapshot, &input.evaluation, now)
-            || is_failure_spreading(snapshot, &input.evaluation, now)
-        {
-            true => {
-                next.scope = Some(Scope::Local);
+        if is_awaiting_restarted_region(snapshot, &input.evaluation, now)
+            || is_failure_spreading(snapshot, &input.evaluation, now) {
+next.scope = Some(Scope::Local);
                 Plan { change: None, settle_until: input.settle_until, transitions: input.transitions.clone() }
-            }
-            false => plan(&input, now),
-        };
+} else {
+plan(&input, now)
+};
     (next.settle_until, next.turns) = (settle_until, transitions);
 
     let lacks_recovery_proof = |open: &OpenIncident| change.is_none() && open.recovery_proof(&input.evaluation).is_none();

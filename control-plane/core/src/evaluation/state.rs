@@ -18,7 +18,8 @@ pub(super) fn next_state(
         return state.clone();
     }
 
-    let (verdict, scope) = (evaluation.verdict, evaluation.scope);
+    let verdict = evaluation.verdict;
+    let scope = evaluation.scope;
     let since = verdict_since(state, evaluation, now);
     let outage = incident.as_ref().filter(|open| open.max_down_scope.is_some());
     let recovered_at = outage.filter(|_| verdict != Verdict::Down).and_then(|open| {

@@ -29,7 +29,8 @@ pub fn unchanged_until(
     rechecks: RecheckAvailability,
     now: Timestamp,
 ) -> Option<Timestamp> {
-    let (monitor, state) = (&snapshot.monitor, changes.state.as_ref().unwrap_or(&snapshot.state));
+    let monitor = &snapshot.monitor;
+    let state = changes.state.as_ref().unwrap_or(&snapshot.state);
     // Heartbeat monitors can't be predicted, because their region state is computed for the time at
     // which it is loaded.
     let is_heartbeat = monitor.spec.kind == Kind::Heartbeat;

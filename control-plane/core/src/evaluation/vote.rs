@@ -137,12 +137,11 @@ fn tally_votes(
 
     let would_escalate = pessimistic.verdict.severity_rank() > previous.severity_rank().max(optimistic.verdict.severity_rank());
     let is_equally_severe = optimistic.verdict.severity_rank() > 0 && optimistic.verdict == pessimistic.verdict;
-    match would_escalate || is_equally_severe {
-        true => optimistic,
-        false => {
-            Evaluation { is_recovering: pessimistic.verdict.severity_rank() > optimistic.verdict.severity_rank(), ..pessimistic }
-        }
-    }
+    if would_escalate || is_equally_severe {
+optimistic
+} else {
+Evaluation { is_recovering: pessimistic.verdict.severity_rank() > optimistic.verdict.severity_rank(), ..pessimistic }
+}
 }
 
 /// Returns `true` if the region's latest checks passed, but not yet enough of them to be up.

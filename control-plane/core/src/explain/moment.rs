@@ -141,7 +141,8 @@ fn describe_streaks(spec: &MonitorSpec, regions: &[MonitorRegion]) -> impl Itera
     regions.iter().filter_map(move |monitor_region| {
         let row = monitor_region.row.as_ref()?;
         let is_starting_to_fail = row.failures > 0 && row.state == RegionState::Up && monitor_region.failure_rate.is_none();
-        let (region, failures) = (&monitor_region.region, row.failures);
+        let region = &monitor_region.region;
+        let failures = row.failures;
         is_starting_to_fail.then(|| {
             format!("region {region} had {failures} of the {fail_after} failures that make it down")
         })

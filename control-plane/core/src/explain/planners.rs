@@ -128,7 +128,8 @@ impl TrustEvidence {
                 })
             }
             TrustDecision::Regained { subject, id } => {
-                let (name, started_at) = (stored.subject, stored.started_at);
+                let name = stored.subject;
+                let started_at = stored.started_at;
                 let condition = trusted_condition(&vantage, (subject, &id), (name, started_at), stored.at);
                 let resolution = reconcile(Some(&reconstruct_incident(stored)), condition, stored.at);
                 resolution.filter(|_| replayed.incidents_to_resolve.contains(&(subject, id)))

@@ -28,7 +28,8 @@ node_failures: u32,
 
 impl Cause {
     pub(super) fn record_failure(&mut self, check: &CheckReport) {
-        let (reason, message) = (check.reason.as_deref(), check.message.as_deref());
+        let reason = check.reason.as_deref();
+        let message = check.message.as_deref();
         let failure = check.failure.as_deref();
         let node = match failure {
             Some(failure) => failure.node.clone(),

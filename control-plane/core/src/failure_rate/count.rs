@@ -53,10 +53,11 @@ impl RecentChecks {
         }
 
         self.infer_successes(at, rule);
-        match is_failure {
-            true => self.record_failure(region_id, check, rule),
-            false => self.record_success(region_id, at, rule),
-        }
+        if is_failure {
+self.record_failure(region_id, check, rule)
+} else {
+self.record_success(region_id, at, rule)
+}
     }
 
     /// Discards non-voting regions and any state that is too old or in the future. Discards
@@ -115,16 +116,18 @@ impl RecentChecks {
     }
 
     fn record_failure(&mut self, region_id: RegionId, check: &CheckReport, rule: &FailureRateRule) {
-        let (at, rate_threshold) = (check.started_at, self.outage_threshold(rule));
+        let at = check.started_at;
+        let rate_threshold = self.outage_threshold(rule);
         let window = self.regions.entry(region_id).or_default();
         let is_fresh = at - window.checked_at <= rule.thresholds.stale_after;
         let (started_at, previous_failures) =
             window.run.filter(|_| is_fresh).map_or((at, 0), |run| (run.started_at, run.failures));
 
-        let default_threshold = match window.consecutive_successes() >= MIN_HEALTHY_CHECKS {
-            true => MIN_OUTAGE_FAILURES,
-            false => MAX_RUN_LENGTH,
-        };
+        let default_threshold = if window.consecutive_successes() >= MIN_HEALTHY_CHECKS {
+MIN_OUTAGE_FAILURES
+} else {
+MAX_RUN_LENGTH
+};
         let failures = previous_failures + 1;
         let is_outage = failures >= rate_threshold.unwrap_or(default_threshold.max(rule.thresholds.fail_after));
         let is_outage = is_outage || window.run.is_some_and(|run| run.is_outage);

@@ -64,7 +64,8 @@ impl RecentChecks {
         let since = episodes.first()?.started_at;
         self.regions.values_mut().for_each(|window| window.sample_size = checks);
         let is_down = percent >= down_threshold(rule, checks * u32::try_from(window_count).ok()?);
-        let (min_regions, decided_regions) = (Some(rule.quorum), rule.voters.iter().copied().collect());
+        let min_regions = Some(rule.quorum);
+        let decided_regions = rule.voters.iter().copied().collect();
         let undecided_regions = Default::default();
         Some(ActiveRate {
             since,

@@ -131,7 +131,8 @@ fn into_failure(row: NewResult) -> NewResult {
 pub fn latency_factor(at: Timestamp, rng: &mut impl Rng) -> f64 {
     let wave = DAILY_AMPLITUDE
         * (TAU * at.rem_euclid(DAY).as_millis() as f64 / DAY.as_millis() as f64).sin();
-    let (first, second): (f64, f64) = (rng.random(), rng.random());
+    let first: f64 = rng.random();
+    let second: f64 = rng.random();
     let outlier = if first < OUTLIER_PROBABILITY { second } else { 0.0 };
     1.0 + wave + NOISE_AMPLITUDE * (first + second - 1.0) + outlier
 }

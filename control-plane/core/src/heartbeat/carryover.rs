@@ -122,7 +122,8 @@ mod tests {
     #[test]
     fn longer_interval_keeps_fault_until_success() {
         for (minute, fault) in [(62, ("heartbeat_late", 61)), (70, ("heartbeat_missed", 65))] {
-            let (mut pings, daily) = (history_with(PingKind::Success), spec_with_interval(1_440));
+            let mut pings = history_with(PingKind::Success);
+            let daily = spec_with_interval(1_440);
             pings.apply_edit(&spec_with_interval(60), &daily, ts(minute * MINUTE));
             pings.apply_edit(&daily, &daily, ts(80 * MINUTE));
             assert_eq!(state(&daily, &pings, 90), fault);
@@ -156,7 +157,8 @@ mod tests {
 
     #[test]
     fn start_ping_does_not_clear_fault() {
-        let (spec, mut late) = (spec_with_interval(60), history_with(PingKind::Success));
+        let spec = spec_with_interval(60);
+        let mut late = history_with(PingKind::Success);
         late.record_ping(&spec, PingKind::Start, None, ts(62 * MINUTE));
         assert_eq!(state(&spec, &late, 63), ("heartbeat_late", 61));
         assert_eq!(state(&spec, &history_with(PingKind::Start), 1).0, "pending");

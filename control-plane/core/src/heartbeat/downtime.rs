@@ -66,7 +66,8 @@ mod tests {
 
     #[test]
     fn ping_due_during_downtime_leaves_job_unknown() {
-        let (hourly, missed) = (spec(r#""interval": "1h""#), "heartbeat_missed");
+        let hourly = spec(r#""interval": "1h""#);
+        let missed = "heartbeat_missed";
         assert_eq!(
             states(&hourly, 55..62, [64, 65, 126, 127]),
             ["up", REPORT_LOST, REPORT_LOST, missed]
@@ -80,7 +81,8 @@ mod tests {
 
     #[test]
     fn unrelated_downtime_does_not_extend_deadline() {
-        let (hourly, missed) = (spec(r#""interval": "1h""#), "heartbeat_missed");
+        let hourly = spec(r#""interval": "1h""#);
+        let missed = "heartbeat_missed";
         for downtime in [5..10, 66..70] {
             assert_eq!(states(&hourly, downtime, [64, 65, 70, 71]), ["up", missed, missed, missed]);
         }
@@ -88,14 +90,16 @@ mod tests {
 
     #[test]
     fn new_job_is_unknown_until_first_deadline() {
-        let (hourly, pings) = (spec(r#""interval": "1h""#), PingHistory::default());
+        let hourly = spec(r#""interval": "1h""#);
+        let pings = PingHistory::default();
         assert_eq!(job_status(&hourly, &pings, ts(HOUR)).no_data.unwrap().reason, "pending");
         assert!(job_status(&hourly, &pings, ts(2 * HOUR)).fault.is_some());
     }
 
     #[test]
     fn previous_run_start_does_not_affect_deadline() {
-        let (hourly, mut pings) = (spec(r#""interval": "1h""#), PingHistory::default());
+        let hourly = spec(r#""interval": "1h""#);
+        let mut pings = PingHistory::default();
         for (kind, at) in [(PingKind::Start, 0), (PingKind::Success, MINUTE), (PingKind::Success, HOUR)]
         {
             pings.record_ping(&hourly, kind, None, ts(at));

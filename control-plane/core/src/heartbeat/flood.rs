@@ -109,9 +109,11 @@ mod tests {
 
     #[test]
     fn infrequent_recoveries_apply_immediately() {
-        let (spec, mut pings) = (heartbeat_spec(""), PingHistory::default());
+        let spec = heartbeat_spec("");
+        let mut pings = PingHistory::default();
         for minute in 0..100 {
-            let (kind, now) = (PING_KINDS[1 + minute % 2], minute as i64 * 60_000);
+            let kind = PING_KINDS[1 + minute % 2];
+            let now = minute as i64 * 60_000;
             pings.record_ping(&spec, kind, None, ts(now));
             let is_down = job_status(&spec, &pings, ts(now)).fault.is_some();
             assert_eq!(is_down, kind == PingKind::Failure, "minute {minute}");
@@ -120,7 +122,8 @@ mod tests {
 
     #[test]
     fn start_in_same_millisecond_as_end_is_recorded() {
-        let (spec, mut pings) = (heartbeat_spec(r#""max_run": "1m""#), PingHistory::default());
+        let spec = heartbeat_spec(r#""max_run": "1m""#);
+        let mut pings = PingHistory::default();
         pings.record_ping(&spec, PingKind::Success, None, ts(5));
         pings.record_ping(&spec, PingKind::Start, None, ts(5));
         assert!(job_status(&spec, &pings, ts(61_000)).fault.is_some(), "it runs too long");

@@ -202,7 +202,8 @@ fn immediate_status(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) -> 
     }
 
     if pings.ended_at.is_none() && status.fault.is_none() {
-        let (since, missing_since) = (pings.watched_since, status.next_change_at);
+        let since = pings.watched_since;
+        let missing_since = status.next_change_at;
         status.no_data = Some(NoData { since, missing_since, reason: "pending" });
     }
     pings.carryover().into_iter().fold(status, |status, carryover| carryover.apply(status))
@@ -228,7 +229,8 @@ fn status_from_pings(spec: &MonitorSpec, pings: &PingHistory, now: Timestamp) ->
     };
 
     if let (Some(started_at), Some(run_deadline)) = (running_since, run_deadline.filter(|at| *at <= now)) {
-        let (started_at, max_run) = (format_utc(started_at), options.max_run);
+        let started_at = format_utc(started_at);
+        let max_run = options.max_run;
         let message =
             Description::new(format!("running since {started_at}"), &format!("to end within {max_run}"));
         return with_fault(RegionState::Down, run_deadline, &RAN_TOO_LONG, message);

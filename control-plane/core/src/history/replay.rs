@@ -84,7 +84,8 @@ impl<'a> Replay<'a> {
 
     /// Advances to `now`, which must not be later than [`Self::next_event_at`].
     pub fn advance_to(&mut self, now: Timestamp) {
-        let (previous_revision, previous_time) = (self.current_revision(), self.now);
+        let previous_revision = self.current_revision();
+        let previous_time = self.now;
         self.now = now;
         self.ending = None;
 
@@ -179,7 +180,8 @@ impl<'a> Replay<'a> {
     /// Resets the rows of agents that have regained trust, so that their earlier results don't
     /// count.
     fn reset_after_distrust(&mut self, since: Timestamp) {
-        let (history, now) = (self.history, self.now);
+        let history = self.history;
+        let now = self.now;
         for period in history.distrust_periods.iter().filter(|period| period.ended_between(since, now)) {
             for (region_id, row) in &mut self.rows {
                 let assignee =

@@ -132,10 +132,11 @@ fn certificate_condition(input: &Input<'_>, now: Timestamp) -> (Condition, Optio
 
 fn expiry_warning(input: &Input<'_>, certificate: Certificate, now: Timestamp) -> Failure {
     let remaining = certificate.expires_at - now;
-    let expiry = match remaining > TimeDelta::ZERO {
-        true => format!("certificate expires in {}", format_elapsed(remaining)),
-        false => "certificate has expired".to_owned(),
-    };
+    let expiry = if remaining > TimeDelta::ZERO {
+format!("certificate expires in {}", format_elapsed(remaining))
+} else {
+"certificate has expired".to_owned()
+};
     let regions = region_views(input, |cert| cert.warnings_due(now) > 0, &expiry, now);
     let is_global = regions.iter().all(|region| region.state == RegionState::Degraded);
 

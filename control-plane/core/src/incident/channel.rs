@@ -14,7 +14,9 @@ pub const FAILURE_GRACE_PERIOD: TimeDelta = TimeDelta::from_mins(5);
 
 /// Returns the condition for a failing channel, given the last `error` from its receiver.
 pub fn failing_condition(name: &str, since: Timestamp, error: &str, now: Timestamp) -> Condition {
-    let (name, error, duration) = (sanitise_line(name), sanitise_line(error), format_elapsed(now.saturating_since(since)));
+    let name = sanitise_line(name);
+    let error = sanitise_line(error);
+    let duration = format_elapsed(now.saturating_since(since));
     let summary = format!("the channel {name} has accepted no notification for {duration}: {error}");
     let reason = "other channels are notified, because this one fails";
     let details = Details { delivery_error: Some(error), ..Details::default() };

@@ -30,7 +30,8 @@ pub fn correct_span(
 ) -> Option<CorrectedSpan> {
     let started_at = started_at.unwrap_or(incident.started_at);
     let recovered_at = incident.resolved_at.and(recovered_at).or(incident.recovered_at);
-    let (mut summary, mut details) = (incident.summary.clone(), incident.details.clone());
+    let mut summary = incident.summary.clone();
+    let mut details = incident.details.clone();
 
     if let Some((end, recovery)) = recovered_at.zip(details.recovery.as_mut()) {
         recovery.no_data_note.take_if(|_| all_recovered);

@@ -78,16 +78,18 @@ fn find_ending(input: &Input, open: &OpenIncident) -> Option<ClosureReason> {
 
 /// Returns the condition that resolves an incident after its monitor has recovered.
 pub(super) fn recovered_condition(input: &Input, open: &OpenIncident, proof: Proof, now: Timestamp) -> Condition {
-    let (evaluation, end) = (&input.evaluation, ResolutionOutcome::Recovered(proof));
-    let (remaining_warning, without_data) = (sentence::describe_remaining_warning(evaluation), open.failed_regions_without_data(evaluation));
+    let evaluation = &input.evaluation;
+    let end = ResolutionOutcome::Recovered(proof);
+    let remaining_warning = sentence::describe_remaining_warning(evaluation);
+    let without_data = open.failed_regions_without_data(evaluation);
     let reason = match remaining_warning {
         None => "the verdict is up and no region is down",
         Some(_) => "the outage is over, and a warning remains",
     };
     let reason = format!("{reason}: {}", evaluation.describe_votes());
 
-    let (remaining_warning, duration) =
-        (remaining_warning.unwrap_or_default(), recovered_at(input, now) - open.started_at);
+    let remaining_warning = remaining_warning.unwrap_or_default();
+    let duration = recovered_at(input, now) - open.started_at;
     let mut details = open.details.clone();
     let lacked_data = Finding::from_stored(open.verdict, open.scope) == Finding::NoData;
     let summary = if lacked_data && open.max_down_scope.is_none() {
@@ -150,7 +152,8 @@ pub fn close_unrecovered(
     ending: ClosureReason,
     now: Timestamp,
 ) -> Option<Change> {
-    let (end, text) = (ResolutionOutcome::Unrecovered(ending), sentence::stopped_summary(name, ending));
+    let end = ResolutionOutcome::Unrecovered(ending);
+    let text = sentence::stopped_summary(name, ending);
     resolve(open, labels, (end, None), text, now)
 }
 

@@ -36,8 +36,8 @@ pub(super) fn updated_failure(input: &Input, open: &OpenIncident, finding: Findi
     let more_regions_failing =
         failing_regions(&evaluation.regions).count() > failing_regions(&open.regions).count();
     let became_global = evaluation.scope == Some(Scope::Global) && more_regions_failing;
-    let (is_new_rate, became_full_outage) =
-        (!open.is_failure_rate() && evaluation.is_failure_rate(), open.is_failure_rate() && !evaluation.is_failure_rate());
+    let is_new_rate = !open.is_failure_rate() && evaluation.is_failure_rate();
+    let became_full_outage = open.is_failure_rate() && !evaluation.is_failure_rate();
     let is_intermittent = evaluation.is_failure_rate() || evaluation.is_recovery_uncertain;
     let is_flapping = || input.flap.is_flapping(&input.transitions, flap::Transition { at: now, is_outage: true });
     let after_group_wait = now + input.group_wait;
@@ -99,7 +99,8 @@ fn build_failure(
     skip_reason: &str,
 ) -> Failure {
     let evaluation = &input.evaluation;
-    let (verdict, scope) = (evaluation.verdict, finding.scope(evaluation));
+    let verdict = evaluation.verdict;
+    let scope = finding.scope(evaluation);
     let cause = match finding {
         Finding::NoData => Finding::no_data_cause(evaluation),
         _ => choose_cause(open, evaluation),
@@ -153,8 +154,9 @@ fn choose_cause(open: Option<&OpenIncident>, evaluation: &Evaluation) -> Option<
     let has_new_cause = evaluation.verdict != Verdict::Degraded
         && evaluation.verdict != Verdict::Up
         && votes(&evaluation.cause) > votes(&previous);
-    match !has_new_cause && !evaluation.is_failure_rate() && open.is_some_and(OpenIncident::is_outage) {
-        true => previous,
-        false => evaluation.cause.clone().or(previous.filter(|_| evaluation.down > 0)),
-    }
+    if !has_new_cause && !evaluation.is_failure_rate() && open.is_some_and(OpenIncident::is_outage) {
+previous
+} else {
+evaluation.cause.clone().or(previous.filter(|_| evaluation.down > 0))
+}
 }

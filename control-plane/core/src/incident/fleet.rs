@@ -33,7 +33,8 @@ pub fn region_offline(
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> Condition {
-    let (since, offline_for) = (region.last_heartbeat_at, format_elapsed(now - region.last_heartbeat_at));
+    let since = region.last_heartbeat_at;
+    let offline_for = format_elapsed(now - region.last_heartbeat_at);
     let agents = match region.agent_count {
         1 => "its only agent".to_owned(),
         count => format!("its {count} agents"),

@@ -116,7 +116,8 @@ fn describe_resolution(
     (ended_at, end): (Timestamp, ResolutionOutcome),
     (suffix, delay): (&str, Option<DetectionDelay>),
 ) -> (String, Details) {
-    let (name, duration) = (&spec.name, ended_at - open.started_at);
+    let name = &spec.name;
+    let duration = ended_at - open.started_at;
     let mut details = Details { delay, ..open.details.clone() };
     let action = match end {
         ResolutionOutcome::Recovered(_) => {
@@ -128,7 +129,9 @@ fn describe_resolution(
         ResolutionOutcome::Unrecovered(_) => "got other regions or another quorum",
     };
 
-    let (duration_text, cause_note, delay_note) = (format_elapsed(duration), sentence::past_cause_clause(open), sentence::delay_suffix(delay));
+    let duration_text = format_elapsed(duration);
+    let cause_note = sentence::past_cause_clause(open);
+    let delay_note = sentence::delay_suffix(delay);
     (format!("{name} {action} while it was down, after {duration_text}{cause_note}{suffix}{delay_note}"), details)
 }
 

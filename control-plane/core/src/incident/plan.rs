@@ -120,11 +120,13 @@ fn resolve_or_settle(
 }
 
 fn settling_resolution(input: &Input, open: &OpenIncident, now: Timestamp) -> Resolution {
-    let (name, settle) = (&input.name, format_elapsed(input.flap.settle));
-    let state = match open.failed_regions_without_data(&input.evaluation).is_empty() {
-        true => "it is up again",
-        false => "it is no longer seen failing",
-    };
+    let name = &input.name;
+    let settle = format_elapsed(input.flap.settle);
+    let state = if open.failed_regions_without_data(&input.evaluation).is_empty() {
+"it is up again"
+} else {
+"it is no longer seen failing"
+};
     let summary = format!(
         "{name} is flapping: {state}, and its incident stays open until it has been up for {settle}"
     );

@@ -32,7 +32,8 @@ pub(super) fn failure_summary(name: &str, finding: Finding, evaluation: &Evaluat
             let has_failure_rate = |region: &&RegionView| region.reason.as_deref() == Some(FAILURE_RATE);
             let regions = evaluation.regions.iter().filter(has_failure_rate).count();
             let down = evaluation.regions_in(RegionState::Down).filter(|region| !has_failure_rate(region));
-            let (rate, down) = (describe_cause(FAILURE_RATE, &evaluation.regions), down.map(region_failure_clause));
+            let rate = describe_cause(FAILURE_RATE, &evaluation.regions);
+            let down = down.map(region_failure_clause);
             let down: String = down.collect();
             let noun = if total == 1 { "region" } else { "regions" };
             return format!("{name}: {rate}, in {regions} of {total} {noun}{down}");
@@ -137,7 +138,8 @@ pub(super) fn recovery_summary(
     RecoveryText { no_data_note, suffix, was_inverted }: &RecoveryText,
     delay: Option<DetectionDelay>,
 ) -> String {
-    let (duration_text, delay_note) = (format_elapsed(duration), delay_suffix(delay));
+    let duration_text = format_elapsed(duration);
+    let delay_note = delay_suffix(delay);
     match no_data_note {
         None if *was_inverted => {
             format!("{name} has stopped answering, as it should, after {duration_text}{suffix}{delay_note}")
@@ -183,7 +185,8 @@ pub(super) fn unrecovered_summary(
     ending: ClosureReason,
     evaluation: &Evaluation,
 ) -> (String, &'static str) {
-    let (past_cause, remaining) = (past_cause_clause(open), describe_remaining_warning(evaluation).unwrap_or_default());
+    let past_cause = past_cause_clause(open);
+    let remaining = describe_remaining_warning(evaluation).unwrap_or_default();
     match ending {
         ClosureReason::Distrusted => (
             format!("{name} failed only for distrusted agents"),

@@ -27,7 +27,8 @@ impl Band {
             let index = values.len().checked_sub(1).map(|last| (last * percent + 50) / 100);
             index.map_or(0, |index| *values.select_nth_unstable(index).1)
         };
-        let (median, p90) = (quantile(50, &|sample| sample.total), quantile(90, &|sample| sample.total));
+        let median = quantile(50, &|sample| sample.total);
+        let p90 = quantile(90, &|sample| sample.total);
         let distance = (((p90 - median) as f64 * SPREAD_FACTOR) as i64).max(config.margin.as_micros());
         let phase_median = |index: usize| quantile(50, &|sample| sample.phases.get(index).copied().unwrap_or(0));
         Self {

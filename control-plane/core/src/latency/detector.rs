@@ -123,7 +123,8 @@ impl Detector {
     }
 
     fn extend_slowdown(&mut self, sample: Sample, config: &DetectorConfig) -> Option<Slowdown> {
-        let (at, duration) = (sample.at, TimeDelta::from_millis(sample.at - self.slow_since?));
+        let at = sample.at;
+        let duration = TimeDelta::from_millis(sample.at - self.slow_since?);
         (self.good_checks, self.peak) = (0, Some(self.peak_band(config)));
         self.slow.push(sample);
         self.slow.drain(..self.slow.len().saturating_sub(MIN_SAMPLES));
@@ -152,7 +153,8 @@ impl Detector {
     /// the first such check.
     fn find_phase_change(&self, config: &DetectorConfig) -> Option<usize> {
         let first = self.slow.len().checked_sub(config.slow_checks)?;
-        let (band, phase) = (self.band()?, self.slowdown(config)?.phase? as usize);
+        let band = self.band()?;
+        let phase = self.slowdown(config)?.phase? as usize;
         let is_slow_in_other_phase = |sample: &Sample| {
             let increase = sample.phases.get(phase).map_or(0, |phase_us| phase_us - band.phases[phase]);
             10 * increase < sample.total - band.median

@@ -43,7 +43,8 @@ pub(super) fn failure_notice<'a>(notice: &'a Notice, opening: Option<&'a Notice>
 fn group_topic(group: &NoticeGroup) -> String {
     let failing = group.details.iter().filter(|member| member.resolved_at.is_none() && !member.is_context_only);
     let mut names: Vec<&String> = failing.map(|member| &member.name).collect();
-    let (title, count) = (sanitise_line(&group.title), group.failing_count.unwrap_or(0));
+    let title = sanitise_line(&group.title);
+    let count = group.failing_count.unwrap_or(0);
     // A dependency group needs no member list, because its title already names the failing parent.
     if names.is_empty()
         || count == 0
@@ -86,10 +87,11 @@ fn topic(notice: &Notice) -> String {
     }
 
     let parts: Vec<String> = [describe_cause(notice), describe_extent(notice)].into_iter().flatten().collect();
-    match parts.is_empty() {
-        true => sanitise_line(&notice.summary),
-        false => format!("{name}: {}", parts.join(", ")),
-    }
+    if parts.is_empty() {
+sanitise_line(&notice.summary)
+} else {
+format!("{name}: {}", parts.join(", "))
+}
 }
 
 /// Describes the incident's subject, for example `region eu-west`.

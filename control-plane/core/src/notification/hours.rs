@@ -80,8 +80,9 @@ impl Hours {
 
     /// Returns the start of the occurrence that contains `at`, if any.
     fn occurrence_start(&self, at: Timestamp) -> Option<Timestamp> {
-        let (zone, from, until) =
-            (find_time_zone(&self.time_zone)?, parse_time_of_day(&self.from)?, parse_time_of_day(&self.until)?);
+        let zone = find_time_zone(&self.time_zone)?;
+        let from = parse_time_of_day(&self.from)?;
+        let until = parse_time_of_day(&self.until)?;
         let until = if until > from { until } else { until + MINUTES_PER_DAY };
         let today =
             zone.to_datetime(jiff::Timestamp::from_millisecond(at.as_millis()).ok()?).date();

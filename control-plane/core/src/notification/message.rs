@@ -233,10 +233,11 @@ fn affected_lines(notice: &Notice) -> Vec<String> {
 }
 
 fn member_lines(group: &NoticeGroup) -> Vec<String> {
-    match group.details.is_empty() {
-        true => group.members.iter().map(|name| sanitise_line(name)).collect(),
-        false => group.details.iter().map(member_line).collect(),
-    }
+    if group.details.is_empty() {
+group.members.iter().map(|name| sanitise_line(name)).collect()
+} else {
+group.details.iter().map(member_line).collect()
+}
 }
 
 /// Formats a group member, for example `checkout-api: answers 500, since 2026-01-02 03:04:05 UTC`.
@@ -302,7 +303,8 @@ fn build_facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
 
 /// Describes when the incident resolved, if that was noticeably later than the target's recovery.
 fn describe_settling(notice: &Notice, recovered_at: Option<Timestamp>) -> Option<String> {
-    let (resolved_at, recovered_at) = (notice.resolved_at?, recovered_at?);
+    let resolved_at = notice.resolved_at?;
+    let recovered_at = recovered_at?;
     let settle_duration = resolved_at.saturating_since(recovered_at);
     let is_recovery = notice.end.as_ref().is_none_or(NoticeEnd::is_recovery);
     (is_recovery && notice.group.is_none() && settle_duration >= MIN_REPORTED_SETTLE && notice.opened_at <= recovered_at)

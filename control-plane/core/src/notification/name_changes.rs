@@ -27,7 +27,8 @@ impl NameChanges {
         let difference = |names: &[String], others: &[String]| -> Vec<String> {
             names.iter().filter(|name| !others.contains(name)).cloned().collect()
         };
-        let (removed, added) = (difference(before, after), difference(after, before));
+        let removed = difference(before, after);
+        let added = difference(after, before);
         if removed.is_empty() && added.is_empty() {
             return;
         }
@@ -55,7 +56,8 @@ impl NameChanges {
         current: &Matchers,
         range: &Range<Timestamp>,
     ) -> Vec<(Range<Timestamp>, Matchers)> {
-        let (mut matchers, mut until) = (current.clone(), range.end);
+        let mut matchers = current.clone();
+        let mut until = range.end;
         let mut periods = Vec::new();
         for change in self.0.iter().rev().take_while(|change| change.at > range.start) {
             if change.at < until {

@@ -76,8 +76,8 @@ mod tests {
         };
         let severity =
             |notices: &[Notice]| build_digest(notices).and_then(|notice| notice.digest?.severity);
-        let (outage, recovery) =
-            (make_notice(1, NoticeKind::Opened, "critical"), make_notice(1, NoticeKind::Resolved, "critical"));
+        let outage = make_notice(1, NoticeKind::Opened, "critical");
+        let recovery = make_notice(1, NoticeKind::Resolved, "critical");
         let (warning, other_recovery) =
             (make_notice(2, NoticeKind::Opened, "warning"), make_notice(3, NoticeKind::Resolved, "warning"));
 
@@ -89,13 +89,15 @@ mod tests {
 
     #[test]
     fn messages_beyond_limit_are_batched() {
-        let (mut recent, mut times) = (RecentMessages::default(), Vec::new());
+        let mut recent = RecentMessages::default();
+        let mut times = Vec::new();
         for now in (0..70_000).step_by(10_000) {
             let at = send_time(recent, 1, ts(now));
-            match at == ts(now) {
-                true => recent.messages += 1,
-                false => recent.digest_due_at = Some(at),
-            }
+            if at == ts(now) {
+recent.messages += 1;
+} else {
+recent.digest_due_at = Some(at);
+}
             times.push(at);
         }
         assert_eq!(

@@ -134,7 +134,8 @@ impl Recurrence {
     /// If a clock change shifts that occurrence, returns `requested` instead, because the stored
     /// range sets the local time of all later occurrences.
     pub fn first_occurrence(&self, requested: &Range<Timestamp>, now: Timestamp) -> Option<Range<Timestamp>> {
-        let (from, zone) = (now.max(requested.start), find_time_zone(&self.time_zone)?);
+        let from = now.max(requested.start);
+        let zone = find_time_zone(&self.time_zone)?;
         let endless = Self { until: NEVER, ..self.clone() };
         let first = endless.occurrences(requested, &(from..from + MAX_RECURRENCE_GAP)).into_iter().next();
         let first = first.filter(|first| first.start < self.until)?;
@@ -166,7 +167,8 @@ impl Recurrence {
             Some(Timestamp::from_millis(zone.to_timestamp(at).ok()?.as_millisecond()))
         };
 
-        let (first_start, first_end) = (to_local(first.start)?, to_local(first.end)?);
+        let first_start = to_local(first.start)?;
+        let first_end = to_local(first.end)?;
         let duration = first_end.duration_since(first_start);
         let cutoff = range.end.min(self.until);
         let last_day = to_local(cutoff)?.date();

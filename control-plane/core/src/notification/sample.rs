@@ -80,10 +80,11 @@ pub(super) fn sample_notice(kind: NoticeKind, now: Timestamp) -> Notice {
             failure: is_down.then(|| Box::new(Observed::HttpStatus(503).into())),
         }
     };
-    let summary = match is_resolved {
-        true => "checkout-api is up again after 1m 30s".to_owned(),
-        false => format!("checkout-api is down in {failing} of 3 regions"),
-    };
+    let summary = if is_resolved {
+"checkout-api is up again after 1m 30s".to_owned()
+} else {
+format!("checkout-api is down in {failing} of 3 regions")
+};
 
     Notice {
         kind,

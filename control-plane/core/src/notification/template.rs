@@ -81,7 +81,8 @@ pub(super) fn placeholder_values(outgoing: &OutgoingMessage) -> Value {
     let (notice, mut values) = match &outgoing.content {
         Content::Notice(notice, _) => ((**notice).clone(), webhook_data(outgoing)),
         Content::Test { at } => {
-            let (headline, lead) = (&outgoing.message.headline, &outgoing.message.lead);
+            let headline = &outgoing.message.headline;
+            let lead = &outgoing.message.lead;
             let mut values = placeholder_values(&sample::sample_message(NoticeKind::Opened, *at));
             values["headline"] = json!(headline);
             values["summary"] = json!(lead);

@@ -116,10 +116,11 @@ impl ChangesBuilder<'_> {
 
     fn apply_send(&mut self, send: &PlannedAnnouncement) {
         let PlannedAnnouncement { incident_id, kind, .. } = *send;
-        let (settlement, outcome) = match kind == NoticeKind::Opened || send.opening_included {
-            true => self.send_opening(send),
-            false => self.send_update(incident_id),
-        };
+        let (settlement, outcome) = if kind == NoticeKind::Opened || send.opening_included {
+self.send_opening(send)
+} else {
+self.send_update(incident_id)
+};
         self.settle_intents(incident_id, &[send.event_number], outcome, settlement);
 
         let merged_outcome = match kind {
@@ -172,7 +173,8 @@ impl ChangesBuilder<'_> {
                 let evidence = self.build_evidence(fold.incident_id, EvidenceScope::Parents, &subplan);
                 let summary = format!("Nobody was notified: {explanation}");
                 self.add_timeline_note(fold.incident_id, "held", summary, evidence);
-                let (incident_id, explanation) = (fold.incident_id, explanation.to_owned());
+                let incident_id = fold.incident_id;
+                let explanation = explanation.to_owned();
                 self.changes.suppressed.push(SuppressedNotice {
                     incident_id,
                     kind,

@@ -57,9 +57,12 @@ impl ChangesBuilder<'_> {
 
     /// Adds an incident to a group and returns the group's ID.
     fn apply_join(&mut self, join: &GroupJoin) -> Option<GroupId> {
-        let (id, evidence) = (self.resolve_group_id(join.group)?, self.join_evidence(join));
-        let (group, candidate) = (self.groups.get_mut(&id)?, self.candidates.get(&join.incident_id)?);
-        let (low_priority, summary) = (group.quiet, group.summary.clone());
+        let id = self.resolve_group_id(join.group)?;
+        let evidence = self.join_evidence(join);
+        let group = self.groups.get_mut(&id)?;
+        let candidate = self.candidates.get(&join.incident_id)?;
+        let low_priority = group.quiet;
+        let summary = group.summary.clone();
         if !join.suppressed {
             group.newest_started_at = group.newest_started_at.max(candidate.started_at);
             group.interval_ms = group.interval_ms.max(candidate.interval);

@@ -65,10 +65,11 @@ impl RecipientResolver {
     fn exclude_failing_channel(&self, failing_id: &str, mut channels: Vec<ChannelId>) -> Vec<ChannelId> {
         let is_other = |id: &ChannelId| id.to_string() != failing_id;
         channels.retain(is_other);
-        match channels.is_empty() {
-            true => self.channels.keys().filter(|id| is_other(id)).copied().collect(),
-            false => channels,
-        }
+        if channels.is_empty() {
+self.channels.keys().filter(|id| is_other(id)).copied().collect()
+} else {
+channels
+}
     }
 
     /// Returns the channels to notify of an offline agent or region.

@@ -89,8 +89,12 @@ mod tests {
         let policy = AccessPolicy { group_roles: vec![("dev".to_owned(), Role::Editor)], ..AccessPolicy::default() };
         let editor = Allow(Membership { role: Role::Editor, source: RoleSource::Group });
         let keeps_role = |role| Allow(Membership { role, source: RoleSource::Admin });
-        let (not_linked, no_role) = (Deny(DenialReason::NotLinked), DenialReason::NoRole);
-        let (yes, no, dev, other) = (json!(true), json!(false), json!(["dev"]), json!(["x"]));
+        let not_linked = Deny(DenialReason::NotLinked);
+        let no_role = DenialReason::NoRole;
+        let yes = json!(true);
+        let no = json!(false);
+        let dev = json!(["dev"]);
+        let other = json!(["x"]);
         let none = Value::Null;
 
         for (verified, groups, account, expected) in [

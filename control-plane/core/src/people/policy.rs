@@ -149,7 +149,8 @@ mod tests {
 
     #[test]
     fn unverified_email_does_not_prevent_revocation() {
-        let (allowed_domains, group_roles) = (vec!["example.com".to_owned()], vec![("ops".to_owned(), Admin)]);
+        let allowed_domains = vec!["example.com".to_owned()];
+        let group_roles = vec![("ops".to_owned(), Admin)];
         let policy = AccessPolicy { allowed_domains, group_roles, ..AccessPolicy::default() };
         let admin = Membership { role: Admin, source: RoleSource::Group };
         for (email, groups, expected) in [

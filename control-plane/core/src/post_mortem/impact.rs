@@ -76,7 +76,8 @@ fn render_status_changes(incident: &PostMortemData, now: Timestamp) -> String {
         "### Verdict and scope\n\n".to_owned() + &table_header(["From", "Verdict", "Scope", "For"]);
     let end_times = periods.iter().skip(1).map(|(at, ..)| *at).chain([incident.resolved_at.unwrap_or(now)]);
     for ((from, verdict, scope), until) in periods.iter().zip(end_times) {
-        let (verdict, scope) = (escape_inline(verdict), escape_inline(scope));
+        let verdict = escape_inline(verdict);
+        let scope = escape_inline(scope);
         text += &table_row([&format_utc(*from), &verdict, &scope, &format_elapsed(until - *from)]);
     }
     text + "\n"
@@ -121,8 +122,8 @@ fn render_regions(events: &[Event]) -> String {
         let failed_at = impact.failed_at.map_or_else(|| "not at all".to_owned(), format_utc);
         let recovered_at = impact.recovered_at.map(format_utc).unwrap_or_default();
         let reasons: Vec<String> = impact.reasons.into_iter().map(reason_label).collect();
-        let (reason_list, message) =
-            (escape_inline(&reasons.join(", ")), escape_inline(impact.message.unwrap_or_default()));
+        let reason_list = escape_inline(&reasons.join(", "));
+        let message = escape_inline(impact.message.unwrap_or_default());
         text += &table_row([&escape_inline(region), &failed_at, &recovered_at, &reason_list, &message]);
     }
     text + "\n"

@@ -95,7 +95,8 @@ mod tests {
     /// Parses `markdown`, returning the visible text and the tags of any elements other than plain
     /// text.
     fn render(markdown: &str) -> (String, Vec<String>) {
-        let (mut text, mut tags) = (String::new(), Vec::new());
+        let mut text = String::new();
+        let mut tags = Vec::new();
         for event in Parser::new_ext(markdown, parser_options()) {
             match event {
                 Event::Text(part) => text.push_str(&part),

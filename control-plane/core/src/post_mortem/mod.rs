@@ -240,8 +240,12 @@ fn render_group(incident: &PostMortemData) -> String {
     text += &table_header(["Incident", "State", "Scope", "Began", "Ended"]);
     for member in &group.members {
         let ended = member.resolved_at.map(format_utc).unwrap_or_default();
-        let (name, state, scope) = (&member.name, &member.state, &member.scope);
-        let (name, state, scope) = (escape_inline(name), escape_inline(state), escape_inline(scope));
+        let name = &member.name;
+        let state = &member.state;
+        let scope = &member.scope;
+        let name = escape_inline(name);
+        let state = escape_inline(state);
+        let scope = escape_inline(scope);
         text += &table_row([&name, &state, &scope, &format_utc(member.started_at), &ended]);
     }
     text + "\n"

@@ -105,7 +105,8 @@ pub fn encode_samples(samples: Vec<ProbeSample>) -> impl Iterator<Item = String>
         for sample in samples.iter().skip(chunk * CHUNK_SIZE).take(CHUNK_SIZE) {
             for (label, value) in (family.values)(sample) {
                 let Some(value) = value else { continue };
-                let (name, labels) = (family.name, &sample.labels);
+                let name = family.name;
+                let labels = &sample.labels;
                 // Writing to a `String` cannot fail.
                 let _written = match label {
                     None => writeln!(text, "{name}{{{labels}}} {value}"),

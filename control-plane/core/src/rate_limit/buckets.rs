@@ -123,14 +123,17 @@ mod tests {
 
     #[test]
     fn per_minute_rate_allows_full_burst() {
-        let (mut buckets, rate, now) = (TokenBuckets::new(8), Rate::per_minute(10), Duration::ZERO);
+        let mut buckets = TokenBuckets::new(8);
+        let rate = Rate::per_minute(10);
+        let now = Duration::ZERO;
         assert_eq!((0..100).filter(|_| buckets.try_acquire(1, rate, now).is_ok()).count(), 10);
         assert_eq!(buckets.retry_after(&1, rate, now), Duration::from_secs(6));
     }
 
     #[test]
     fn refund_restores_token_without_exceeding_capacity() {
-        let (mut buckets, now) = (TokenBuckets::new(8), Duration::from_secs(9));
+        let mut buckets = TokenBuckets::new(8);
+        let now = Duration::from_secs(9);
         drain_bucket(&mut buckets, 1, now);
         buckets.refund(&1, RATE);
         assert_eq!(drain_bucket(&mut buckets, 1, now), 1);
@@ -140,7 +143,8 @@ mod tests {
 
     #[test]
     fn zero_rate_disables_limit() {
-        let (mut buckets, rate) = (TokenBuckets::new(8), Rate::per_second(0, RATE.burst));
+        let mut buckets = TokenBuckets::new(8);
+        let rate = Rate::per_second(0, RATE.burst);
         assert!((0..1_000).all(|_| buckets.try_acquire(1, rate, Duration::ZERO).is_ok()));
     }
 

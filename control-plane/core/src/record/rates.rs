@@ -46,7 +46,8 @@ impl FailureRateTimeline {
         all_checks.sort_by_key(|(_, (_, check))| check.started_at);
 
         let mut change_times = history.change_times().into_iter().peekable();
-        let (mut recent, mut rule) = (RecentChecks::default(), None);
+        let mut recent = RecentChecks::default();
+        let mut rule = None;
         for (region_id, (revision, check)) in all_checks {
             let at = check.started_at;
             while let Some(changed_at) = change_times.next_if(|changed_at| *changed_at <= at) {
@@ -123,7 +124,8 @@ impl FailureRateTimeline {
             return view;
         }
 
-        let (reason, message) = (Some(FAILURE_RATE.to_owned()), rate.message.clone());
+        let reason = Some(FAILURE_RATE.to_owned());
+        let message = rate.message.clone();
         RegionView {
             state: rate.state,
             since: Some(rate.since),

@@ -79,7 +79,9 @@ pub(super) fn take_checks(
 }
 
 fn successful_check(started_at: Timestamp) -> CheckReport {
-    let (outcome, reason, message) = (Outcome::Ok, None, None);
+    let outcome = Outcome::Ok;
+    let reason = None;
+    let message = None;
     CheckReport { slot: 0, confirmation: None, started_at, outcome, reason, message, failure: None }
 }
 
@@ -195,7 +197,8 @@ impl<'a> RegionTimeline<'a> {
             }
         }
 
-        let (slot, started_at) = (check.slot, check.started_at);
+        let slot = check.slot;
+        let started_at = check.started_at;
         let thresholds = Thresholds::from_spec(&revision.spec);
         let mut counter = StreakCounter::new(revision.number, thresholds, self.row.take(), previous_check);
         counter.record(&SlotReport::Check(CheckReport { confirmation: None, ..check }), started_at);

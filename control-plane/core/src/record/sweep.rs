@@ -25,7 +25,8 @@ pub(super) fn compute_verdicts(
     change_times.extend(rates.change_times());
     change_times.extend(stored.iter().map(|(since, _)| *since).chain([window.read_range.start]));
 
-    let (mut changes, mut outage_finder) = (Vec::new(), OutageFinder::new(states));
+    let mut changes = Vec::new();
+    let mut outage_finder = OutageFinder::new(states);
     let mut failure_finder = FailureFinder::default();
     for at in change_times.range(window.read_range.clone()).copied() {
         let revision = history.revision_at(at).filter(|revision| revision.spec.enabled);
@@ -51,7 +52,8 @@ pub(super) fn compute_verdicts(
     changes.dedup_by_key(|(_, verdict)| *verdict);
     clear_initial_unknown(&mut changes, history, window);
 
-    let (start, mut outages) = (window.range.start, outage_finder.outages);
+    let start = window.range.start;
+    let mut outages = outage_finder.outages;
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > start));
     if let (Some(first), Some((since, Some(Verdict::Down)))) =
         (outages.first_mut().filter(|first| first.started_at <= start), change_at(stored, start))

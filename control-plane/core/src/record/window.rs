@@ -160,10 +160,11 @@ impl Window {
 /// Returns the earliest time for which all inputs to the verdict are still stored. `oldest` is the
 /// oldest stored revision.
 fn earliest_computable(oldest: &Revision, retained_from: Timestamp, influence: TimeDelta) -> Timestamp {
-    match oldest.number == 1 && retained_from <= oldest.created_at {
-        true => oldest.created_at,
-        false => retained_from.max(oldest.created_at).saturating_add(influence),
-    }
+    if oldest.number == 1 && retained_from <= oldest.created_at {
+oldest.created_at
+} else {
+retained_from.max(oldest.created_at).saturating_add(influence)
+}
 }
 
 /// Returns how far before and after its start a check can influence the verdict.

@@ -28,7 +28,8 @@ pub fn list_outages<'a>(
     periods: &[Range<Timestamp>],
 ) -> Vec<ReportedOutage<'a>> {
     let manual_outages = Timeline::from_ranges(&history.correction_ranges(CorrectionKind::Outage), State::Down);
-    let (timeline, corrected) = (history.verdicts.zip_with(&manual_outages, Ord::max), history.corrected_timeline().restrict_to(periods));
+    let timeline = history.verdicts.zip_with(&manual_outages, Ord::max);
+    let corrected = history.corrected_timeline().restrict_to(periods);
 
     let mut reported: Vec<ReportedOutage<'_>> = Vec::new();
     for mut range in timeline.outages(Timestamp::MIN..Timestamp::MAX) {

@@ -48,7 +48,8 @@ impl ReportTotals {
         incidents: &[OutageIncident],
         periods: &[Range<Timestamp>],
     ) {
-        let (corrected, measured) = (history.corrected_timeline(), history.measured_timeline());
+        let corrected = history.corrected_timeline();
+        let measured = history.measured_timeline();
         self.monitor_count += 1;
 
         for period in periods {

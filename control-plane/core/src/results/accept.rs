@@ -55,7 +55,8 @@ impl RowValidator {
         self.validate_times(monitor_id, revision, row)?;
 
         let (outcome, parsed) = columns::parse_result(row)?;
-        let (reason, message) = (parsed.reason.clone(), parsed.message.clone());
+        let reason = parsed.reason.clone();
+        let message = parsed.message.clone();
         let stored = NewResult {
             monitor_id,
             revision,
@@ -101,7 +102,8 @@ impl RowValidator {
     /// Validates a range of missed slots and converts it for storage.
     pub fn validate_missed(&self, missed: &MissedSlots) -> Result<AcceptedRange, RejectedRow> {
         let monitor_id = parse_monitor_id(&missed.monitor_id)?;
-        let (first_slot, last_slot) = (missed.first_slot, missed.last_slot);
+        let first_slot = missed.first_slot;
+        let last_slot = missed.last_slot;
         ensure(first_slot <= last_slot, "last_slot", "must not be before first_slot")?;
         let (revision, _) = self.validate_slot_range(monitor_id, missed.revision, first_slot, last_slot)?;
         let has_reason = missed.reason() != MissedReason::Unspecified;

@@ -25,7 +25,8 @@ impl HostBoot {
     /// in progress at its due time.
     pub fn resolve_times(self, row: &ResultRow, validator: &RowValidator) -> ResultRow {
         let to_absolute = |us: i64| self.booted_at.to_micros().saturating_add(Micros::from_micros(us));
-        let (started_us, ended_us) = (to_absolute(row.started_us), to_absolute(row.ended_us));
+        let started_us = to_absolute(row.started_us);
+        let ended_us = to_absolute(row.ended_us);
         let due_at = to_absolute(row.due_us).floor_millis();
         let (slot, due_at) = validator.slot_at(row, due_at).unwrap_or((row.slot, due_at));
         ResultRow {

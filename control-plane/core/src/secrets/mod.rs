@@ -134,7 +134,8 @@ pub(crate) fn restore_text(format: FieldFormat, text: &str, stored_text: &str) -
     }
 
     let new_spans = format.secret_spans(text);
-    let (new_ranges, stored_ranges) = (ranges_by_location(&new_spans), ranges_by_location(&stored_spans));
+    let new_ranges = ranges_by_location(&new_spans);
+    let stored_ranges = ranges_by_location(&stored_spans);
     replace_spans(text, &new_spans, |span| {
         let submitted = &text[span.range.clone()];
         let is_marker = submitted.trim_matches(['\\', '"', '\'', '`']) == MARKER;

@@ -176,7 +176,8 @@ mod tests {
 
     #[test]
     fn grant_matches_only_descendant_paths() {
-        let (own_org, other_org) = (OrganisationId::from_u128(1), OrganisationId::from_u128(2));
+        let own_org = OrganisationId::from_u128(1);
+        let other_org = OrganisationId::from_u128(2);
         for (grant, source, expected) in [
             ("vault:secret/data/shop".to_owned(), "Vault:/secret/data/shop/a#b".to_owned(), true),
             ("vault:secret/data/shop".into(), "vault:secret/data/shopping".into(), false),

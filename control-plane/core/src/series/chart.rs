@@ -127,7 +127,8 @@ impl Chart {
 
     /// Finishes the chart and returns its points in chronological order.
     pub fn into_points(self) -> Vec<ChartPoint> {
-        let (from_us, step_us) = (self.from, self.step);
+        let from_us = self.from;
+        let step_us = self.step;
         let to_point = |(index, mut tally): (usize, PointAccumulator)| ChartPoint {
             at: from_us + index as i64 * step_us,
             state: tally.state(),

@@ -71,10 +71,11 @@ impl Column {
             (0..rows).map(value_at).collect()
         };
 
-        match values.len() == rows {
-            true => Ok(values),
-            false => Err(UnpackError(format!("a column has {} of {rows} numbers", values.len()))),
-        }
+        if values.len() == rows {
+Ok(values)
+} else {
+Err(UnpackError(format!("a column has {} of {rows} numbers", values.len())))
+}
     }
 }
 

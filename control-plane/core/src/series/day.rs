@@ -191,7 +191,8 @@ impl DaySegment {
     /// Encodes the segment for storage.
     pub fn pack(&self) -> Vec<u8> {
         let mut columns: [Vec<i64>; COLUMN_COUNT] = Default::default();
-        let (mut new_indices, mut used_indices) = (vec![None; self.attributes.len()], Vec::new());
+        let mut new_indices = vec![None; self.attributes.len()];
+        let mut used_indices = Vec::new();
         let mut checks_since_failure = EXACT_CHECKS_AFTER_FAILURE;
 
         for check in &self.checks {
@@ -218,7 +219,8 @@ impl DaySegment {
     /// Decodes a segment encoded by [`Self::pack`].
     pub fn unpack(body: &[u8]) -> Result<Self, UnpackError> {
         let packed = PackedSegment::decode(body).map_err(UnpackError::new)?;
-        let (rows, attributes) = (packed.rows as usize, AttributeTable::unpack(&packed.facts)?);
+        let rows = packed.rows as usize;
+        let attributes = AttributeTable::unpack(&packed.facts)?;
         let columns: Result<Vec<_>, _> =
             packed.columns.iter().map(|column| column.unpack(rows)).collect();
         let columns = columns?;
@@ -228,10 +230,11 @@ impl DaySegment {
 
         let checks = (0..rows).map(|row| decode_row(std::array::from_fn(|column| columns[column][row])));
         let checks: Vec<_> = checks.collect();
-        match checks.iter().all(|check| (check.attributes_index as usize) < attributes.len()) {
-            true => Ok(Self { attributes, checks }),
-            false => Err(UnpackError("a check has no facts".to_owned())),
-        }
+        if checks.iter().all(|check| (check.attributes_index as usize) < attributes.len()) {
+Ok(Self { attributes, checks })
+} else {
+Err(UnpackError("a check has no facts".to_owned()))
+}
     }
 }
 

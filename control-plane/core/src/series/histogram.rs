@@ -42,7 +42,8 @@ impl Histogram {
     /// Returns the response time in microseconds that the given `fraction` of successful checks
     /// don't exceed.
     pub fn quantile(&self, fraction: f64) -> Option<Micros> {
-        let (rank, mut cumulative) = ((self.success_count() as f64 * fraction).ceil() as u64, 0);
+        let rank = (self.success_count() as f64 * fraction).ceil() as u64;
+        let mut cumulative = 0;
         let bucket = self.successes.iter().position(|count| {
             cumulative += count;
             cumulative >= rank

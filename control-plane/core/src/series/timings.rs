@@ -26,8 +26,11 @@ pub fn unpack_timings(body: &[u8], range: &Range<Timestamp>) -> Result<Vec<Timin
             .ok_or_else(|| UnpackError::new("a column is missing"))?
             .unpack(packed.rows as usize)
     };
-    let (due_times, confirmations, attribute_indices) = (unpack_column(DUE_COLUMN)?, unpack_column(CONFIRMATION_COLUMN)?, unpack_column(ATTRIBUTES_COLUMN)?);
-    let (totals, attributes) = (unpack_column(TOTAL_COLUMN)?, AttributeTable::unpack(&packed.facts)?);
+    let due_times = unpack_column(DUE_COLUMN)?;
+    let confirmations = unpack_column(CONFIRMATION_COLUMN)?;
+    let attribute_indices = unpack_column(ATTRIBUTES_COLUMN)?;
+    let totals = unpack_column(TOTAL_COLUMN)?;
+    let attributes = AttributeTable::unpack(&packed.facts)?;
     let phases = PHASE_COLUMNS.map(unpack_column).collect::<Result<Vec<_>, _>>()?;
 
     let to_micros = |bucket: i64| DurationBucket(u16::try_from(bucket).unwrap_or(0)).as_micros();

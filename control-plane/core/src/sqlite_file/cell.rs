@@ -45,7 +45,8 @@ pub(super) fn parse(
     start: usize,
 ) -> Option<(Range<usize>, Option<OverflowChain>)> {
     let mut offset = if kind.is_leaf() { start } else { start + 4 };
-    let (mut end, mut chain) = (0, None);
+    let mut end = 0;
+    let mut chain = None;
     if kind == PageKind::TableInterior {
         end = read_varint(page, offset)?.1;
     } else {

@@ -72,7 +72,8 @@ fn read_freeblocks(
     content_start: usize,
 ) -> Option<Vec<Range<usize>>> {
     let mut blocks = Vec::new();
-    let (mut start, mut min_start) = (read_u16(page, head_offset)?, content_start);
+    let mut start = read_u16(page, head_offset)?;
+    let mut min_start = content_start;
     while start != 0 {
         let end = start + read_u16(page, start + 2)?;
         if start < min_start || end < start + FREEBLOCK_HEADER_BYTES || end > layout.usable_size {

@@ -45,8 +45,10 @@ impl LeafPage {
     fn new(layout: &Layout, page_number: u32, rows: &[(usize, usize)]) -> Self {
         let mut page = vec![FILLER_BYTE; layout.page_size];
         let start = if page_number == 1 { 100 } else { 0 };
-        let (mut content_start, mut pointers_end) = (layout.usable_size, start + 8);
-        let (mut freeblock, mut fragmented) = (0, 0);
+        let mut content_start = layout.usable_size;
+        let mut pointers_end = start + 8;
+        let mut freeblock = 0;
+        let mut fragmented = 0;
         let mut used_offsets: BTreeSet<usize> = (0..start + 8).chain(layout.usable_size..page.len()).collect();
 
         for (payload, gap) in rows {

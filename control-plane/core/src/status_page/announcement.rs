@@ -76,7 +76,8 @@ pub fn plan_changes(
     now: Timestamp,
 ) -> Vec<AnnouncementChange> {
     let mut upcoming = upcoming_occurrences(page, monitors, windows);
-    let (mut changes, mut unscheduled) = (Vec::new(), Vec::new());
+    let mut changes = Vec::new();
+    let mut unscheduled = Vec::new();
     for existing in announced {
         match upcoming.remove(&(existing.time.start, existing.time.end)) {
             _ if existing.time.end <= now => changes.push(AnnouncementChange::Expire(existing.time.clone())),
@@ -157,8 +158,8 @@ impl Occurrence {
 
         (post.starts_at, post.ends_at) = times;
         let state = if post.is_in_progress(now) { PostState::InProgress } else { PostState::Scheduled };
-        let (at, text) =
-            (next_update_at(post, now), "The time of this work has changed.".to_owned());
+        let at = next_update_at(post, now);
+        let text = "The time of this work has changed.".to_owned();
         // Leave room for this update and for a later withdrawal.
         post.updates.truncate(MAX_UPDATES - 2);
         post.updates.push(Update { at, state, text, cancelled: false });

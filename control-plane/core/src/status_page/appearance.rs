@@ -114,7 +114,8 @@ fn parse_embed_origin(text: &str) -> Option<String> {
     let (scheme, rest) = text.trim().split_once("://").unwrap_or(("https", text.trim()));
     let (wildcard, rest) = rest.strip_prefix("*.").map_or(("", rest), |rest| ("*.", rest));
     let url = Url::parse(&format!("{scheme}://{rest}")).ok()?;
-    let (scheme, host) = (url.scheme(), url.host_str()?);
+    let scheme = url.scheme();
+    let host = url.host_str()?;
     let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
     let origin = format!("{scheme}://{wildcard}{host}{port}");
 

@@ -22,7 +22,9 @@ pub fn to_html(text: &str) -> String {
 
 /// Renders Markdown as plain text for emails, with each link's URL after its label.
 pub fn to_plain_text(text: &str) -> String {
-    let (mut output, mut open_link, mut list_counters) = (String::new(), None, Vec::new());
+    let mut output = String::new();
+    let mut open_link = None;
+    let mut list_counters = Vec::new();
     for event in sanitised_events(text) {
         match event {
             Event::Text(text) | Event::Code(text) => output.push_str(&text),
@@ -60,7 +62,9 @@ pub fn to_plain_text(text: &str) -> String {
 
 /// Parses `text`, replacing any elements that posts may not contain.
 fn sanitised_events(text: &str) -> Vec<Event<'_>> {
-    let (mut events, mut in_code_block, mut link_bytes) = (Vec::new(), false, 0);
+    let mut events = Vec::new();
+    let mut in_code_block = false;
+    let mut link_bytes = 0;
     // Stack of open links. `None` marks a link that is rendered as plain text.
     let mut open_links: Vec<Option<String>> = Vec::new();
     for event in TextMergeStream::new(Parser::new(text)) {

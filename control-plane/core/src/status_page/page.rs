@@ -117,7 +117,8 @@ impl StatusPage {
     /// Returns the page's public URL, which is also the base URL for its other formats and
     /// subscriptions.
     pub fn url(&self, public_url: &str) -> String {
-        let (public_url, name) = (public_url.trim_end_matches('/'), &self.name);
+        let public_url = public_url.trim_end_matches('/');
+        let name = &self.name;
         match &self.host {
             Some(host) => {
                 let scheme = public_url.split("://").next().unwrap_or("https");

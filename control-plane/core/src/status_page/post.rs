@@ -101,7 +101,8 @@ impl PostState {
 impl Post {
     /// Marks maintenance as cancelled if it was resolved before it started.
     pub fn normalised(mut self) -> Self {
-        let (started_at, is_maintenance) = (self.started_at(), self.kind == PostKind::Maintenance);
+        let started_at = self.started_at();
+        let is_maintenance = self.kind == PostKind::Maintenance;
         for update in &mut self.updates {
             update.cancelled |= is_maintenance && update.state == PostState::Resolved && update.at < started_at;
         }

@@ -13,7 +13,8 @@ pub fn renamed_components<'a>(
     before: &'a StatusPage,
     after: &'a StatusPage,
 ) -> BTreeMap<&'a str, &'a str> {
-    let (mut removed, mut added) = (components_unique_to(before, after), components_unique_to(after, before));
+    let mut removed = components_unique_to(before, after);
+    let mut added = components_unique_to(after, before);
     let mut renamed = BTreeMap::new();
     let matchers: [fn(IndexedComponent<'_>, IndexedComponent<'_>) -> bool; 3] = [
         |(_, old), (_, new)| old.monitors == new.monitors,

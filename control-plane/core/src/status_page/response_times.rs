@@ -51,7 +51,8 @@ pub(super) fn validate(regions: &[PublicRegion], problems: &mut Vec<FieldProblem
     if regions.len() > MAX_REGIONS {
         problems.push(FieldProblem::new("response_times", format!("must be at most {MAX_REGIONS}")));
     }
-    let (mut names, mut labels) = (BTreeSet::new(), BTreeSet::new());
+    let mut names = BTreeSet::new();
+    let mut labels = BTreeSet::new();
     for (index, entry) in regions.iter().enumerate().take(MAX_REGIONS) {
         let field = |name: &str| format!("response_times[{index}].{name}");
         validate_line(&field("label"), &entry.label, problems);

@@ -25,7 +25,9 @@ impl DeliveryLimits {
     /// Returns the number of attempts that `page` may start. `in_flight` yields the page of each
     /// attempt in progress.
     pub fn available_slots(self, page: PageKey, in_flight: impl Iterator<Item = PageKey>) -> usize {
-        let (mut page_attempts, mut org_attempts, mut total_attempts) = (0, 0, 0);
+        let mut page_attempts = 0;
+        let mut org_attempts = 0;
+        let mut total_attempts = 0;
         for other in in_flight {
             page_attempts += usize::from(other == page);
             org_attempts += usize::from(other.organisation_id == page.organisation_id);

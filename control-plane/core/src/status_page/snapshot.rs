@@ -278,7 +278,8 @@ mod tests {
     #[test]
     fn only_partial_outage_degrades_component() {
         let slow = monitor_facts(Verdict::Degraded, NOW);
-        let (region, state) = ("eu".to_owned(), RegionState::Degraded);
+        let region = "eu".to_owned();
+        let state = RegionState::Degraded;
         let reason = Some(FAILURE_RATE.to_owned());
         let view = RegionView {
             region,
@@ -334,7 +335,8 @@ mod tests {
 
     #[test]
     fn headline_reports_missing_monitors_and_missing_data() {
-        let (up, unknown) = (|| monitor_facts(Verdict::Up, NOW), || monitor_facts(Verdict::Unknown, NOW));
+        let up = || monitor_facts(Verdict::Up, NOW);
+        let unknown = || monitor_facts(Verdict::Unknown, NOW);
         let paused = || MonitorFacts { is_paused: true, ..unknown() };
         for (monitors, headline) in [
             (vec![], "There is no data for Shop"),

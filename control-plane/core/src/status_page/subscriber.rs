@@ -49,7 +49,8 @@ pub fn build_post_email(page: &StatusPage, post: &Post, posted_at: Timestamp, pu
     if !post.components.is_empty() {
         facts.push(Fact { label: "Affects", text: post.components.join(", ") });
     }
-    let (start, end) = (format_utc(post.starts_at), post.ends_at.map(format_utc));
+    let start = format_utc(post.starts_at);
+    let end = post.ends_at.map(format_utc);
     facts.push(match (post.kind, end) {
         (PostKind::Maintenance, Some(end)) => {
             let label =

@@ -90,7 +90,8 @@ impl NetworkPath {
             address: hop.address.map(|address| address.to_string()).unwrap_or_default(),
             round_trip_us: hop.round_trip_us,
         };
-        let (hops, message) = (self.hops.iter().map(hop).collect(), self.message.clone());
+        let hops = self.hops.iter().map(hop).collect();
+        let message = self.message.clone();
         TraceAnswer { hops, end: end.into(), message, ..TraceAnswer::default() }
     }
 

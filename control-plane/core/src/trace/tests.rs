@@ -33,7 +33,8 @@ fn summary_names_last_router_not_target() {
 #[test]
 fn oversized_response_is_truncated() {
     assert_eq!(parse_path(&"::1 ".repeat(500), TraceEnd::NoAnswer).hops.len(), 30);
-    let (end, message) = (TraceEnd::NotTraced.into(), "€".repeat(9_000));
+    let end = TraceEnd::NotTraced.into();
+    let message = "€".repeat(9_000);
     let path = NetworkPath::from_wire(&TraceAnswer { end, message, ..TraceAnswer::default() });
     assert!(path.summary().len() < 600);
 }
@@ -41,7 +42,8 @@ fn oversized_response_is_truncated() {
 #[test]
 fn address_is_retraced_only_after_new_failure() {
     let existing = |address, outcome| ExistingTrace { address, outcome };
-    let (connected, timed_out) = (existing("a", TraceOutcome::Connected), existing("a", TraceOutcome::NoAnswer));
+    let connected = existing("a", TraceOutcome::Connected);
+    let timed_out = existing("a", TraceOutcome::NoAnswer);
     for (traces, address, is_failing, needed) in [
         (vec![], "a", false, true),
         (vec![connected], "b", false, false),

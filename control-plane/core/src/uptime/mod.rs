@@ -40,7 +40,8 @@ impl TimeSpent {
     /// Returns the fraction of known time during which the monitor was not down, rounded down to
     /// six decimal places. Returns `None` if there is no known time.
     pub fn uptime(&self) -> Option<f64> {
-        let (available, known) = (self.up + self.degraded, self.known_time());
+        let available = self.up + self.degraded;
+        let known = self.known_time();
         // Use integer division, so that the result is exactly 1 only if there was no downtime.
         (known > TimeDelta::ZERO).then(|| {
             (i128::from(available.as_millis()) * 1_000_000 / i128::from(known.as_millis())) as f64 / 1e6

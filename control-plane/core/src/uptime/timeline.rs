@@ -92,7 +92,8 @@ impl Timeline {
         timelines: impl IntoIterator<Item = &'a Self>,
         combine: impl Fn(Timestamp, &StateCounts) -> State,
     ) -> Self {
-        let (mut changes, mut counts) = (Vec::new(), StateCounts::default());
+        let mut changes = Vec::new();
+        let mut counts = StateCounts::default();
         for timeline in timelines {
             counts.0[State::Unchecked as usize] += 1;
             let previous_states = [State::Unchecked].into_iter().chain(timeline.0.iter().map(|change| change.1));

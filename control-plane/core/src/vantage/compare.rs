@@ -27,7 +27,8 @@ impl<'a> ComparedResult<'a> {
             let results = peers.iter().map(|peer| classify_peer(target, observation, *peer, now));
             results.filter(|result| *result == expected).count()
         };
-        let (failing, healthy) = (count(PeerResult::Failing), count(PeerResult::Healthy));
+        let failing = count(PeerResult::Failing);
+        let healthy = count(PeerResult::Healthy);
 
         // A failure that reaches the monitor's quorum is never contradicted. A quorum of one
         // doesn't count, because every agent would confirm itself.
@@ -136,10 +137,11 @@ pub(super) struct FleetComparison<'a> {
 impl<'a> FleetComparison<'a> {
     pub(super) fn new(input: &'a TrustInput, trusted: &BTreeSet<&'a str>, now: Timestamp) -> Self {
         let mut results_by_agent: BTreeMap<&str, AgentResults<'_>> = BTreeMap::new();
-        let reference_agents = match trusted.is_empty() {
-            true => input.agents.iter().map(|agent| agent.id.as_str()).collect(),
-            false => trusted.clone(),
-        };
+        let reference_agents = if trusted.is_empty() {
+input.agents.iter().map(|agent| agent.id.as_str()).collect()
+} else {
+trusted.clone()
+};
 
         for target in &input.targets {
             for observation in &target.observations {

@@ -18,7 +18,8 @@ pub fn distrusted_condition(
     group_wait: TimeDelta,
     now: Timestamp,
 ) -> Condition {
-    let (summary, since) = (format!("{name} {}", fault.summary()), fault.since.unwrap_or(now));
+    let summary = format!("{name} {}", fault.summary());
+    let since = fault.since.unwrap_or(now);
     let mut failure = Failure {
         scope: Scope::Regional,
         notify: NotifyPolicy::IfNewOrWorse { delay: group_wait },

@@ -134,7 +134,8 @@ fn handover_continues_from_previous_agents_last_slot() {
 
     let handover = plan(&input, ts(1_500_000));
     assert_eq!((handover.to_end.len(), handover.to_start.len()), (1, 1));
-    let (end, next) = (&handover.to_end[0], &handover.to_start[0]);
+    let end = &handover.to_end[0];
+    let next = &handover.to_start[0];
     assert_eq!((end.reason, next.reason), (Reason::AgentSilent, Reason::AgentSilent));
     assert_eq!(end.last_slot + 1, next.first_slot);
     assert_eq!(next.slots, original.slots);
@@ -218,7 +219,8 @@ fn out_of_scope_assignments_are_ended() {
 
 #[test]
 fn assignments_restart_immediately_after_clock_set_back() {
-    let (now, future) = (1_000_000_000, 1_000_000_000 + 86_400_000);
+    let now = 1_000_000_000;
+    let future = 1_000_000_000 + 86_400_000;
     let assert_starts_now = |input: &PlannerInput, plan: &Plan| {
         assert_eq!(plan.to_start.len(), 3);
         for assign in &plan.to_start {

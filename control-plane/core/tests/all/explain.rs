@@ -247,8 +247,10 @@ fn shop_spec() -> MonitorSpec {
 
 /// Returns the explanation for a monitor whose regions are in the given states.
 fn explain_states(states: &[RegionState], notification_state: NotificationState<'_>) -> String {
-    let (spec, evaluation) = (shop_spec(), evaluate_states(states));
-    let (spec, evaluation) = (Some(&spec), Some(&evaluation));
+    let spec = shop_spec();
+    let evaluation = evaluate_states(states);
+    let spec = Some(&spec);
+    let evaluation = Some(&evaluation);
     explain_notification_state(&MonitorAtTime { name: "shop", spec, evaluation, regions: &[], notification_state })
 }
 

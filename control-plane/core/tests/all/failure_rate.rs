@@ -59,7 +59,8 @@ impl Fleet {
     }
 
     fn run_check(&mut self, region: u128, started_at: i64, is_confirmation: bool, should_fail: FailurePattern<'_>) -> bool {
-        let (has_failed, had_rate) = (should_fail(region, started_at), self.recent.active_rate().is_some());
+        let has_failed = should_fail(region, started_at);
+        let had_rate = self.recent.active_rate().is_some();
         let check = CheckReport {
             slot: started_at / INTERVAL,
             confirmation: is_confirmation
@@ -117,7 +118,8 @@ fn message_includes_percentage_start_time_and_server() {
 #[test]
 fn outages_deployments_and_regional_faults_are_ignored() {
     for seed in 0..50 {
-        let (mut fails_often, mut fails_rarely) = (random_failures(333, seed), random_failures(5, seed + 100));
+        let mut fails_often = random_failures(333, seed);
+        let mut fails_rarely = random_failures(5, seed + 100);
         let mut fails_half = random_failures(500, seed);
         let patterns: [(&str, FailurePattern<'_>); 6] = [
             ("an outage", &mut |_, at| (MINUTE..20 * MINUTE).contains(&at)),

@@ -15,7 +15,8 @@ fn sample(minute: i64, tls_ms: i64) -> Sample {
 }
 
 fn detect_slowdowns(kind: Kind, runs: &[(usize, i64)]) -> Vec<Slowdown> {
-    let (rule, mut detector) = (DetectorConfig::new(kind, ms(MINUTE)), Detector::default());
+    let rule = DetectorConfig::new(kind, ms(MINUTE));
+    let mut detector = Detector::default();
     let checks = (0..).zip(runs.iter().flat_map(|(count, ms)| vec![*ms; *count]));
     let mut slowdowns: Vec<_> =
         checks.filter_map(|(minute, ms)| detector.observe(sample(minute, ms), &rule)).collect();
@@ -87,7 +88,8 @@ fn ended_slowdown_reports_worst_latency() {
 
 /// Returns a detector that has observed slow TLS handshakes from minute 20 to minute 29.
 fn detector_in_slowdown() -> (DetectorConfig, Detector) {
-    let (rule, mut detector) = (DetectorConfig::new(Kind::Http, ms(MINUTE)), Detector::default());
+    let rule = DetectorConfig::new(Kind::Http, ms(MINUTE));
+    let mut detector = Detector::default();
     for minute in 0..30 {
         detector.observe(sample(minute, if minute < 20 { 80 } else { 900 }), &rule);
     }

@@ -51,7 +51,8 @@ use Outcome::{Fail, Ok as Well};
 #[test]
 fn concurrent_failures_count_in_any_order() {
     let scheduled = check_report(None, ts(100_000), Fail);
-    let (first, second) = (check_report(Some(1), ts(103_000), Fail), check_report(Some(2), ts(104_000), Fail));
+    let first = check_report(Some(1), ts(103_000), Fail);
+    let second = check_report(Some(2), ts(104_000), Fail);
     for reports in [
         [&scheduled, &first, &second],
         [&first, &scheduled, &second],

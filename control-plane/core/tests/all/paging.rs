@@ -247,7 +247,8 @@ fn unreported_parent_outage_does_not_suppress_child() {
     let undelivered = Candidate { is_undelivered: true, ..announced };
     assert!(child_is_sent(undelivered.clone()));
 
-    let (kind, name) = (SuppressionKind::Silence, String::new());
+    let kind = SuppressionKind::Silence;
+    let name = String::new();
     let suppression =
         Some(ActiveSuppression { until: NOW + ms(1), kind, id: SuppressionId::from_u128(9), name });
     assert!(!child_is_sent(Candidate { suppression, ..undelivered }));

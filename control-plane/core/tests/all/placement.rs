@@ -154,7 +154,8 @@ fn version_comparison_reports_regressions_and_unsupported_monitors() {
         result(3, "new", true),
     ];
 
-    let (regions, monitors) = (&input.regions[..], &input.monitors[..]);
+    let regions = &input.regions[..];
+    let monitors = &input.monitors[..];
     let groups =
         compare_versions(&VersionInput { agents: &agents, regions, monitors, results: &results });
     let by_version: BTreeMap<_, _> = (groups.iter().enumerate())

@@ -27,7 +27,8 @@ impl MonitorFixture {
         let rule = FailureRateRule::new(&MonitorSpec::from_json(SPEC).unwrap(), &voters).unwrap();
         self.round += 1;
         for region in regions {
-            let (slot, started_at) = (self.round, self.round * 30_000 + region * 5_000);
+            let slot = self.round;
+            let started_at = self.round * 30_000 + region * 5_000;
             let outcome = if should_fail(region, slot) { Outcome::Fail } else { Outcome::Ok };
             let check = CheckReport {
                 slot,

@@ -193,7 +193,8 @@ fn suppression(
     matchers: Matchers,
     times: (i64, i64),
 ) -> Suppression {
-    let (text, (starts_at, ends_at)) = (format!("{kind} {id}"), times);
+    let text = format!("{kind} {id}");
+    let (starts_at, ends_at) = times;
     Suppression {
         id: SuppressionId::from_u128(id),
         kind,

@@ -41,7 +41,8 @@ fn build_history(regions: &[&str], edits: &[(i64, Value)]) -> History {
 
     for (pattern, index) in regions.iter().zip(0u128..) {
         let region_id = RegionId::from_u128(index);
-        let (name, agent_id) = (format!("r{index}"), format!("agent-{index}"));
+        let name = format!("r{index}");
+        let agent_id = format!("agent-{index}");
         history.regions.push(RegionHistory {
             id: region_id,
             name,
@@ -75,7 +76,9 @@ fn build_history(regions: &[&str], edits: &[(i64, Value)]) -> History {
                 'p' => (Outcome::Policy, Some("policy_address".to_owned())),
                 _ => (Outcome::Fail, Some("status".to_owned())),
             };
-            let (started_at, confirmation, message) = (slot * SECOND, None, None);
+            let started_at = slot * SECOND;
+            let confirmation = None;
+            let message = None;
             let check = CheckReport {
                 slot,
                 confirmation,
@@ -183,7 +186,8 @@ fn revocation_and_distrust_apply_only_during_their_periods() {
     assert_eq!(format_verdicts(&compute_full(revoked, 20).changes, 20), "....????xxxxxxxx....");
 
     let mut distrusted = build_history(&["..xxxxxx.."], &[]);
-    let (agent_id, until) = ("agent-0".to_owned(), Some(9 * SECOND));
+    let agent_id = "agent-0".to_owned();
+    let until = Some(9 * SECOND);
     distrusted.distrust_periods.push(DistrustPeriod {
         agent_id,
         from: ts(4 * SECOND),
@@ -217,7 +221,8 @@ fn aggregated_successes_end_outage() {
 fn second_outage_while_offline_gets_separate_incident() {
     let computed = compute_full(build_history(&["..xxxx....xxx......."], &[]), 20);
     let id = IncidentId::from_u128(7);
-    let (ended_at, last_down_at) = (Some(18 * SECOND), Some(3 * SECOND));
+    let ended_at = Some(18 * SECOND);
+    let last_down_at = Some(3 * SECOND);
     let incidents = [ExistingIncident {
         id,
         started_at: ts(2 * SECOND),
@@ -245,7 +250,9 @@ fn second_outage_while_offline_gets_separate_incident() {
 
 #[test]
 fn open_incident_is_split_at_missed_recovery() {
-    let (id, started_at, last_down_at) = (IncidentId::from_u128(7), 2 * SECOND, Some(17 * SECOND));
+    let id = IncidentId::from_u128(7);
+    let started_at = 2 * SECOND;
+    let last_down_at = Some(17 * SECOND);
     let open = ExistingIncident {
         id,
         started_at: ts(started_at),
@@ -272,7 +279,8 @@ fn open_incident_is_split_at_missed_recovery() {
     assert_eq!(plan_repairs(&outages, &[flapping], &full_window(20), RecomputeCause::LateResults), unchanged);
 
     // The incident isn't split if the recovery is too short or one region keeps failing.
-    let (fails_twice, keeps_failing) = ("..xxx......xxxxxxxxx", "..xxxxxxxxxxxxxxxxxx");
+    let fails_twice = "..xxx......xxxxxxxxx";
+    let keeps_failing = "..xxxxxxxxxxxxxxxxxx";
     for regions in [&["..xxx..xxxxxxxxxxxxx"][..], &[fails_twice, fails_twice, keeps_failing]] {
         let outages = compute_full(build_history(regions, &[]), 20).outages;
         assert_eq!(outages.len(), 2);
@@ -295,7 +303,8 @@ fn incident_is_matched_to_notified_outage() {
         is_local: false,
     };
     let outages = compute_full(build_history(&["..xxxx....xxx......."], &[]), 20).outages;
-    let (started_at, recovered_at) = (Some(10 * SECOND), Some(13 * SECOND));
+    let started_at = Some(10 * SECOND);
+    let recovered_at = Some(13 * SECOND);
     assert_eq!(
         plan_repairs(&outages, &[delayed_incident], &full_window(20), RecomputeCause::LateResults),
         [
@@ -317,7 +326,9 @@ fn brief_failure_overlap_is_not_notifiable() {
 
 #[test]
 fn missed_outage_gets_incident_unless_brief() {
-    let (id, started_at, ended_at) = (IncidentId::from_u128(7), 2 * SECOND, Some(8 * SECOND));
+    let id = IncidentId::from_u128(7);
+    let started_at = 2 * SECOND;
+    let ended_at = Some(8 * SECOND);
     let local = [ExistingIncident {
         id,
         started_at: ts(started_at),
@@ -370,7 +381,8 @@ fn local_incident_ends_when_failing_regions_recover() {
         }
     };
 
-    let (fails_once, healthy) = ("..xxxx..............", "....................");
+    let fails_once = "..xxxx..............";
+    let healthy = "....................";
     assert_eq!(repaired_end(&[fails_once, "..              ...."], true), Some(6), "the other one was offline");
     assert_eq!(repaired_end(&["..xxxx...xxx........", healthy], true), Some(12));
     assert_eq!(repaired_end(&["..xxxx...xxxxxxxxxxx", healthy], true), None);
@@ -406,7 +418,9 @@ fn region_offline_since_earlier_outage_does_not_extend_next() {
 #[test]
 fn outage_ignores_incident_starting_after_window() {
     let outages = compute_full(build_history(&["..xxxx"], &[]), 6).outages;
-    let (id, started_at, last_down_at) = (IncidentId::from_u128(7), 30 * SECOND, Some(31 * SECOND));
+    let id = IncidentId::from_u128(7);
+    let started_at = 30 * SECOND;
+    let last_down_at = Some(31 * SECOND);
     let later = ExistingIncident {
         id,
         started_at: ts(started_at),

@@ -27,7 +27,8 @@ fn assigned_region(region: &str, complete_through: Option<Timestamp>) -> Monitor
         complete_through,
         distrusted: false,
     };
-    let (region, held) = (region.to_owned(), Some(assignment));
+    let region = region.to_owned();
+    let held = Some(assignment);
     MonitorRegion {
         region,
         region_id: None,

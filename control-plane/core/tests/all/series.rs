@@ -226,7 +226,8 @@ fn typical_check_packs_into_under_seven_bytes() {
 
     let mut day = DaySegment::default();
     day.add(checks);
-    let (segment, summary) = (day.pack().len(), DaySummary::from_segment(&day).pack().len());
+    let segment = day.pack().len();
+    let summary = DaySummary::from_segment(&day).pack().len();
     let bytes_per_check = (segment + summary) as f64 / 2_880.0;
     assert!(bytes_per_check < 7.0, "{segment} and {summary} bytes, {bytes_per_check:.2} for a check");
 }

@@ -28,8 +28,9 @@ fn assigned_region((number, region): (u128, &str)) -> MonitorRegion {
         complete_through: Some(ts(INTERVAL_MS)),
         distrusted: false,
     };
-    let (region, region_id, held) =
-        (region.to_owned(), Some(RegionId::from_u128(number)), Some(assignment));
+    let region = region.to_owned();
+    let region_id = Some(RegionId::from_u128(number));
+    let held = Some(assignment);
     MonitorRegion { region, region_id, assignment: held, row: None, mismatch: None, vote_exclusion: None, failure_rate: None }
 }
 
@@ -70,7 +71,8 @@ fn check_report(symbol: char, slot: i64, started_at: i64) -> SlotReport {
         'l' => (Outcome::Fail, Some("latency"), Some("took 9 s, expected at most 5 s")),
         _ => (Outcome::Ok, None, None),
     };
-    let (reason, message) = (reason.map(str::to_owned), message.map(str::to_owned));
+    let reason = reason.map(str::to_owned);
+    let message = message.map(str::to_owned);
     SlotReport::Check(CheckReport {
         slot,
         confirmation: None,
@@ -99,7 +101,8 @@ fn apply_change(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
 /// Runs space-separated `rounds` of checks and returns the incident changes. Each round has one
 /// symbol for each of the three regions.
 fn run_rounds(recover_after: u32, rounds: &str) -> Vec<Change> {
-    let (mut snapshot, mut changes) = (snapshot(recover_after), Vec::new());
+    let mut snapshot = snapshot(recover_after);
+    let mut changes = Vec::new();
     for (slot, round) in (1..).zip(rounds.split(' ')) {
         for (index, symbol) in round.chars().enumerate() {
             let now = slot * INTERVAL_MS + 10_000 * index as i64;

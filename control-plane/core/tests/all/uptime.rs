@@ -77,7 +77,9 @@ fn history_is_reconstructed_from_legacy_incidents() {
     };
     let incidents = [incident(ts(150), ts(160), Some(ts(300))), incident(ts(900), ts(910), None)];
     let changes = reconstruct_changes(&[ts(100)..ts(400), ts(600)..ts(1_000)], &incidents);
-    let (up, down, degraded) = (Some(Verdict::Up), Some(Verdict::Down), Some(Verdict::Degraded));
+    let up = Some(Verdict::Up);
+    let down = Some(Verdict::Down);
+    let degraded = Some(Verdict::Degraded);
     let expected = [
         (100, up),
         (150, down),
@@ -100,7 +102,8 @@ fn timeline_with_maintenance(changes: &[(i64, State)], maintenance: Range<i64>) 
 
 #[test]
 fn maintenance_does_not_mask_other_monitors() {
-    let (up, down) = (State::Up, State::Down);
+    let up = State::Up;
+    let down = State::Down;
     let in_maintenance = timeline_with_maintenance(&[(0, up), (20, down), (50, up)], 10..60);
     let failing = timeline_with_maintenance(&[(0, up), (40, down), (70, up)], 0..0);
     let expected = TimeSpent { up: ms(70), down: ms(30), ..TimeSpent::default() };

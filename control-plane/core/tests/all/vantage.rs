@@ -86,10 +86,11 @@ fn stale_peer_observations_do_not_cause_distrust() {
     let mut outage = fleet_input(|agent, site| site % 3 == agent);
     for (site, target) in outage.targets.iter_mut().enumerate() {
         for (agent, observation) in target.observations.iter_mut().enumerate() {
-            match site % 3 == agent {
-                true => set_failing(observation, NOW - ms(1_000), NOW - ms(1_000)),
-                false => set_healthy(observation, NOW - ms(90_000), NOW - ms(40_000)),
-            }
+            if site % 3 == agent {
+set_failing(observation, NOW - ms(1_000), NOW - ms(1_000))
+} else {
+set_healthy(observation, NOW - ms(90_000), NOW - ms(40_000))
+}
         }
     }
     assert!(plan_trust(&outage, NOW).is_empty());
@@ -101,10 +102,11 @@ fn only_peer_checks_after_failure_can_contradict() {
     let mut outage = fleet_input(|_, _| false);
     for (site, target) in outage.targets.iter_mut().enumerate() {
         for (agent, observation) in target.observations.iter_mut().enumerate() {
-            match agent == 0 && site < 3 {
-                true => set_failing(observation, NOW - ms(10_000), NOW - ms(10_000)),
-                false => set_healthy(observation, NOW - ms(90_000), NOW - ms(30_000)),
-            }
+            if agent == 0 && site < 3 {
+set_failing(observation, NOW - ms(10_000), NOW - ms(10_000))
+} else {
+set_healthy(observation, NOW - ms(90_000), NOW - ms(30_000))
+}
         }
     }
     assert!(plan_trust(&outage, NOW).is_empty());

@@ -27,7 +27,8 @@ pub(super) async fn validate_rows(
     reports: &mut PendingReports,
     now: Timestamp,
 ) -> Result<AcceptedRows, StoreError> {
-    let (source, batch) = (&verified.source, &verified.batch);
+    let source = &verified.source;
+    let batch = &verified.batch;
     let orders = load_confirmation_orders(tx, verified).await?;
     let boot_id = BootId::from_slice(&batch.boot_id).unwrap_or_default();
     let mut abilities = AbilityChanges::new(&agent_assignments);
@@ -104,7 +105,8 @@ async fn load_confirmation_orders(
         return Ok(BTreeMap::new());
     }
 
-    let (organisation_id, region_id) = (source.organisation_id, source.region_id);
+    let organisation_id = source.organisation_id;
+    let region_id = source.region_id;
     let ids = ids.into_iter().collect();
     confirmations::load_agent_orders(tx, organisation_id, region_id, &source.agent_id, ids).await
 }

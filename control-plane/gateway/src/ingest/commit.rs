@@ -48,7 +48,8 @@ pub(super) async fn store_batches(
             remaining.into_iter().partition(|(_, batch)| agent_ids.insert(batch.source.agent_id.clone()));
 
         let lanes = agents::lock_lanes(tx, Vec::from_iter(agent_ids)).await?;
-        let (mut indices, mut new_batches) = (Vec::new(), Vec::new());
+        let mut indices = Vec::new();
+        let mut new_batches = Vec::new();
         for (index, verified) in current_pass {
             let lane = lanes.get(&(verified.source.agent_id.clone(), verified.db_lane()));
             if let Some(early_outcome) = check_sequence(tx, verified, lane).await? {
@@ -112,8 +113,10 @@ fn rejection_for_state(state: AgentState) -> Option<IngestRejection> {
 
 /// Handles a batch whose number is already stored, quarantining the agent if the content differs.
 async fn handle_duplicate(tx: &mut Tx, verified: &VerifiedBatch) -> Result<CommitOutcome, StoreError> {
-    let (source, lane) = (&verified.source, verified.db_lane());
-    let (organisation_id, agent_id) = (source.organisation_id, source.agent_id.as_str());
+    let source = &verified.source;
+    let lane = verified.db_lane();
+    let organisation_id = source.organisation_id;
+    let agent_id = source.agent_id.as_str();
     let number = verified.db_number();
 
     let existing = agents::find_batch(tx, organisation_id, agent_id, lane, number).await?;

@@ -67,7 +67,9 @@ impl LaneQueues {
 }
 
 fn take_batches(lane: &mut VecDeque<PendingBatch>, max_rows: usize, max_weight: usize) -> Vec<PendingBatch> {
-    let (mut batches, mut rows, mut weight) = (Vec::new(), 0, 0);
+    let mut batches = Vec::new();
+    let mut rows = 0;
+    let mut weight = 0;
     while batches.len() < MAX_GROUP_BATCHES && rows < max_rows && weight < max_weight {
         let Some(pending) = lane.pop_front() else { break };
         for row in &pending.verified.batch.rows {

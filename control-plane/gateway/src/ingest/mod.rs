@@ -169,7 +169,8 @@ impl IngestHandle {
     }
 
     async fn enqueue_and_wait(&self, verified: VerifiedBatch) -> IngestResult {
-        let (lane, number) = (verified.lane, verified.number);
+        let lane = verified.lane;
+        let number = verified.number;
         let shutdown_error = || IngestRejection::busy("this control plane is stopping").for_batch(lane, number);
 
         let (response_tx, response_rx) = oneshot::channel();

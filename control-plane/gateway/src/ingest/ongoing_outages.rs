@@ -17,7 +17,9 @@ pub(super) async fn lock_and_apply_repeats(
     by_region: Vec<(RegionId, &ReportsByMonitor)>,
     now: Timestamp,
 ) -> Result<Vec<MonitorState>, StoreError> {
-    let (mut locked, mut ongoing, mut rows) = (Vec::new(), BTreeMap::new(), Vec::new());
+    let mut locked = Vec::new();
+    let mut ongoing = BTreeMap::new();
+    let mut rows = Vec::new();
     for (state, outage) in states::lock_with_outages(tx, organisation_id, monitor_ids, now).await? {
         ongoing.extend(outage.map(|outage| (state.monitor_id, outage)));
         locked.push(state);
@@ -36,8 +38,8 @@ pub(super) async fn lock_and_apply_repeats(
             if let Some(update) =
                 outage.apply_repeated_reports((region_id, revision), stored_rows.get(&monitor_id), reports, now)
             {
-                let (key, row_change) =
-                    (RegionStateKey { monitor_id, region_id }, stored_rows.remove(&monitor_id).zip(update.row));
+                let key = RegionStateKey { monitor_id, region_id };
+                let row_change = stored_rows.remove(&monitor_id).zip(update.row);
                 rows.extend(row_change.map(|(before, after)| (key, before, after)));
                 ongoing.insert(monitor_id, outage);
             }

@@ -126,7 +126,8 @@ impl PendingReports {
         group_wait: TimeDelta,
         now: Timestamp,
     ) -> Result<(EvaluationSummary, ConfirmationStats), StoreError> {
-        let (mut summary, mut confirmation_stats) = (EvaluationSummary::default(), ConfirmationStats::default());
+        let mut summary = EvaluationSummary::default();
+        let mut confirmation_stats = ConfirmationStats::default();
         let organisations: BTreeSet<OrganisationId> =
             self.by_region.keys().map(|(id, _)| id).chain(self.outdated_history.keys()).copied().collect();
 
@@ -169,7 +170,8 @@ impl PendingReports {
         organisation_id: OrganisationId,
         now: Timestamp,
     ) -> Result<Vec<states::MonitorState>, StoreError> {
-        let (mut candidates, mut by_region) = (BTreeSet::new(), Vec::new());
+        let mut candidates = BTreeSet::new();
+        let mut by_region = Vec::new();
         for ((organisation, region_id), reports) in &self.by_region {
             if *organisation != organisation_id {
                 continue;

@@ -31,7 +31,8 @@ pub(super) async fn insert_batches(
     }
 
     let max_timestamp = now.saturating_add(MAX_CLOCK_SKEW);
-    let (mut by_region, mut accepted) = (load_assignments(tx, new_batches).await?, Vec::new());
+    let mut by_region = load_assignments(tx, new_batches).await?;
+    let mut accepted = Vec::new();
     for &(verified, content_version) in new_batches {
         let source = &verified.source;
         let region_assignments = by_region.get_mut(&(source.organisation_id, source.region_id));
@@ -58,7 +59,8 @@ pub(super) async fn insert_batches(
     let rows: Vec<_> = accepted.iter().map(|(origin, batch)| (origin, batch.rows.as_slice())).collect();
     let counts = results::insert_all(tx, &rows).await?;
 
-    let (mut records, mut watermarks) = (Vec::new(), Vec::new());
+    let mut records = Vec::new();
+    let mut watermarks = Vec::new();
     for (((verified, _), (origin, accepted)), stored) in new_batches.iter().zip(accepted).zip(counts) {
         results::insert_missed(tx, &origin, &accepted.missed).await?;
         certificates::track_expiring(tx, origin.organisation_id, &accepted.rows, now).await?;

@@ -57,14 +57,13 @@ pub(super) fn require_active_key(
     kind: KeyKind,
     trusted: &Fingerprints,
 ) -> Result<(), Refusal> {
-    match keys.has_trusted_key(kind, trusted) {
-        true => Ok(()),
-        false => {
-            let message =
+    if keys.has_trusted_key(kind, trusted) {
+Ok(())
+} else {
+let message =
                 format!("this agent knows only a retired {kind} key of the control plane");
             Err(refusal::fatal(RefusalCode::NotEnrolled, message))
-        }
-    }
+}
 }
 
 /// Stores the key that an agent is rotating to. The announcement must be signed with the new key.

@@ -95,7 +95,8 @@ pub fn bind(listen: &str, keys: &Keys) -> Result<(Endpoint, SocketAddr), BindErr
         debug!(%error, "the link keeps the default receive buffer");
     }
 
-    let (config, server) = (reset::endpoint_config(&keys.link_key()), server_config(keys)?);
+    let config = reset::endpoint_config(&keys.link_key());
+    let server = server_config(keys)?;
     let endpoint =
         Endpoint::new(config, Some(server), socket, Arc::new(TokioRuntime)).map_err(socket_error)?;
     let local_addr = endpoint.local_addr().map_err(socket_error)?;
@@ -131,7 +132,8 @@ impl Gateway {
         submit: SubmitFn,
     ) -> Result<Self, BindError> {
         let clock = ControlClock::new(&shared.store).await?;
-        let (registry, token_throttle) = (Registry::default(), TokenThrottle::default());
+        let registry = Registry::default();
+        let token_throttle = TokenThrottle::default();
         let tls = TlsAcceptor::from(Arc::new(tls::server_config(&shared.keys)?));
         let db_health = Arc::new(DatabaseHealth::new(shared.store.dialect()));
         let (websocket_acceptor, upgrades) = WebSocketAcceptor::new(db_health.clone());
@@ -164,7 +166,8 @@ impl Gateway {
             let sessions = TaskTracker::new();
             let stop_polling = CancellationToken::new();
             let poll_task = tokio::spawn({
-                let (gateway, stop) = (gateway.clone(), stop_polling.clone());
+                let gateway = gateway.clone();
+                let stop = stop_polling.clone();
                 async move {
                     tokio::join!(
                         rounds::run(&gateway, stop.clone()),
@@ -220,7 +223,8 @@ impl Gateway {
                 incoming.refuse();
                 continue;
             };
-            let (gateway, stop) = (self.clone(), stop.clone());
+            let gateway = self.clone();
+            let stop = stop.clone();
             sessions.spawn(async move { gateway.handle_incoming(incoming, permit, &stop).await });
         }
     }
@@ -233,7 +237,8 @@ impl Gateway {
     ) {
         let Some(mut upgrades) = upgrades else { return };
         while let Some(PendingUpgrade { upgraded, address, permit }) = upgrades.recv().await {
-            let (gateway, stop) = (self.clone(), stop.clone());
+            let gateway = self.clone();
+            let stop = stop.clone();
             sessions.spawn(async move {
                 let handshake = async {
                     let upgraded = TokioIo::new(upgraded.await.map_err(std::io::Error::other)?);

@@ -105,10 +105,11 @@ fn rejection_for_token(token: &LockedToken, existing: Option<&Agent>, now: Times
     let conflicting_agent = existing.filter(|agent| {
         agent.organisation_id != token.organisation || agent.region_id != token.region_id
     })?;
-    let location = match conflicting_agent.organisation_id == token.organisation {
-        true => format!("in region {}", conflicting_agent.region),
-        false => "in another organisation".to_owned(),
-    };
+    let location = if conflicting_agent.organisation_id == token.organisation {
+format!("in region {}", conflicting_agent.region)
+} else {
+"in another organisation".to_owned()
+};
     let message = format!("key is enrolled {location}; an agent that moves needs a new key");
     Some(refusal::fatal(RefusalCode::TokenUsed, message))
 }

@@ -71,7 +71,8 @@ mod tests {
 
     #[test]
     fn reset_tokens_are_determined_by_link_key() {
-        let (key, other_key) = (SigningKey::from_bytes(&[1; 32]), SigningKey::from_bytes(&[2; 32]));
+        let key = SigningKey::from_bytes(&[1; 32]);
+        let other_key = SigningKey::from_bytes(&[2; 32]);
         let token = |link_key: &SigningKey| {
             let mut token = [0; 32];
             ResetKey(derive_key(link_key, RESET_KEY_LABEL)).sign(b"connection", &mut token);

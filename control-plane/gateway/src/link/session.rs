@@ -245,7 +245,8 @@ impl<'g> Session<'g> {
     ///
     /// If this fails, the monitors are reassigned once the agent has missed its heartbeats.
     async fn hand_over(&mut self) -> bool {
-        let (shared, AdmittedAgent { agent, session_id, .. }) = (&self.gateway.shared, self.admitted);
+        let shared = &self.gateway.shared;
+        let AdmittedAgent { agent, session_id, .. } = self.admitted;
         let mark_leaving = async {
             let mut tx = shared.store.begin().await?;
             let has_other_agent =

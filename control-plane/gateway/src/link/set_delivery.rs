@@ -83,7 +83,8 @@ mod tests {
 
     #[test]
     fn large_set_postpones_next_set() {
-        let (mut delivery, now) = (SetDelivery::new(0), hyperverge_control_base::clock::monotonic());
+        let mut delivery = SetDelivery::new(0);
+        let now = hyperverge_control_base::clock::monotonic();
         assert!(delivery.handle_announced(1, now));
         delivery.handle_sent(1, 8_000_000, now);
         assert!(!delivery.handle_announced(2, now));

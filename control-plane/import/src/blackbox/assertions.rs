@@ -60,7 +60,8 @@ pub(super) fn add_assertions(http: &HttpProber, draft: &mut Draft) {
 
 impl HeaderMatch {
     fn to_assertion(&self, negation: &str) -> String {
-        let (name, pattern) = (json!(self.header.to_lowercase()), json!(self.regexp));
+        let name = json!(self.header.to_lowercase());
+        let pattern = json!(self.regexp);
         let condition = format!("{negation}response.headers[{name}].matches({pattern})");
         if self.allow_missing { format!("!({name} in response.headers) || {condition}") } else { condition }
     }

@@ -55,8 +55,8 @@ impl ScrapeJob {
             Err(error) => return imported.add_omission(name, error),
         };
         self.load_file_sd_targets(name, document, imported);
-        let (scrape_interval, scrape_timeout) =
-            (self.scrape_interval.take(), self.scrape_timeout.take());
+        let scrape_interval = self.scrape_interval.take();
+        let scrape_timeout = self.scrape_timeout.take();
         let timing = ScrapeTiming { scrape_interval, scrape_timeout }.with_defaults(global);
 
         let mut seen = BTreeSet::new();

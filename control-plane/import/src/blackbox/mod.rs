@@ -68,7 +68,8 @@ struct RawJob<'a> {
 }
 
 pub(super) fn import(documents: &[Document], imported: &mut ImportOutput) {
-    let (mut modules, mut entries) = (ModuleRegistry::default(), Vec::new());
+    let mut modules = ModuleRegistry::default();
+    let mut entries = Vec::new();
     for document in documents {
         modules.has_full_config |= (MODULE_SEARCH.is_match)(&document.value);
         for section in MODULE_SEARCH.find_all(document, imported) {

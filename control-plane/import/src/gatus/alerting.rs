@@ -75,7 +75,8 @@ impl AlertProviders {
             return draft.add_omission("its alerts: name channels in `notify`, or create a route");
         };
 
-        let (mut failure_thresholds, mut success_thresholds) = (Vec::new(), Vec::new());
+        let mut failure_thresholds = Vec::new();
+        let mut success_thresholds = Vec::new();
         for alert in alerts {
             // Skip alerts whose provider is not configured, as Gatus does.
             let Some((channel, default)) = self.0.get(&alert.r#type) else {

@@ -75,7 +75,8 @@ impl Operand {
         // Limit the path length, because each segment's guards repeat all preceding segments.
         let mut rest = Some(path).filter(|path| path.len() <= MAX_PATH_BYTES && path.chars().all(is_path_char))?;
 
-        let (mut expression, mut guards) = ("response.json()".to_owned(), Vec::new());
+        let mut expression = "response.json()".to_owned();
+        let mut guards = Vec::new();
         while !rest.is_empty() {
             let segment;
             (segment, rest) =
@@ -114,10 +115,11 @@ fn presence_expression(operand: &Operand, must_exist: bool) -> Option<String> {
 }
 
 fn ordering_expression(operand: &Operand, operator: &str, right: &str) -> Option<String> {
-    let limit = match has_variable(right) {
-        true => format!("int(double({}))", json!(right)),
-        false => (right.parse().ok().filter(|limit: &f64| limit.is_finite())? as i64).to_string(),
-    };
+    let limit = if has_variable(right) {
+format!("int(double({}))", json!(right))
+} else {
+(right.parse().ok().filter(|limit: &f64| limit.is_finite())? as i64).to_string()
+};
     Some(match operand.value_type {
         ValueType::Number => format!("{} {operator} {limit}", operand.expression),
         ValueType::Text | ValueType::Json => format!("int(double({})) {operator} {limit}", operand.expression),
@@ -128,10 +130,11 @@ fn equality_expression(operand: &Operand, right: &str) -> Option<String> {
     if let Some(pattern) = call_argument("pat", right) {
         return Some(format!("{}.matches({})", operand.string_expression(), json!(glob_to_regex(pattern)?)));
     }
-    let (value, value_type) = match has_variable(right) {
-        true => (operand.string_expression(), ValueType::Text),
-        false => (operand.expression.clone(), operand.value_type),
-    };
+    let (value, value_type) = if has_variable(right) {
+(operand.string_expression(), ValueType::Text)
+} else {
+(operand.expression.clone(), operand.value_type)
+};
     let literal_sets = parse_choices(right).into_iter().map(|choice| matching_literals(choice, value_type));
     Some(match literal_sets.collect::<Option<Vec<_>>>()?.concat().as_slice() {
         [literal] => format!("{value} == {literal}"),

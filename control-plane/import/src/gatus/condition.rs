@@ -146,7 +146,8 @@ fn expect_record(data: &str, draft: &mut Draft) -> Option<()> {
 
 /// Returns the status code ranges that satisfy a comparison.
 fn matching_status_ranges(operator: &str, right: &str) -> Option<Vec<StatusRange>> {
-    let (mut pattern, mut codes) = (None, Vec::<u16>::new());
+    let mut pattern = None;
+    let mut codes = Vec::<u16>::new();
     match call_argument("pat", right) {
         Some(text) => pattern = Some(Pattern::parse(&glob_to_regex(text)?).ok()?),
         None => codes = parse_choices(right).iter().map(|code| code.parse().ok()).collect::<Option<_>>()?,

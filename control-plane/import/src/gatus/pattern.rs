@@ -29,7 +29,9 @@ pub(super) fn glob_to_regex(pattern: &str) -> Option<String> {
     }
 
     let pattern = pattern.replace("$${", "${");
-    let (mut regex, mut chars, mut in_class) = (String::new(), pattern.chars(), false);
+    let mut regex = String::new();
+    let mut chars = pattern.chars();
+    let mut in_class = false;
     while let Some(c) = chars.next() {
         match (c, in_class) {
             ('*', false) => regex.push_str(".*"),

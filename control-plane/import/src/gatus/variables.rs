@@ -27,7 +27,8 @@ pub(super) fn rewrite(entry: &mut Value) -> Result<(), String> {
 /// Returns `None` if a literal `$` precedes a variable, because `apply` would read the result as an
 /// escaped `${`.
 fn rewrite_string(text: &str) -> Option<String> {
-    let (mut output, mut rest) = (String::new(), text);
+    let mut output = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once('$') {
         output.push_str(before);
         let name_end = after.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');

@@ -9,7 +9,8 @@ const MAX_COMPOSED_SCHEMAS: usize = 64;
 
 /// Returns `schema` and all the schemas that it includes through `$ref` or `allOf`.
 fn composed_schemas<'a>(document: Document<'a>, schema: &'a Value) -> Vec<&'a Value> {
-    let (mut parts, mut next) = (vec![schema], 0);
+    let mut parts = vec![schema];
+    let mut next = 0;
     while let Some(&part) = parts.get(next) {
         let referenced = part["$ref"].as_str().and_then(|reference| document.lookup_reference(reference).ok());
         let remaining = MAX_COMPOSED_SCHEMAS - parts.len();

@@ -39,7 +39,8 @@ mod tests {
 
     #[test]
     fn long_and_duplicate_names_are_unique_and_order_independent() {
-        let (long_path_a, long_path_b) = (format!("/{}/1", "a".repeat(80)), format!("/{}/2", "a".repeat(80)));
+        let long_path_a = format!("/{}/1", "a".repeat(80));
+        let long_path_b = format!("/{}/2", "a".repeat(80));
         let mut operations = [&long_path_a, &long_path_b, "/a-b", "/a/b"].map(|path| (path, json!({})));
         let original_names = names(&operations);
         assert_eq!(BTreeSet::from_iter(&original_names).len(), operations.len());

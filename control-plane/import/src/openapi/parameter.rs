@@ -46,7 +46,8 @@ pub(super) fn add_to_request(
     draft: &mut Draft,
 ) -> Result<(), String> {
     let parameters = declared_parameters(document, operation)?;
-    let (mut missing, mut from_examples) = (Vec::new(), Vec::new());
+    let mut missing = Vec::new();
+    let mut from_examples = Vec::new();
     for name in request.placeholders() {
         let parameter = parameters.get(&("path", name.as_str())).copied().unwrap_or(&Value::Null);
         let value = values.lookup(operation, &name, draft);

@@ -25,7 +25,8 @@ pub(super) fn apply_expectations(
     request: &mut RequestBuilder,
     draft: &mut Draft,
 ) -> Result<Option<Value>, String> {
-    let (mut bodies, mut media_types) = (Vec::new(), Some(BTreeSet::new()));
+    let mut bodies = Vec::new();
+    let mut media_types = Some(BTreeSet::new());
     for response in set_expected_status(document.resolve(&operation.fields["responses"])?, draft)? {
         let response = document.resolve(response).unwrap_or_else(|error| {
             draft.add_omission(format!("a response: {error}"));

@@ -107,7 +107,8 @@ impl<'a> CredentialSelector<'a> {
             candidate.as_ref()
                 .is_ok_and(|schemes| !schemes.iter().any(|(_, scheme)| matches!(scheme, SecurityScheme::InteractiveToken)))
         };
-        let (chosen, first) = (describe(&candidates[best]), candidates.iter().find(is_non_interactive).map(describe));
+        let chosen = describe(&candidates[best]);
+        let first = candidates.iter().find(is_non_interactive).map(describe);
         if let Some(first) =
             first.filter(|first_name| self.preference == SchemePreference::Auto && !chosen.is_empty() && *first_name != chosen)
         {

@@ -80,7 +80,8 @@ mod tests {
 
     #[test]
     fn query_parameters_are_serialized_by_style() {
-        let (list, object) = (json!(["a b", 2]), json!({ "x": "&" }));
+        let list = json!(["a b", 2]);
+        let object = json!({ "x": "&" });
         for (version, parameter, value, expected) in [
             (Version::OpenApi30, json!({}), &list, "q=a%20b&q=2"),
             (Version::OpenApi30, json!({ "explode": false }), &list, "q=a%20b,2"),

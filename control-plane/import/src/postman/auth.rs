@@ -59,7 +59,8 @@ pub(super) fn apply(
             service: or_default(field("service")?, "execute-api"),
         }),
         "apikey" => {
-            let (name, value) = (field("key")?, field("value")?);
+            let name = field("key")?;
+            let value = field("value")?;
             match &mut step.url {
                 _ if name.is_empty() => {}
                 Some(url) if raw_field("in") == "query" => {

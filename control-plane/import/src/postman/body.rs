@@ -52,8 +52,8 @@ pub(super) fn convert(
             (parts + &closing_boundary, format!("multipart/form-data; boundary={MULTIPART_BOUNDARY}"))
         }
         Some("graphql") => {
-            let (query, variables_json) =
-                (expand(&body["graphql"]["query"])?, expand(&body["graphql"]["variables"])?);
+            let query = expand(&body["graphql"]["query"])?;
+            let variables_json = expand(&body["graphql"]["variables"])?;
             let variables_json = if variables_json.trim().is_empty() { "{}" } else { &variables_json };
             let variables = serde_json::from_str::<Map<String, Value>>(variables_json).ok();
             let payload =

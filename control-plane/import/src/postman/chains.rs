@@ -57,7 +57,8 @@ fn group_dependent_requests(requests: &[ConvertedRequest]) -> BTreeMap<usize, BT
     };
     for (index, request) in requests.iter().enumerate() {
         for (source, _) in &request.dependencies {
-            let (request_root, source_root) = (find_root(&mut parents, index), find_root(&mut parents, *source));
+            let request_root = find_root(&mut parents, index);
+            let source_root = find_root(&mut parents, *source);
             parents[request_root.max(source_root)] = request_root.min(source_root);
         }
     }
@@ -109,7 +110,8 @@ fn describe_side_effect(ConvertedRequest { step, .. }: &ConvertedRequest) -> Opt
 
 fn build_http_monitor(ConvertedRequest { step, draft: request_draft, .. }: &ConvertedRequest) -> Draft {
     let mut draft = Draft::from_spec(request_draft.spec.clone());
-    let (spec, step) = (&mut draft.spec, step.clone());
+    let spec = &mut draft.spec;
+    let step = step.clone();
     spec.http.placeholders = step.placeholders().next().is_some();
     spec.http.body = if spec.http.graphql.is_none() { step.body } else { None };
     (spec.http.method, spec.http.headers, spec.http.auth) = (step.method, step.headers, step.auth);
@@ -124,7 +126,8 @@ fn build_flow_monitor(requests: &[ConvertedRequest], chain: &BTreeSet<usize>) ->
     let first_url = chain.first().and_then(|index| requests[*index].step.url.as_deref()).unwrap_or_default();
     let origin = first_url.split_inclusive('/').take(3).collect::<String>();
     let origin = origin.split('?').next().unwrap_or_default().trim_end_matches('/');
-    let (mut draft, mut step_names) = (Draft::new(Kind::Flow, origin), UniqueNames::default());
+    let mut draft = Draft::new(Kind::Flow, origin);
+    let mut step_names = UniqueNames::default();
     draft.spec.timeout = Some(FLOW_TIMEOUT);
 
     for &index in chain {

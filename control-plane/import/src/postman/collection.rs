@@ -44,8 +44,8 @@ pub(super) fn flatten<'a>(root: &'a Value, exclude: &[String]) -> Result<Vec<Col
         verify_tls: true,
     };
 
-    let (mut stack, mut entries) =
-        (vec![(root, Rc::new(defaults.with_overrides(root, "the collection")), true)], Vec::new());
+    let mut stack = vec![(root, Rc::new(defaults.with_overrides(root, "the collection")), true)];
+    let mut entries = Vec::new();
     while let Some((item, parent, is_root)) = stack.pop() {
         let mut entry = CollectionEntry::clone(&parent);
         if !is_root {

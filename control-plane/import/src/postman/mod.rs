@@ -102,7 +102,8 @@ pub(crate) fn convert_into(
         .map(|entry| (format!("{prefix}-{}", slugify(&entry.name)), entry.title.as_str()))
         .collect();
 
-    let (mut requests, mut reported) = (Vec::new(), BTreeSet::new());
+    let mut requests = Vec::new();
+    let mut reported = BTreeSet::new();
     for (entry, name) in entries.iter().zip(make_unique(&names)) {
         let mut script_omissions = Vec::new();
         match request::convert(entry, (requests.len(), name), &mut variables, &mut script_omissions) {

@@ -65,7 +65,8 @@ pub async fn convert(
 
     let lookup =
         |name: &str| values.get(name).filter(|value| budget.consume_bytes(value.len())).cloned();
-    let (mut resources, mut unset_variables) = (Vec::new(), BTreeSet::new());
+    let mut resources = Vec::new();
+    let mut unset_variables = BTreeSet::new();
     ensure!(!imported.is_full(), TOO_LARGE_MESSAGE);
     for (name, mut resource) in imported.resources() {
         let missing = variables::expand(&mut resource, &lookup).context(name)?;
@@ -106,10 +107,11 @@ async fn import(format: Format, files: Vec<File>, budget: &MemoryBudget) -> Resu
         }
         Format::UptimeKuma => {
             let file = exactly_one(files, "file")?;
-            let backup = match file.content.starts_with(uptime_kuma::SQLITE_MAGIC) {
-                true => uptime_kuma::database::read_upload(file, budget).await?,
-                false => parse_document(file, file::parse)?,
-            };
+            let backup = if file.content.starts_with(uptime_kuma::SQLITE_MAGIC) {
+uptime_kuma::database::read_upload(file, budget).await?
+} else {
+parse_document(file, file::parse)?
+};
             imported = uptime_kuma::import_into(&backup, imported);
         }
     }

@@ -83,7 +83,8 @@ async fn read_as_backup(
     let extra_columns = format!("{tags} AS tags, {notification_ids} AS notificationIDList");
     let monitors = fetch_rows(&format!("SELECT *, {extra_columns} FROM monitor ORDER BY id")).await?;
 
-    let (mut pages, mut notifications) = (Vec::<Value>::new(), Vec::new());
+    let mut pages = Vec::<Value>::new();
+    let mut notifications = Vec::new();
     if has_tables(&["status_page", "group", "monitor_group", "status_page_cname"]) {
         for row in fetch_rows(PAGES_SQL).await? {
             pages.push(serde_json::from_str(row["page"].as_str().unwrap_or_default())?);

@@ -100,7 +100,8 @@ fn convert_headers(entry: &KumaMonitor, draft: &mut Draft) -> BTreeMap<String, S
 }
 
 fn convert_auth(entry: &KumaMonitor, draft: &mut Draft) -> Option<Auth> {
-    let (username, password) = (entry.basic_auth_user.clone(), entry.basic_auth_pass.clone());
+    let username = entry.basic_auth_user.clone();
+    let password = entry.basic_auth_pass.clone();
     match entry.auth_method.as_str() {
         "bearer" if !entry.bearer_token.is_empty() => {
             Some(Auth::Bearer(entry.bearer_token.clone()))

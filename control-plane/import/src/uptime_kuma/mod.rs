@@ -86,7 +86,8 @@ pub(super) fn import_into(file: &Value, mut imported: ImportOutput) -> ImportOut
     let mut names = MonitorNames::new();
     let paused_ids = paused_group_descendants(&entries);
     for mut entry in entries.into_iter().map(entry::normalise) {
-        let (id, title) = (string_field_or(&entry, "id", ""), string_field_or(&entry, "name", "monitor"));
+        let id = string_field_or(&entry, "id", "");
+        let title = string_field_or(&entry, "name", "monitor");
         let paused_by_group = paused_ids.contains(&id) && !is_paused(&entry);
         if paused_by_group {
             entry["active"] = false.into();

@@ -130,7 +130,8 @@ fn convert_smtp(entry: &KumaMonitor) -> Draft {
 fn convert_grpc(entry: &KumaMonitor) -> Draft {
     let mut draft = Draft::new(Kind::Grpc, &entry.grpc_url);
     draft.spec.grpc.tls = entry.grpc_enable_tls;
-    let (service, method) = (entry.grpc_service_name.trim(), entry.grpc_method.trim());
+    let service = entry.grpc_service_name.trim();
+    let method = entry.grpc_method.trim();
     if service.rsplit('.').next() == Some("Health") && method.eq_ignore_ascii_case("check") {
         let checked_service = string_field_or(&entry.grpc_body, "service", "");
         draft.spec.grpc.service = Some(checked_service).filter(|name| !name.is_empty());

@@ -70,7 +70,8 @@ monitorList:
 #[test]
 fn mtls_certificate_and_key_are_preserved() {
     let pem = |label: &str| format!("-----BEGIN {label}-----\nAAAA\n-----END {label}-----\n");
-    let (certificate, key) = (pem("CERTIFICATE"), pem("PRIVATE KEY"));
+    let certificate = pem("CERTIFICATE");
+    let key = pem("PRIVATE KEY");
     let entry = json!({
         "type": "http", "url": "https://a.example", "authMethod": "mtls",
         "tlsCa": certificate, "tlsCert": certificate, "tlsKey": key,

@@ -27,7 +27,8 @@ pub(crate) fn import_into(text: &str, file_name: &str, mut imported: ImportOutpu
     let rows = table::parse_rows(text, file_name, &mut imported)?;
     ensure!(rows.len() <= MAX_ROWS, "the list has more than {MAX_ROWS} rows");
 
-    let (mut drafts, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut drafts = Vec::new();
+    let mut seen = BTreeSet::new();
     for row in &rows {
         let location = format!("line {}", row.line);
         match convert_row(row) {

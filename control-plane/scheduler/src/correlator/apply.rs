@@ -60,7 +60,8 @@ pub(super) async fn enqueue_deliveries(
     let traces = IncidentTraces::load(tx, organisation_id, &messages, now).await?;
     messages.iter_mut().for_each(|message| traces.annotate(&mut message.notice));
 
-    let (mut to_users, mut to_integrations) = (Vec::new(), Vec::new());
+    let mut to_users = Vec::new();
+    let mut to_integrations = Vec::new();
     for AlertMessage { channel_id, notice, .. } in &messages {
         let Some((recipients, channel)) = channels.get(channel_id) else { continue };
         let queue = if channel.kind().info().is_human_facing { &mut to_users } else { &mut to_integrations };

@@ -77,7 +77,8 @@ async fn load_due_marks(
     shared: &Shared,
 ) -> Result<BTreeMap<OrganisationId, BTreeSet<IncidentId>>, StoreError> {
     let mut tx = shared.store.read().await?;
-    let (now, mut due) = (tx.now().await?, BTreeMap::<_, BTreeSet<_>>::new());
+    let now = tx.now().await?;
+    let mut due = BTreeMap::<_, BTreeSet<_>>::new();
     for (organisation_id, incident_id) in marks::list_due(&mut tx, now, MAX_FOLLOW_UPS_PER_RUN).await? {
         due.entry(organisation_id).or_default().insert(incident_id);
     }
@@ -99,7 +100,8 @@ async fn reconcile_batch(
     let plan = alerts::plan_alerts(&mut tx, organisation_id, request.clone(), now).await?;
     drop(tx);
 
-    let (handled, mut tx) = (plan.handled_incidents(), shared.store.begin().await?);
+    let handled = plan.handled_incidents();
+    let mut tx = shared.store.begin().await?;
     plan.lock_monitors(&mut tx, organisation_id).await?;
     let enqueued = match plan.try_apply(&mut tx, organisation_id, now).await? {
         Some(enqueued) => enqueued,

@@ -18,12 +18,15 @@ pub(super) async fn defer_large_groups(
     now: Timestamp,
 ) -> Result<Vec<IncidentId>, StoreError> {
     let ids: Vec<GroupId> = changes.to_reconcile.keys().flatten().copied().collect();
-    let sizes = match ids.is_empty() {
-        true => BTreeMap::new(),
-        false => groups::load_sizes(tx, organisation_id, ids).await?,
-    };
+    let sizes = if ids.is_empty() {
+BTreeMap::new()
+} else {
+groups::load_sizes(tx, organisation_id, ids).await?
+};
 
-    let (mut deferred, mut immediate, mut member_count) = (Vec::new(), Vec::new(), 0);
+    let mut deferred = Vec::new();
+    let mut immediate = Vec::new();
+    let mut member_count = 0;
     for (group, incidents) in &changes.to_reconcile {
         let members = group.and_then(|id| sizes.get(&id)).map_or(0, |size| size.members);
         // New groups are sized on their own, so that other groups don't delay a small group's first
@@ -47,7 +50,8 @@ deferred.push(ReconcileRequest { incident_id: *id, due_at: Timestamp::UNIX_EPOCH
 ///
 /// `group_sizes` maps each incident to the size of its group.
 pub(super) fn take_batch(marked: &mut BTreeSet<IncidentId>, group_sizes: &BTreeMap<IncidentId, u32>) -> Vec<IncidentId> {
-    let (mut batch, mut member_count) = (Vec::new(), 0);
+    let mut batch = Vec::new();
+    let mut member_count = 0;
     while batch.len() < FOLLOW_UP_BATCH_SIZE
         && member_count < MAX_FOLLOW_UP_MEMBERS
         && let Some(id) = marked.pop_first()

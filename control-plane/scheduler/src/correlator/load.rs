@@ -158,7 +158,8 @@ pub(super) async fn load_monitors(
 ) -> Result<BTreeMap<MonitorId, MonitorFacts>, StoreError> {
     let mut facts_by_id = load_monitor_facts(tx, organisation_id, incidents, pending_monitors, now).await?;
     if !nothing_pending {
-        let (ids, since_us) = (facts_by_id.keys().copied().collect(), (now - MAX_RESULT_AGE).to_micros());
+        let ids = facts_by_id.keys().copied().collect();
+        let since_us = (now - MAX_RESULT_AGE).to_micros();
         let mut addresses = target_observations::latest_addresses(tx, organisation_id, ids, since_us).await?;
         let mut certificates = load_cert_fingerprints(tx, organisation_id, incidents, since_us).await?;
         for (id, facts) in &mut facts_by_id {

@@ -206,10 +206,11 @@ pub async fn correlate_organisation(
     let started = clock::monotonic();
     let organisation_id = lease.organisation_id;
     let group_wait_ms = shared.settings().correlator.group_wait();
-    let precheck = match check_trust {
-        true => trust::precheck_trust(&shared.store, organisation_id).await?,
-        false => None,
-    };
+    let precheck = if check_trust {
+trust::precheck_trust(&shared.store, organisation_id).await?
+} else {
+None
+};
 
     let mut tx = shared.store.begin().await?;
     let Some(current_lease) = CORRELATOR.acquire_organisation_lease(&mut tx, organisation_id, lease.holder).await? else {
@@ -220,10 +221,11 @@ pub async fn correlate_organisation(
     let precheck = precheck.filter(|(checked_at, _)| (*checked_at..*checked_at + TRUST_PRECHECK_TTL).contains(&now));
     let needs_trust_check = check_trust && precheck.is_none();
     let mut lazy_fleet = precheck.map(|(_, lazy_fleet)| lazy_fleet).unwrap_or_default();
-    let trust_changes = match needs_trust_check {
-        true => trust::update_agent_trust(&mut tx, organisation_id, &mut lazy_fleet, now).await?,
-        false => TrustChanges::default(),
-    };
+    let trust_changes = if needs_trust_check {
+trust::update_agent_trust(&mut tx, organisation_id, &mut lazy_fleet, now).await?
+} else {
+TrustChanges::default()
+};
     trust::update_agents(&mut tx, organisation_id, &trust_changes, now).await?;
 
     let mut locked = Vec::new();
@@ -298,7 +300,8 @@ mod tests {
 
     #[test]
     fn trust_checks_back_off_while_nothing_changes() {
-        let (mut last_check, mut check_times) = (None, Vec::new());
+        let mut last_check = None;
+        let mut check_times = Vec::new();
         for now in (0..60_000).step_by(500).map(Timestamp::from_millis) {
             if let Some(interval) = next_check_interval(last_check, now) {
                 last_check = Some((now, interval));

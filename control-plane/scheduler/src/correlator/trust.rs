@@ -52,7 +52,8 @@ pub(super) async fn precheck_trust(
         return Ok(None);
     }
 
-    let (now, mut lazy_fleet) = (tx.now().await?, LazyFleet::default());
+    let now = tx.now().await?;
+    let mut lazy_fleet = LazyFleet::default();
     let fleet = &mut lazy_fleet.get_or_load(&mut tx, organisation_id, now).await?.fleet;
     let changes = evaluate_snapshot(&mut tx, organisation_id, fleet, now).await?;
     Ok(changes.plan.is_empty().then_some((now, lazy_fleet)))
@@ -125,7 +126,8 @@ pub(super) async fn write_incidents(
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
     for fault in &changes.plan.incidents_to_open {
-        let (kind, id) = (fault.subject, fault.id.clone());
+        let kind = fault.subject;
+        let id = fault.id.clone();
         let subject = Subject { kind, name: changes.subject_name(&id), id };
         let condition = |_: Option<&_>| changes.opening_condition(fault, group_wait, now);
         let evidence = build_evidence(changes, (kind, &fault.id), "lost", &json!(fault));

@@ -74,7 +74,8 @@ async fn update_organisation(
     for SubjectChange { id, name, change, recovered_at } in changes {
         // Reload the incident, because an event may have been added since it was read.
         let (incident, _) = incidents::lock_open(&mut tx, organisation_id, KIND, &id).await?.unzip();
-        let (subject, evidence) = (Subject { kind: KIND, id, name: name.to_owned() }, json!({}));
+        let subject = Subject { kind: KIND, id, name: name.to_owned() };
+        let evidence = json!({});
         let change =
             NewChange { subject, track: Track::Verdict, incident, change, evidence, recovered_at };
         incidents::record_one(&mut tx, organisation_id, &change, now).await?;

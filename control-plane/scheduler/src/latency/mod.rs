@@ -72,7 +72,8 @@ async fn update_baselines(
         let checks: Vec<NewResult> = match (recent_checks.remove(&series.series.id), resume_point(&series)) {
             (Some(checks), _) => checks,
             (None, Some((_, from_us))) => {
-                let (range, direction) = (from_us..=TimestampMicros::MAX, Direction::OldestFirst);
+                let range = from_us..=TimestampMicros::MAX;
+                let direction = Direction::OldestFirst;
                 let checks =
                     results::load_range(&mut tx, &series.series, range, direction, MAX_BASELINE_CHECKS).await?;
                 checks.into_iter().map(|check| check.row).collect()
@@ -108,7 +109,8 @@ fn update_series(
     is_learning: bool,
     now: Timestamp,
 ) -> (Vec<Slowdown>, Timestamp) {
-    let (baseline, rule) = (&mut due.baseline, &due.rule);
+    let baseline = &mut due.baseline;
+    let rule = &due.rule;
     let ended_by_retarget = due.target_revision.and_then(|revision| baseline.retarget(revision, rule));
     let mut changed_slowdowns = Vec::from_iter(ended_by_retarget);
     let active_rule = (is_learning && due.target_revision.is_some()).then_some(rule);

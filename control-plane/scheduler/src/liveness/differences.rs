@@ -35,7 +35,8 @@ pub(super) async fn run_once(
     }
 
     let stored = comparisons::load_differences(&mut tx, organisation_id, due.clone()).await?;
-    let (mut next_due, mut changed) = (Vec::new(), BTreeMap::new());
+    let mut next_due = Vec::new();
+    let mut changed = BTreeMap::new();
     let started = clock::monotonic();
     for (id, revision, spec) in states::load_specs(&mut tx, organisation_id, &due).await? {
         // Stop early to avoid delaying other tasks. The next run starts with the remaining
@@ -93,7 +94,8 @@ impl RegionComparison<'_> {
         previous: Option<&Difference>,
     ) -> Result<(Option<Difference>, TimeDelta), StoreError> {
         let interval = TimeDelta::from_std(self.spec.interval.0);
-        let (mut difference, mut delay) = (None, interval);
+        let mut difference = None;
+        let mut delay = interval;
         let series = series::list_for_monitor(tx, self.organisation_id, self.id, None).await?;
         for aspect in self.spec.agree.iter().copied().filter(|_| self.spec.enabled) {
             let query_for_step = |step: i64| ComparisonFilter {

@@ -91,7 +91,8 @@ impl FleetState {
         let mut input = Input { agents, listening_since, ..Input::default() };
         let mut with_other_incident = BTreeSet::new();
         for incident in incidents::open_platform_incidents(tx, organisation_id).await? {
-            let (id, is_offline_incident) = (incident.subject_id, is_offline_cause(incident.cause.as_deref()));
+            let id = incident.subject_id;
+            let is_offline_incident = is_offline_cause(incident.cause.as_deref());
             if !is_offline_incident {
                 with_other_incident.insert(id);
             } else if incident.subject_kind == SubjectKind::Agent {
@@ -232,7 +233,8 @@ impl PlanContext {
         last_heartbeat_at: Option<Timestamp>,
     ) -> Result<bool, StoreError> {
         let Some(stored) = agents::find(tx, agent).await? else { return Ok(false) };
-        let (name, now) = (stored.host_name, self.now);
+        let name = stored.host_name;
+        let now = self.now;
         let condition = match last_heartbeat_at {
             Some(since) => fleet::agent_offline(&name, &stored.region, since, now),
             None => fleet::agent_quarantined(&name, &stored.region, now),

@@ -117,7 +117,8 @@ impl Planner {
 
         let started = clock::monotonic();
         // Continue with the other organisations after an error, and return the first error.
-        let (mut signed, mut result) = (0, Ok(()));
+        let mut signed = 0;
+        let mut result = Ok(());
         for organisation_id in organisation_ids {
             match self.plan_organisation(shared, &lease, organisation_id).await {
                 Ok(0) => {}
@@ -192,7 +193,8 @@ impl Planner {
 
 /// Plans all of an organisation's monitors in batches.
 async fn plan_all_monitors(planner: &OrganisationPlanner<'_>, count: i64) -> Result<Option<usize>, PlannerError> {
-    let (mut after, mut signed) = (MonitorId::nil(), 0);
+    let mut after = MonitorId::nil();
+    let mut signed = 0;
     let count = usize::try_from(count).unwrap_or(usize::MAX);
     let mut renewed_at = clock::monotonic();
     loop {

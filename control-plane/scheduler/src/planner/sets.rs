@@ -85,7 +85,8 @@ impl Signer<'_> {
         let active_keys = self.keys.active_fingerprints(KeyKind::Assignment);
         let head = self.sign(agent, &parts, version)?;
         let changed = &parts.changed;
-        let (keys, organisation_id) = (self.keys, self.organisation_id);
+        let keys = self.keys;
+        let organisation_id = self.organisation_id;
         let is_stored =
             assignments::update_set(tx, keys, organisation_id, &agent.id, &head, changed).await?;
         let trusted = &agent.trusted_keys;
@@ -128,7 +129,8 @@ impl Signer<'_> {
         agent: &FleetAgent,
         ids: Range<MonitorId>,
     ) -> Result<Vec<(MonitorId, wire::Assignment)>, StoreError> {
-        let (keys, organisation_id) = (self.keys, self.organisation_id);
+        let keys = self.keys;
+        let organisation_id = self.organisation_id;
         let monitors = assignments::load_assigned_monitors(tx, keys, organisation_id, &agent.id, ids).await?;
         Ok(monitors.into_iter().filter_map(to_wire).collect())
     }

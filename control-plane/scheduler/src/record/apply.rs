@@ -25,7 +25,8 @@ pub(super) async fn write_steps(
     let ids = steps.iter().map(|(claim, _)| claim.monitor_id).collect();
     let still_claimed = record::lock_valid_claims(tx, *organisation_id, is_upgrade, ids).await?;
 
-    let (mut outage_spans, mut rewrites) = (Vec::new(), Vec::new());
+    let mut outage_spans = Vec::new();
+    let mut rewrites = Vec::new();
     for (claim, step) in steps {
         let (RecalculationStep::Computed(computed) | RecalculationStep::Preview(computed)) = step else { continue };
         let outage_start = computed.outages.first().map(|first| first.started_at);
@@ -42,7 +43,8 @@ pub(super) async fn write_steps(
     let stored = incidents::get_many(tx, *organisation_id, ids).await?;
     let stored_incidents = &stored.into_iter().map(|incident| (incident.id, incident)).collect();
 
-    let (mut complete, mut remainders) = (Vec::new(), Vec::new());
+    let mut complete = Vec::new();
+    let mut remainders = Vec::new();
     for (claim, step) in steps {
         let existing = incidents_by_monitor.get(&claim.monitor_id).map(Vec::as_slice).unwrap_or_default();
         if let RecalculationStep::Preview(computed) = step {

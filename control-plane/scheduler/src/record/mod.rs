@@ -73,7 +73,8 @@ async fn compute_within_budget(
     is_upgrade: bool,
 ) -> Result<Vec<(ClaimedMark, RecalculationStep)>, StoreError> {
     let (budget, mut batch_size) = if is_upgrade { (UPGRADE_TIME_BUDGET, 1) } else { (RECALCULATION_TIME_BUDGET, QUERY_BATCH_SIZE) };
-    let (started, mut steps) = (clock::monotonic(), Vec::new());
+    let started = clock::monotonic();
+    let mut steps = Vec::new();
     while let remaining @ [first, ..] = &claims[steps.len()..] {
         let organisation_id = first.organisation_id;
         let count = remaining.iter().take_while(|claim| claim.organisation_id == organisation_id).count();

@@ -50,9 +50,12 @@ pub(super) async fn select_segments(
 
     let ids = claims.iter().map(|claim| claim.monitor_id).collect();
     let mut revisions = history::load_revisions_by_monitor(tx, organisation_id, ids, now).await?;
-    let (mut steps, mut parts, mut estimated_checks) = (Vec::new(), Vec::new(), 0);
+    let mut steps = Vec::new();
+    let mut parts = Vec::new();
+    let mut estimated_checks = 0;
     for (&claim, complete_through) in claims.iter().zip(watermarks) {
-        let (ClaimedMark { monitor_id, mut mark, .. }, mut retained_from) = (claim, retained_from);
+        let ClaimedMark { monitor_id, mut mark, .. } = claim;
+        let mut retained_from = retained_from;
         let is_upgrade = mark.cause == RecomputeCause::Upgrade;
         // Unless results arrived late, a resolution only depends on the results up to the time of
         // recovery.
@@ -86,7 +89,8 @@ pub(super) async fn select_segments(
         };
 
         estimated_checks += window.read_range.end.as_millis().abs_diff(window.read_range.start.as_millis()) / interval.max(1);
-        let (history, stored_verdicts) = (History { revisions, ..History::default() }, Vec::new());
+        let history = History { revisions, ..History::default() };
+        let stored_verdicts = Vec::new();
         parts.push(PendingSegment { claim, is_preview, retained_from, window, original_window: None, history, stored_verdicts });
         if estimated_checks >= MAX_CHECKS_PER_BATCH {
             break;

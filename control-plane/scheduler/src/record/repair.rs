@@ -33,8 +33,8 @@ pub(super) struct IncidentRepairer<'a> {
 
 impl<'a> IncidentRepairer<'a> {
     fn plan_repairs(&self, existing: &[ExistingIncident]) -> Vec<IncidentRepair<'a>> {
-        let (ComputedSegment { window, outages, failures, .. }, cause) =
-            (self.computed, self.claim.mark.cause);
+        let ComputedSegment { window, outages, failures, .. } = self.computed;
+        let cause = self.claim.mark.cause;
         let mut planned: Vec<IncidentRepair<'a>> = end_time_repairs((failures, outages), existing, window, cause);
         planned.extend(plan_repairs(outages, existing, window, cause));
         planned
@@ -98,7 +98,8 @@ impl<'a> IncidentRepairer<'a> {
 
         if mark.cause == RecomputeCause::Upgrade {
             // For an incident from before the upgrade, only fill in the recovery time.
-            let (started_at, summary) = (incident.started_at, incident.summary.clone());
+            let started_at = incident.started_at;
+            let summary = incident.summary.clone();
             let recovered_at = span.recovered_at.filter(|at| *at > started_at);
             span = CorrectedSpan { started_at, recovered_at, summary, event: None, ..span };
         }
@@ -111,7 +112,8 @@ impl<'a> IncidentRepairer<'a> {
             return Ok(());
         };
 
-        let (spec, span) = (&self.computed.latest_revision.spec, started_at..ended_at.unwrap_or(self.now));
+        let spec = &self.computed.latest_revision.spec;
+        let span = started_at..ended_at.unwrap_or(self.now);
         let delay = self.delay_reason(tx, &span).await?.or(outage.is_notifiable().then_some(DetectionDelay::RecoveredFirst));
         let is_deleted =
             self.computed.latest_revision.deleted && self.computed.latest_revision.created_at == span.end;
@@ -136,7 +138,8 @@ impl<'a> IncidentRepairer<'a> {
         next: &Outage,
     ) -> Result<(), StoreError> {
         let ClaimedMark { organisation_id, monitor_id, .. } = *self.claim;
-        let (spec, id) = (&self.computed.latest_revision.spec, monitor_id.to_string());
+        let spec = &self.computed.latest_revision.spec;
+        let id = monitor_id.to_string();
         let open = incidents::lock_open(tx, organisation_id, SubjectKind::Monitor, &id).await?;
         let opened = open_retroactively(spec, &next.worst, next.started_at, self.group_wait, self.now);
         let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
@@ -157,8 +160,8 @@ impl<'a> IncidentRepairer<'a> {
         (change, evidence): (Change, Value),
         recovered_at: Option<Timestamp>,
     ) -> Result<IncidentId, StoreError> {
-        let (id, name) =
-            (self.claim.monitor_id.to_string(), self.computed.latest_revision.spec.name.clone());
+        let id = self.claim.monitor_id.to_string();
+        let name = self.computed.latest_revision.spec.name.clone();
         self.summary.record_change(&name, &change);
         let subject = Subject { kind: SubjectKind::Monitor, id, name };
         let new_change = NewChange { subject, track, incident, change, evidence, recovered_at };

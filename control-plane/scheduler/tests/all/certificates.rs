@@ -22,7 +22,8 @@ const NO_NOTIFICATIONS: [&str; 0] = [];
 async fn observe_certificate(env: &mut MultiRegionFixture, monitors: &[MonitorId], remaining_s: i64, lifetime_s: i64) -> Vec<String> {
     let sent_before = env.outbox().await.len();
     let mut tx = env.begin().await;
-    let (now, (region_id, agent)) = (tx.now().await.unwrap(), env.region_agent(0));
+    let now = tx.now().await.unwrap();
+    let (region_id, agent) = env.region_agent(0);
     let origin = Origin {
         organisation_id: env.organisation(),
         region_id,

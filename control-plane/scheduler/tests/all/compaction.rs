@@ -80,16 +80,19 @@ impl CompactionFixture {
         // Make the series due for compaction immediately.
         tx.execute("UPDATE series SET compacted_at = 0", params![]).await.unwrap();
         tx.commit().await.unwrap();
-        let (holder, progress) = (clock::new_id(), Mutex::new(Progress::default()));
+        let holder = clock::new_id();
+        let progress = Mutex::new(Progress::default());
         while compaction::run_once(&self.fixture.shared, holder, &progress).await.unwrap() {}
     }
 
     /// Returns all of the monitor's results, fetched page by page.
     async fn list_results(&self) -> Vec<StoredResult> {
         let mut tx = self.fixture.shared.store.read().await.unwrap();
-        let (mut all_results, mut cursor) = (Vec::new(), None);
+        let mut all_results = Vec::new();
+        let mut cursor = None;
         loop {
-            let (organisation, monitor) = (self.fixture.organisation, self.monitor);
+            let organisation = self.fixture.organisation;
+            let monitor = self.monitor;
             let page =
                 results::list_page(&mut tx, organisation, monitor, None, cursor, 97).await.unwrap();
             let Some(last) = page.last() else { return all_results };
@@ -101,8 +104,10 @@ impl CompactionFixture {
     /// Searches for failed checks and returns each page of results.
     async fn failure_pages(&self, limit: usize) -> Vec<Vec<StoredResult>> {
         let mut tx = self.fixture.shared.store.read().await.unwrap();
-        let (organisation, outcomes) = (self.fixture.organisation, OutcomeSet::new([Outcome::Fail]));
-        let (mut pages, mut cursor) = (Vec::new(), None);
+        let organisation = self.fixture.organisation;
+        let outcomes = OutcomeSet::new([Outcome::Fail]);
+        let mut pages = Vec::new();
+        let mut cursor = None;
         loop {
             let filter = Filter {
                 region: None,
@@ -147,7 +152,8 @@ async fn search_finds_all_failures_across_rows_and_segments() {
         assert_eq!(summarise(&env.failure_pages(3).await.concat()), summarise(&expected));
 
         let mut tx = env.fixture.shared.store.begin().await.unwrap();
-        let (organisation, monitor) = (env.fixture.organisation, env.monitor);
+        let organisation = env.fixture.organisation;
+        let monitor = env.monitor;
         let series = series::list_for_monitor(&mut tx, organisation, monitor, None).await.unwrap();
         let old_range = TimestampMicros::MIN..=env.now - DAY;
         let checks = results::load_range(&mut tx, &series[0], old_range.clone(), Direction::OldestFirst, 999);
@@ -185,7 +191,8 @@ async fn compaction_preserves_query_results() {
         assert_eq!(summarise(&after), summarise(&before));
 
         let mut tx = env.fixture.shared.store.read().await.unwrap();
-        let (organisation, monitor) = (env.fixture.organisation, env.monitor);
+        let organisation = env.fixture.organisation;
+        let monitor = env.monitor;
         let range = env.now - 30 * HOUR..=env.now;
         assert_eq!(results::count(&mut tx, organisation, monitor, &range).await.unwrap(), 1_801);
         let series = series::list_for_monitor(&mut tx, organisation, monitor, None).await.unwrap();
@@ -271,7 +278,8 @@ async fn legacy_results_stay_readable_during_conversion() {
         let before = env.list_results().await;
         assert_eq!(before.len(), 2_500);
 
-        let (holder, progress) = (clock::new_id(), Mutex::new(Progress::default()));
+        let holder = clock::new_id();
+        let progress = Mutex::new(Progress::default());
         assert!(compaction::run_once(&env.fixture.shared, holder, &progress).await.unwrap());
         assert_eq!(summarise(&env.list_results().await), summarise(&before), "in the middle of it");
         env.compact().await;

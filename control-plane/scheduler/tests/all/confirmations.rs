@@ -70,7 +70,8 @@ async fn order_is_signed_once_unless_expired() {
 
         let mut tx = fixture.shared.store.read().await.unwrap();
         let range = (Timestamp::UNIX_EPOCH, Timestamp::MAX);
-        let (organisation, monitor) = (fixture.organisation, expired.monitor_id);
+        let organisation = fixture.organisation;
+        let monitor = expired.monitor_id;
         let stored =
             confirmations::load_history(&mut tx, organisation, monitor, range, 9).await.unwrap();
         assert_eq!(stored.rounds[0].outcome.as_deref(), Some("expired"));

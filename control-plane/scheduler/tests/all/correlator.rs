@@ -349,7 +349,8 @@ async fn correlator_without_lease_writes_nothing() {
         env.set_failing_regions(&[monitor], &[0]).await;
 
         let mut tx = env.begin().await;
-        let (organisation, other_holder) = (env.organisation(), clock::new_id());
+        let organisation = env.organisation();
+        let other_holder = clock::new_id();
         let lease =
             leases::acquire(&mut tx, organisation, "correlator", other_holder, TimeDelta::from_secs(30))
                 .await;

@@ -26,7 +26,8 @@ impl ApiFixture {
 
     pub(super) async fn acknowledge(&self, incident: IncidentId) {
         let mut tx = self.env.begin().await;
-        let (organisation, now) = (self.env.organisation(), tx.now().await.unwrap());
+        let organisation = self.env.organisation();
+        let now = tx.now().await.unwrap();
         assert!(
             incidents::acknowledge(&mut tx, organisation, incident, clock::new_id(), now)
                 .await
@@ -87,7 +88,8 @@ async fn backtest_counts_escalated_outage_once() {
         api.sent_after(TimeDelta::ZERO).await;
 
         let mut tx = api.env.begin().await;
-        let (organisation_id, until) = (api.env.organisation(), tx.now().await.unwrap());
+        let organisation_id = api.env.organisation();
+        let until = tx.now().await.unwrap();
         let span = MonitorSpan { organisation_id, monitor_id: shop, from: Timestamp::UNIX_EPOCH, until };
         let [outage] = history::load_outages(&mut tx, span, 9).await.unwrap().try_into().unwrap();
         let pages: Vec<_> = outage.notifications.iter().map(|page| (page.kind, page.regions.len())).collect();

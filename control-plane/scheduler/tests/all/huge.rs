@@ -26,7 +26,8 @@ async fn huge_outage(store: Store) -> (MultiRegionFixture, Vec<MonitorId>) {
 }
 
 async fn count_planned_rechecks(env: &MultiRegionFixture, monitors: &[MonitorId]) -> usize {
-    let (mut tx, organisation) = (env.begin().await, env.organisation());
+    let mut tx = env.begin().await;
+    let organisation = env.organisation();
     let now = tx.now().await.unwrap();
     evaluate_and_recheck(&mut tx, organisation, monitors.to_vec(), TimeDelta::ZERO, now)
         .await
@@ -51,7 +52,8 @@ async fn huge_outage_alerts_are_reconciled_by_lease_holder_only() {
     on_both_databases(async |store| {
         let (mut env, _) = huge_outage(store).await;
         correlator::run_once(&env.base.shared, &mut env.correlator).await.unwrap();
-        let (organisation, other_holder) = (env.organisation(), clock::new_id());
+        let organisation = env.organisation();
+        let other_holder = clock::new_id();
         for (lease_ms, expected_marks) in [(600_000, 1), (0, 0)] {
             let mut tx = env.begin().await;
             leases::acquire(

@@ -18,7 +18,8 @@ use serde_json::json;
 pub(crate) const ALL_REGIONS: &[usize] = &[0, 1, 2];
 
 pub(crate) async fn add_monitors_on_host(env: &MultiRegionFixture, host: &str, count: i64) -> Vec<MonitorId> {
-    let (mut tx, mut ids) = (env.begin().await, Vec::new());
+    let mut tx = env.begin().await;
+    let mut ids = Vec::new();
     for number in 0..count {
         ids.push(
             env
@@ -34,7 +35,8 @@ pub(crate) async fn add_monitors_on_host(env: &MultiRegionFixture, host: &str, c
 async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
     on_both_databases(async |store| {
         let mut env = MultiRegionFixture::new(store, 2).await;
-        let (healthy, mut failing) = (add_monitors_on_host(&env, "edge", SAMPLING_THRESHOLD).await, Vec::new());
+        let healthy = add_monitors_on_host(&env, "edge", SAMPLING_THRESHOLD).await;
+        let mut failing = Vec::new();
         for name in ["one", "two", "three"] {
             let quorum_any = json!({ "policy": { "quorum": "any" } });
             failing.push(env.create_monitor(name, &format!("{name}.example"), quorum_any).await);
@@ -51,7 +53,8 @@ async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
 
         env.run_correlator().await;
         assert!(env.outbox().await.iter().all(|(_, notice)| notice.subject.kind.as_str() != "monitor"));
-        let (mut tx, organisation) = (env.begin().await, env.organisation());
+        let mut tx = env.begin().await;
+        let organisation = env.organisation();
         let standings = agents::list_trust_states(&mut tx, organisation).await.unwrap();
         let distrusted = standings.iter().filter(|agent| agent.distrusted_at.is_some());
         assert_eq!(distrusted.map(|agent| &*agent.id).collect::<Vec<_>>(), [env.region_agent(1).1]);
@@ -68,10 +71,8 @@ async fn faulty_agent_in_sampled_organisation_sends_no_monitor_alerts() {
 async fn old_incidents_affect_grouping_despite_many_pending_intents() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
-        let (old, edge) = (
-            add_monitors_on_host(&api.env, "old", 4).await,
-            add_monitors_on_host(&api.env, "edge", MAX_CONTEXT_ROWS + 9).await,
-        );
+        let old = add_monitors_on_host(&api.env, "old", 4).await;
+        let edge = add_monitors_on_host(&api.env, "edge", MAX_CONTEXT_ROWS + 9).await;
         api.env.set_failing_regions(&[&old[..3], &edge[..2]].concat(), ALL_REGIONS).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened old-0", "hook opened edge-0"]);
         api.env.set_failing_regions(&edge[2..], ALL_REGIONS).await;
@@ -196,7 +197,8 @@ async fn large_dashboard_refresh_shows_new_verdicts_and_silences() {
         let initial = api.get("board").await;
         assert_eq!(initial["items"].as_array().unwrap().len(), ids.len());
 
-        let (since, silenced) = (initial["next"].as_i64().unwrap(), format!("edge-{}", ids.len() - 2));
+        let since = initial["next"].as_i64().unwrap();
+        let silenced = format!("edge-{}", ids.len() - 2);
         let silence = json!({ "comment": "known", "matchers": { "monitors": [silenced] }, "ends_at": json_timestamp(Timestamp::from_millis(since + 3_600_000)) });
         api.post("silences", silence).await;
         api.env.set_failing_regions(&ids[ids.len() - 1..], &[0]).await;
@@ -223,7 +225,8 @@ async fn dashboard_pages_list_worst_verdicts_first() {
         api.env.set_failing_regions(&ids[3..4], &[0]).await;
 
         let unpaginated = api.get("board").await;
-        let (mut verdicts, mut path) = (Vec::new(), Some("board/page?limit=2".to_owned()));
+        let mut verdicts = Vec::new();
+        let mut path = Some("board/page?limit=2".to_owned());
         while let Some(next) = path {
             let page = api.get(&next).await;
             assert_eq!((&page["counts"], &page["regions"]), (&unpaginated["counts"], &unpaginated["regions"]));

@@ -92,7 +92,8 @@ async fn incident_reflects_region_rename_and_further_slow_regions() {
         add_latency_route(&env, "all", json!({})).await;
         env.run_slow_checks(5, &[0], &[0]).await;
 
-        let (mut tx, organisation) = (env.regions.begin().await, env.regions.organisation());
+        let mut tx = env.regions.begin().await;
+        let organisation = env.regions.organisation();
         let region = regions::find_by_name(&mut tx, organisation, "eu-west").await.unwrap().unwrap();
         regions::rename(&mut tx, organisation, &region, "dublin", env.next_check_at).await.unwrap();
         tx.commit().await.unwrap();

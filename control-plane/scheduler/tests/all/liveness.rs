@@ -65,7 +65,8 @@ async fn agent_goes_offline_only_after_gateway_grace_period() {
 async fn delayed_heartbeats_keep_agent_online_but_expire_verdict() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let (holder, mut cursor) = (clock::new_id(), Cursor::default());
+        let holder = clock::new_id();
+        let mut cursor = Cursor::default();
         fixture.create_monitor("checkout").await;
         planner::run_once(&fixture.shared, holder).await.unwrap();
         fixture.execute_sql("UPDATE monitor_states SET verdict = 'up'", params![]).await;
@@ -96,7 +97,8 @@ async fn delayed_heartbeats_keep_agent_online_but_expire_verdict() {
 async fn agents_are_not_marked_offline_while_gateways_are_down() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let (holder, mut cursor) = (clock::new_id(), Cursor::default());
+        let holder = clock::new_id();
+        let mut cursor = Cursor::default();
         let mut is_marked_offline = async |case: &str| {
             run_once(&fixture.shared, holder, &mut cursor).await.unwrap();
             let region_incident = fixture.query_string(SELECT_REGION_INCIDENT).await;
@@ -123,7 +125,8 @@ async fn run_renews_expired_lease_unless_taken_over() {
         fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
-        let (holder, nil) = (clock::new_id(), OrganisationId::nil());
+        let holder = clock::new_id();
+        let nil = OrganisationId::nil();
         let expired = leases::acquire(&mut tx, nil, "liveness", holder, TimeDelta::ZERO)
             .await
             .unwrap()
@@ -155,7 +158,8 @@ async fn offline_region_with_open_incident_is_not_counted_again() {
         let fixture = Fixture::new(store).await;
         fixture.record_gateway_uptime(TimeDelta::from_secs(61), TimeDelta::ZERO).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
-        let (holder, mut cursor) = (clock::new_id(), Cursor::default());
+        let holder = clock::new_id();
+        let mut cursor = Cursor::default();
         let opened_count = || {
             let created = &fixture.shared.metrics.incidents_created_total;
             created.with_label_values(&["regional"]).get()
@@ -185,7 +189,8 @@ async fn offline_region_with_open_incident_is_not_counted_again() {
 async fn region_is_offline_when_only_agent_is_quarantined() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let (holder, mut cursor) = (clock::new_id(), Cursor::default());
+        let holder = clock::new_id();
+        let mut cursor = Cursor::default();
         fixture.record_gateway_uptime(TimeDelta::from_secs(95), TimeDelta::ZERO).await;
         fixture.age_heartbeat(TimeDelta::from_secs(65)).await;
         fixture.execute_sql("UPDATE agents SET state = 'quarantined'", params![]).await;
@@ -208,7 +213,8 @@ async fn region_is_offline_when_only_agent_is_quarantined() {
 async fn missed_ping_marks_heartbeat_monitor_down_after_grace() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let (holder, mut cursor) = (clock::new_id(), Cursor::default());
+        let holder = clock::new_id();
+        let mut cursor = Cursor::default();
         let job = r#"{"name": "backup", "kind": "heartbeat", "target": "a job", "interval": "1h"}"#;
         let id = fixture.create_monitor_from_json(job).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -243,7 +249,8 @@ async fn missed_ping_marks_heartbeat_monitor_down_after_grace() {
 async fn ping_missed_during_api_downtime_gives_unknown_verdict() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let (holder, mut cursor) = (clock::new_id(), Cursor::default());
+        let holder = clock::new_id();
+        let mut cursor = Cursor::default();
         let job = r#"{"name": "backup", "kind": "heartbeat", "target": "a job", "interval": "1h"}"#;
         let id = fixture.create_monitor_from_json(job).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();

@@ -20,7 +20,8 @@ async fn query_strings(store: &Store, sql: &'static str) -> Vec<String> {
 async fn revisions_and_verdicts_covering_retained_period_are_kept() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store.clone()).await;
-        let (organisation, keys) = (fixture.organisation, &fixture.shared.keys);
+        let organisation = fixture.organisation;
+        let keys = &fixture.shared.keys;
         let days_ago = |days| clock::wall() - days * DAY;
         for (name, deleted_days_ago) in [("present", None), ("recent", Some(399)), ("old", Some(401))] {
             let id = fixture.create_monitor(name).await;

@@ -106,11 +106,13 @@ async fn incident_silence_pauses_only_own_escalation() {
             "escalate": [{ "after": "10m", "channels": ["lead"] }] });
         api.post("routes", route).await;
 
-        let (mut tx, mut ids) = (api.env.begin().await, Vec::new());
+        let mut tx = api.env.begin().await;
+        let mut ids = Vec::new();
         for kind in kinds {
             let subject =
                 Subject { kind, id: clock::new_id::<Uuid>().to_string(), name: kind.to_string() };
-            let (organisation, now) = (api.env.organisation(), tx.now().await.unwrap());
+            let organisation = api.env.organisation();
+            let now = tx.now().await.unwrap();
             let failing =
                 |_: Option<&_>| Failure::warning("test", "fails".into(), now, "so").into();
             let opened =
@@ -160,7 +162,8 @@ async fn manually_resolving_flapping_incident_requires_recovery() {
         let shop = api.add_failing_monitor("shop", json!({ "policy": { "flap": flap } })).await;
         api.sent_after(TimeDelta::ZERO).await;
         let id = api.env.incident_for("shop").await.id;
-        let (path, resolve) = (format!("incidents/{id}"), format!("POST incidents/{id}/resolve"));
+        let path = format!("incidents/{id}");
+        let resolve = format!("POST incidents/{id}/resolve");
         assert!(api.call(&resolve, 409).await.contains("not flapping"));
         api.env.set_failing_regions(&[shop], &[]).await;
         api.env.set_failing_regions(&[shop], &[0, 1, 2]).await;

@@ -30,7 +30,8 @@ fn rewritten_parts(before: &BTreeMap<i64, Vec<u8>>, after: &BTreeMap<i64, Vec<u8
 
 /// Returns the revision of each monitor in the agent's set.
 async fn assigned_revisions(fixture: &Fixture) -> BTreeMap<MonitorId, u64> {
-    let (keys, organisation) = (&fixture.shared.keys, fixture.organisation);
+    let keys = &fixture.shared.keys;
+    let organisation = fixture.organisation;
     let mut tx = fixture.shared.store.read().await.unwrap();
     let set = assignments::load_set_if_newer(&mut tx, keys, organisation, &fixture.agent, 0).await;
     let parts = set.unwrap().unwrap().parts;
@@ -66,7 +67,8 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
         execute(&fixture, corrupt_others).await;
 
         let mut expected: BTreeMap<MonitorId, u64> = ids.iter().map(|id| (*id, 1)).collect();
-        let (organisation, keys) = (fixture.organisation, &fixture.shared.keys);
+        let organisation = fixture.organisation;
+        let keys = &fixture.shared.keys;
         let spec = br#"{"name": "changed", "target": "https://example.com/changed"}"#;
         let spec = MonitorSpec::from_json(spec).unwrap();
         for change in ["made", "changed", "deleted"] {
@@ -116,7 +118,8 @@ async fn single_change_reads_one_spec_and_rewrites_one_part() {
 async fn revision_secrets_are_deleted_once_unassigned() {
     on_both_databases(async |store| {
         let fixture = Fixture::new(store).await;
-        let (keys, organisation) = (&fixture.shared.keys, fixture.organisation);
+        let keys = &fixture.shared.keys;
+        let organisation = fixture.organisation;
         let json = r#"{"name": "a", "target": "https://example.com/?token=s3cret"}"#;
         let id = fixture.create_monitor_from_json(json).await;
         let mut planner = Planner::new(clock::new_id());

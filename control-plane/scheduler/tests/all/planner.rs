@@ -210,7 +210,8 @@ async fn deactivate_agent(fixture: &Fixture, monitor: MonitorId, state: AgentSta
 #[tokio::test]
 async fn revoking_agent_reevaluates_ongoing_outage() {
     on_both_databases(async |store| {
-        let (fixture, holder) = (Fixture::new(store).await, clock::new_id());
+        let fixture = Fixture::new(store).await;
+        let holder = clock::new_id();
         let monitor = fixture.create_monitor("shop").await;
         planner::run_once(&fixture.shared, holder).await.unwrap();
         deactivate_agent(&fixture, monitor, AgentState::Revoked).await;
@@ -222,8 +223,8 @@ async fn revoking_agent_reevaluates_ongoing_outage() {
         tx.commit().await.unwrap();
 
         planner::run_once(&fixture.shared, holder).await.unwrap();
-        let (mut tx, id_range) =
-            (fixture.shared.store.read().await.unwrap(), (MonitorId::nil(), MonitorId::max()));
+        let mut tx = fixture.shared.store.read().await.unwrap();
+        let id_range = (MonitorId::nil(), MonitorId::max());
         let due = states::due_for_evaluation(
             &mut tx,
             fixture.organisation,

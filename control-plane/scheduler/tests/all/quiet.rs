@@ -212,10 +212,11 @@ async fn check_lead_alerting_alone(store: Store, member_recovers_first: bool) {
     env.set_failing_regions(&[first, second], &[0]).await;
     run_until_settled(&mut env).await;
     let lead = all_groups(&env).await[0].lead_incident_id;
-    let [(lead, name), (member, _)] = match env.incident_for("one").await.id == lead {
-        true => [(first, "one"), (second, "two")],
-        false => [(second, "two"), (first, "one")],
-    };
+    let [(lead, name), (member, _)] = if env.incident_for("one").await.id == lead {
+[(first, "one"), (second, "two")]
+} else {
+[(second, "two"), (first, "one")]
+};
 
     if member_recovers_first {
         env.set_failing_regions(&[member], &[]).await;

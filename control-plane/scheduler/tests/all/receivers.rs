@@ -20,7 +20,8 @@ impl ApiFixture {
     /// Edits a monitor without changing its revision, so that the fixture's results still apply to
     /// it.
     pub(crate) async fn edit_monitor(&self, id: MonitorId, change: impl FnOnce(&mut MonitorSpec)) {
-        let (mut tx, organisation) = (self.env.begin().await, self.env.organisation());
+        let mut tx = self.env.begin().await;
+        let organisation = self.env.organisation();
         let mut spec = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap().spec;
         change(&mut spec);
         tx.execute("DELETE FROM monitor_revisions WHERE monitor_id = $1", params![id])

@@ -41,7 +41,8 @@ impl ApiFixture {
     /// Sends a request without a body, such as `DELETE silences/ID`, and asserts its status.
     pub(crate) async fn call(&self, request: &str, status: u16) -> String {
         let (method, path) = request.split_once(' ').unwrap();
-        let (method, path) = (method.parse().unwrap(), format!("/api/v1/{path}"));
+        let method = method.parse().unwrap();
+        let path = format!("/api/v1/{path}");
         self.app.request(method, &path, &self.token, Value::Null).await.assert_status(status).text
     }
 
@@ -79,7 +80,8 @@ impl ApiFixture {
     /// Asserts that both the incident and the monitor explanations describe the monitors' group.
     async fn assert_group_is_explained(&self, [lead_monitor, second_monitor, late_monitor]: [MonitorId; 3]) {
         let incident_id = async |name: &str| self.env.incident_for(name).await.id;
-        let (lead, late) = (incident_id("one").await, incident_id("three").await);
+        let lead = incident_id("one").await;
+        let late = incident_id("three").await;
         let explanation = self.explain(late).await;
         let group = &explanation["group"];
         assert_eq!(group["cause"], json!({ "kind": "host", "value": "edge.example" }));
@@ -158,7 +160,8 @@ impl ApiFixture {
                         "{decision:#}"
                     );
                 }
-                let (kind, summary) = (&decision["kind"], &decision["summary"]);
+                let kind = &decision["kind"];
+                let summary = &decision["summary"];
                 lines.push(format!(
                     "{} {}: {}",
                     incident.subject_name,
@@ -283,9 +286,11 @@ async fn large_group_decisions_are_reproducible_from_truncated_evidence() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         let mut tx = api.env.begin().await;
-        let (mut failing, mut healthy) = (Vec::new(), Vec::new());
+        let mut failing = Vec::new();
+        let mut healthy = Vec::new();
         for number in 0..180 {
-            let (name, host) = (format!("m{number}"), format!("m{number}.site.example"));
+            let name = format!("m{number}");
+            let host = format!("m{number}.site.example");
             let ids = if number < 130 { &mut failing } else { &mut healthy };
             ids.push(api.env.insert_monitor(&mut tx, &name, &host, quorum_any()).await);
         }

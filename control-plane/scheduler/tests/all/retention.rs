@@ -58,11 +58,16 @@ async fn suppressions_are_retained_as_long_as_related_data() {
         let matchers: Matchers = serde_json::from_str(r#"{"monitors": ["*"]}"#).unwrap();
         for (table, kind, retention_days) in SUPPRESSION_TABLES {
             for days in [retention_days + 1, retention_days - 1, -1] {
-                let (starts_at, ends_at) = (now - (retention_days + 10) * DAY, now - days * DAY);
-                let (id, text, matchers) = (clock::new_id(), format!("{days}"), matchers.clone());
+                let starts_at = now - (retention_days + 10) * DAY;
+                let ends_at = now - days * DAY;
+                let id = clock::new_id();
+                let text = format!("{days}");
+                let matchers = matchers.clone();
                 let suppression =
                     Suppression { id, kind, text, matchers, incident_id: None, starts_at, ends_at };
-                let (revision, created_by, created_at) = (1, clock::new_id(), starts_at);
+                let revision = 1;
+                let created_by = clock::new_id();
+                let created_at = starts_at;
                 let row = StoredSuppression {
                     suppression,
                     repeats: None,
@@ -143,8 +148,10 @@ async fn distrust_and_skipped_confirmations_expire_with_results() {
                 .await
                 .unwrap();
             agents::mark_trusted(&mut tx, organisation, agents, event_time).await.unwrap();
-            let (monitor_id, region_id) = (clock::new_id(), clock::new_id());
-            let (agent_id, reason) = ("it".to_owned(), SkipReason::Cooldown);
+            let monitor_id = clock::new_id();
+            let region_id = clock::new_id();
+            let agent_id = "it".to_owned();
+            let reason = SkipReason::Cooldown;
             let skipped = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
             confirmations::record_skipped(&mut tx, organisation, &skipped, event_time).await.unwrap();
             presence::record_alive(&mut tx, Role::Gateway, clock::new_id(), event_time).await.unwrap();

@@ -13,7 +13,8 @@ use serde_json::json;
 async fn deleted_and_disabled_members_are_not_reported_as_recovered() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 1).await;
-        let (organisation, mut ids) = (api.env.organisation(), Vec::new());
+        let organisation = api.env.organisation();
+        let mut ids = Vec::new();
         for name in ["one", "two", "three"] {
             ids.push(api.env.create_monitor(name, "edge.example", json!({})).await);
         }

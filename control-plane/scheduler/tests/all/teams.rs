@@ -35,7 +35,8 @@ async fn late_member_notifies_own_team_immediately_with_own_labels() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.env.create_channel("search", false).await;
-        let (a, b) = (api.add_failing_monitor("a", json!({})).await, api.add_failing_monitor("b", json!({})).await);
+        let a = api.add_failing_monitor("a", json!({})).await;
+        let b = api.add_failing_monitor("b", json!({})).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await, ["hook opened a"]);
 
         let late =
@@ -58,7 +59,8 @@ async fn member_dropping_below_quorum_sends_no_recovery() {
     on_both_databases(async |store| {
         let mut api = ApiFixture::new(store, 3).await;
         api.env.create_channel("search", false).await;
-        let (a, b) = (api.add_failing_monitor("a", json!({})).await, api.add_failing_monitor("b", json!({})).await);
+        let a = api.add_failing_monitor("a", json!({})).await;
+        let b = api.add_failing_monitor("b", json!({})).await;
         api.add_failing_monitor("c", json!({ "notify": ["search"] })).await;
         assert_eq!(api.sent_after(TimeDelta::ZERO).await.len(), 2);
         api.env.set_failing_regions(&[b], &[]).await;

@@ -24,7 +24,8 @@ impl ApiFixture {
             escalate: Vec::new(),
             hours: Vec::new(),
         };
-        let (id, revision) = (clock::new_id(), 1);
+        let id = clock::new_id();
+        let revision = 1;
         let route = StoredRoute {
             id,
             route,

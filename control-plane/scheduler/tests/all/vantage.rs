@@ -141,7 +141,8 @@ async fn regaining_trust_preserves_concurrently_ingested_state() {
         env.set_failing_regions(&ids[1..], &[]).await;
         env.set_failing_regions(&ids[..1], &[1]).await;
         backdate_distrust(&env).await;
-        let (organisation, (region, _)) = (env.organisation(), env.region_agent(1));
+        let organisation = env.organisation();
+        let (region, _) = env.region_agent(1);
 
         // Keep an ingest transaction open while the correlator runs.
         let mut ingest_tx = env.begin().await;

@@ -12,7 +12,8 @@ use serde_json::json;
 #[tokio::test]
 async fn missed_periods_are_emailed_once_and_failures_recorded() {
     on_both_databases(async |store| {
-        let (editor, mut server) = (EditorClient::new(store.clone()).await, SmtpServer::start().await);
+        let editor = EditorClient::new(store.clone()).await;
+        let mut server = SmtpServer::start().await;
         let mut settings = Settings::clone(&editor.app.shared.settings());
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
         editor.app.shared.set_settings(settings);
@@ -28,7 +29,8 @@ async fn missed_periods_are_emailed_once_and_failures_recorded() {
         for _ in 0..2 {
             report_mails::run_once(&editor.app.shared).await.unwrap();
         }
-        let (first, second) = (server.next_email().await, server.next_email().await);
+        let first = server.next_email().await;
+        let second = server.next_email().await;
         assert_ne!(first.headers["subject"], second.headers["subject"]);
         assert!(first.text.contains("Average uptime: no data"), "{first:?}");
         assert!(first.html.contains("&lt;b&gt;Shop</h1>") && !first.html.contains("var("), "{first:?}");
@@ -48,7 +50,8 @@ assert_eq!(editor.get("/api/v1/report-schedules").await["items"], json!([]));
 #[tokio::test]
 async fn report_email_waits_for_complete_history() {
     on_both_databases(async |store| {
-        let (editor, mut server) = (EditorClient::new(store.clone()).await, SmtpServer::start().await);
+        let editor = EditorClient::new(store.clone()).await;
+        let mut server = SmtpServer::start().await;
         let mut settings = Settings::clone(&editor.app.shared.settings());
         settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
         editor.app.shared.set_settings(settings);

@@ -53,8 +53,9 @@ async fn load_related(
     organisation_id: OrganisationId,
     mut to_load: Vec<IncidentId>,
 ) -> Result<(AlertSnapshot, Vec<StoredMark>), StoreError> {
-    let (mut snapshot, mut loaded_marks, mut sent_alerts) =
-        (AlertSnapshot::default(), Vec::new(), BTreeMap::new());
+    let mut snapshot = AlertSnapshot::default();
+    let mut loaded_marks = Vec::new();
+    let mut sent_alerts = BTreeMap::new();
     while !to_load.is_empty() {
         loaded_marks.extend(marks::list_for_incidents(tx, organisation_id, &to_load).await?);
         let mut loaded = incidents::get_many(tx, organisation_id, to_load.clone()).await?;
@@ -99,7 +100,8 @@ async fn load_context(
     now: Timestamp,
 ) -> Result<(), StoreError> {
     let paging = &mut snapshot.paging;
-    let (incidents, ids) = (&paging.incidents, Vec::from_iter(paging.incidents.keys().copied()));
+    let incidents = &paging.incidents;
+    let ids = Vec::from_iter(paging.incidents.keys().copied());
     snapshot.pending = intents::incidents_with_pending(tx, organisation_id, ids.clone()).await?;
     snapshot.outbox = alerts::load_outboxes(tx, organisation_id, ids).await?;
 

@@ -30,8 +30,9 @@ pub async fn load_monitor_facts(
     let mut verdicts: BTreeMap<MonitorId, Verdict> =
         states.iter().map(|(id, state)| (*id, state.verdict)).collect();
 
-    let (mut intermittent, mut revision_times, mut failure_times) =
-        (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
+    let mut intermittent = BTreeSet::new();
+    let mut revision_times = BTreeMap::new();
+    let mut failure_times = BTreeMap::new();
     for monitor in states::load_monitors(tx, organisation_id, to_reevaluate).await? {
         intermittent.extend(monitor.recent_checks.is_rate_suspected().then_some(monitor.monitor_id));
         revision_times.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));

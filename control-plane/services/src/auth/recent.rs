@@ -68,8 +68,8 @@ mod tests {
 
     #[test]
     fn cached_password_is_per_account_and_expires() {
-        let (recent, now) =
-            (RecentPasswords::default(), hyperverge_control_base::clock::monotonic());
+        let recent = RecentPasswords::default();
+        let now = hyperverge_control_base::clock::monotonic();
         recent.insert(recent.digest("stored", "password"), now);
         let is_cached = |stored, password, at| recent.contains(&recent.digest(stored, password), at);
         assert!(is_cached("stored", "password", now + PASSWORD_CACHE_TTL - Duration::from_secs(1)));

@@ -47,9 +47,14 @@ async fn write_changes(
     monitors: &mut [LoadedMonitor],
     now: Timestamp,
 ) -> Result<EvaluationSummary, StoreError> {
-    let (mut rows, mut steady_regions, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
-    let (mut changes, mut summary) = (Vec::new(), EvaluationSummary::default());
-    let (mut outdated, mut resolved, mut opened) = (BTreeMap::new(), Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut steady_regions = Vec::new();
+    let mut verdicts = Vec::new();
+    let mut changes = Vec::new();
+    let mut summary = EvaluationSummary::default();
+    let mut outdated = BTreeMap::new();
+    let mut resolved = Vec::new();
+    let mut opened = Vec::new();
 
     let size = OutageSize::classify(tx, organisation_id, monitors, now).await?;
     let outlook = |monitor: &mut LoadedMonitor| EvaluationHints {
@@ -122,7 +127,8 @@ fn take_incident_change(monitor: &mut LoadedMonitor) -> Result<Option<NewChange>
     let evidence = serde_json::to_value(&monitor.changes.input)
         .map_err(|error| StoreError::Column { column: "evidence", source: Box::new(error) })?;
     let evaluated = &monitor.snapshot.monitor;
-    let (id, name) = (evaluated.monitor_id.to_string(), evaluated.spec.name.clone());
+    let id = evaluated.monitor_id.to_string();
+    let name = evaluated.spec.name.clone();
     let subject = Subject { kind: SubjectKind::Monitor, id, name };
 
     let recovered_at = monitor.changes.recovered_at;

@@ -24,7 +24,9 @@ pub async fn evaluate_channel(
     channel: &Channel,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
-    let (organisation, name, id) = (channel.organisation_id, &channel.name, channel.id.to_string());
+    let organisation = channel.organisation_id;
+    let name = &channel.name;
+    let id = channel.id.to_string();
     let open = incidents::lock_open(tx, organisation, SubjectKind::Channel, &id).await?;
     let condition = match (open, channel.failing_since) {
         (Some(_), _) if !channel.is_expected_to_deliver() => condition::unrecovered_condition(name, ClosureReason::Disabled),
@@ -57,9 +59,10 @@ async fn update_incident(
     condition: Condition,
     now: Timestamp,
 ) -> Result<bool, StoreError> {
-    let (id, name) = (channel.id.to_string(), channel.name.clone());
-    let (subject, organisation) =
-        (Subject { kind: SubjectKind::Channel, id, name }, channel.organisation_id);
+    let id = channel.id.to_string();
+    let name = channel.name.clone();
+    let subject = Subject { kind: SubjectKind::Channel, id, name };
+    let organisation = channel.organisation_id;
     let (change, _) =
         incidents::apply_condition(tx, organisation, &subject, |_| condition, json!({}), now).await?;
     Ok(change.inspect(|change| warn!(summary = change.summary, "a channel")).is_some())

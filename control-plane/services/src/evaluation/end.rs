@@ -61,7 +61,8 @@ pub fn reset_monitors<'a>(
             let ids = ids.iter().map(MonitorId::to_string).collect();
             let mut open_incidents =
                 incidents::load_open_by_track(tx, organisation_id, kind, ids, is_certificate_track).await?;
-            let (mut changes, mut resolutions) = (Vec::new(), Vec::new());
+            let mut changes = Vec::new();
+            let mut resolutions = Vec::new();
             for &(monitor_id, MonitorSpec { name, labels, .. }) in monitors {
                 let Some((id, (incident, open))) = open_incidents.remove_entry(&monitor_id.to_string())
                 else {
@@ -80,8 +81,10 @@ pub fn reset_monitors<'a>(
                     });
                 }
 
-                let (subject, track) = (Subject { kind, id, name: name.clone() }, incident.track);
-                let (incident, recovered_at) = (Some(incident), recovery_times.remove(&monitor_id));
+                let subject = Subject { kind, id, name: name.clone() };
+                let track = incident.track;
+                let incident = Some(incident);
+                let recovered_at = recovery_times.remove(&monitor_id);
                 changes.push(NewChange {
                     subject,
                     track,

@@ -73,7 +73,8 @@ pub async fn lock_job(
     let spec = states::load_specs(tx, organisation_id, &[monitor_id]).await?.pop();
     let Some((ping_state, (.., spec))) = ping_state.zip(spec) else { return Ok(None) };
 
-    let (now, mut summary) = (tx.now().await?, EvaluationSummary::default());
+    let now = tx.now().await?;
+    let mut summary = EvaluationSummary::default();
     let JobStatus { fault, no_data, .. } = job_status(&spec, &ping_state, as_of);
     let is_up = locked.iter().any(|state| state.verdict == Verdict::Up);
     if is_up && spec.kind == Kind::Heartbeat && (fault.is_some() || no_data.is_some()) {

@@ -97,7 +97,8 @@ impl Catalogue {
         lazy_reason: &'static str,
     ) -> GaugeVec {
         let collector = GaugeVec::new(Opts::new(name, help), labels);
-        let (labels, lazy_reason) = (labels.to_vec(), Some(lazy_reason));
+        let labels = labels.to_vec();
+        let lazy_reason = Some(lazy_reason);
         self.register(Entry { labels, lazy_reason, ..Entry::new(name, "gauge", help) }, collector)
     }
 

@@ -41,7 +41,8 @@ impl AccountEmail {
 
 /// Sends an email in a background task, logging any error.
 pub fn spawn_account_email(shared: &Arc<Shared>, email: AccountEmail) {
-    let (shared, subject) = (shared.clone(), email.subject);
+    let shared = shared.clone();
+    let subject = email.subject;
     tokio::spawn(async move {
         if let Err(why) = send_account_email(&shared.settings(), shared.roots(), email).await {
             warn!(subject, why = why.to_string(), "a mail about an account was not sent");

@@ -43,7 +43,8 @@ pub fn action_links(
 
     let expires_at = now.saturating_add(TimeDelta::from_std(ACTION_LINK_LIFETIME));
     let ticket = ActionTicket { organisation, incident: notice.incident_id, channel, expires_at };
-    let (token, base_url) = (ticket.encrypt(keys), public_url.trim_end_matches('/'));
+    let token = ticket.encrypt(keys);
+    let base_url = public_url.trim_end_matches('/');
 
     // Offer a silence link only for ungrouped monitor incidents, because the silence applies to a
     // single monitor.

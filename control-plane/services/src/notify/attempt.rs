@@ -82,10 +82,11 @@ pub(super) async fn load_input(
         circumstances.incident_state = deliveries::load_alert_status(tx, delivery).await?;
     }
 
-    let opening = match claimed.is_sole_delivery {
-        true => None,
-        false => deliveries::find_opening_notification(tx, delivery).await?,
-    };
+    let opening = if claimed.is_sole_delivery {
+None
+} else {
+deliveries::find_opening_notification(tx, delivery).await?
+};
     let is_reply = !claimed.is_sole_delivery
         && delivery.notice.digest.is_none()
         && delivery.attempts < THREADED_REPLY_ATTEMPT_LIMIT;

@@ -137,7 +137,8 @@ impl Connector {
 
     /// Connects to the host of an HTTP or HTTPS URL.
     pub(super) async fn connect(&self, url: &Url) -> Result<Connection, ConnectError> {
-        let (host, is_tls) = (url.host_str().unwrap_or_default(), url.scheme() == "https");
+        let host = url.host_str().unwrap_or_default();
+        let is_tls = url.scheme() == "https";
         let proxy =
             self.egress.parsed_proxy().map_err(|message| ConnectError::Proxy(message.to_string()))?;
         let addresses = match self.resolve_allowed(url, url.port_or_known_default().unwrap_or(443)).await {
@@ -192,10 +193,11 @@ impl Connector {
         let bare_host = host.trim_start_matches('[').trim_end_matches(']').trim_end_matches('.');
         let name = ServerName::try_from(bare_host.to_owned())?;
         let tls = self.tls.connect(name, tcp).await;
-        tls.map_err(|error| match is_untrusted(&error) {
-            true => ConnectError::Untrusted(host.to_owned()),
-            false => ConnectError::Tls(host.to_owned(), error),
-        })
+        tls.map_err(|error| if is_untrusted(&error) {
+ConnectError::Untrusted(host.to_owned())
+} else {
+ConnectError::Tls(host.to_owned(), error)
+})
     }
 
     /// Returns the trusted CAs, for libraries that perform their own TLS handshake.

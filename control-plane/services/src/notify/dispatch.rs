@@ -261,7 +261,8 @@ impl Notifier {
         let decrypted = Arc::new(DecryptedChannel::decrypt(&self.shared.keys, &channel, now));
         let channel = Arc::new(channel);
         for input in inputs {
-            let (channel, decrypted) = (channel.clone(), decrypted.clone());
+            let channel = channel.clone();
+            let decrypted = decrypted.clone();
             self.spawn_attempt(key, move |shared| Attempt::new(shared, &channel, decrypted, input));
         }
         Ok(())
@@ -297,9 +298,11 @@ impl Notifier {
         compose: impl FnOnce(&Shared) -> Attempt + Send + 'static,
     ) {
         *self.in_flight.entry(key).or_default() += 1;
-        let (shared, senders) = (self.shared.clone(), self.senders.clone());
+        let shared = self.shared.clone();
+        let senders = self.senders.clone();
         let outcomes = self.outcomes.clone();
-        let (timings, abort) = (self.timings, self.abort.clone());
+        let timings = self.timings;
+        let abort = self.abort.clone();
         self.running.spawn(async move {
             let run = async {
                 attempt::run(&shared, &senders, &outcomes, compose(&shared), timings, &abort).await

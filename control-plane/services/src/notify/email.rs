@@ -95,10 +95,11 @@ impl EmailSender {
             Err(error) => return failed(format!("no message: {error}")),
         };
 
-        let _bulk_permit = match is_urgent {
-            false => Some(self.permits.bulk.acquire().await),
-            true => None,
-        };
+        let _bulk_permit = if is_urgent {
+None
+} else {
+Some(self.permits.bulk.acquire().await)
+};
         let _permit = self.permits.total.acquire().await;
 
         let login = match self.credentials().await {

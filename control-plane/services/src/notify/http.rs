@@ -105,7 +105,8 @@ async fn round_trip(
     let request = build_request(&url, channel, id, request)
         .map_err(|error| retryable_failure(format!("no request: {error}")))?;
 
-    let (origin, pool) = (url.origin().ascii_serialization(), connector.pool());
+    let origin = url.origin().ascii_serialization();
+    let pool = connector.pool();
     let mut may_have_arrived = false;
     if let Some(mut connection) = pool.take(&origin) {
         progress.mark_sent();
@@ -118,10 +119,11 @@ async fn round_trip(
     }
 
     let mut connection =
-        connect(connector, &url, Some(progress)).await.map_err(|reason| match may_have_arrived {
-            true => AttemptResult::Unknown { error: reason },
-            false => retryable_failure(reason),
-        })?;
+        connect(connector, &url, Some(progress)).await.map_err(|reason| if may_have_arrived {
+AttemptResult::Unknown { error: reason }
+} else {
+retryable_failure(reason)
+})?;
     progress.mark_sent();
     let response = connection.send(&url, request).await;
     let response =
@@ -247,8 +249,8 @@ fn build_request(
     }
 
     if let Some(keys) = &channel.signing_keys {
-        let (id, timestamp) =
-            (id.to_string(), clock::wall().div_euclid(TimeDelta::from_secs(1)));
+        let id = id.to_string();
+        let timestamp = clock::wall().div_euclid(TimeDelta::from_secs(1));
         let signature = keys.signature_header(&id, timestamp, body.as_bytes());
         request = request
             .header("webhook-id", id)
@@ -280,13 +282,12 @@ async fn read_response(
         description.push_str("; redirects are not followed");
     }
 
-    let (body, is_complete) = match status.is_success() && !config.needs_response_body() {
-        // The body isn't needed, so only read what arrived with the headers.
-        true => {
-            (String::new(), read_body(response.into_body()).now_or_never().is_some_and(|read| read.1))
-        }
-        false => read_body(response.into_body()).await,
-    };
+    let (body, is_complete) = if status.is_success() && !config.needs_response_body() {
+// The body isn't needed, so only read what arrived with the headers.
+(String::new(), read_body(response.into_body()).now_or_never().is_some_and(|read| read.1))
+} else {
+read_body(response.into_body()).await
+};
 
     let excerpt = super::attempt::to_single_line(&redact_response(config, &body), MAX_DELIVERY_ERROR_CHARS);
     if may_show_response && !excerpt.is_empty() {

@@ -105,7 +105,8 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<RecordedOut
     let now = tx.now().await?;
     let decide_next = |outcome: &Outcome| {
         let Outcome { claimed, result, .. } = outcome;
-        let (attempts, rng) = (claimed.delivery.attempts, &mut clock::rng());
+        let attempts = claimed.delivery.attempts;
+        let rng = &mut clock::rng();
         let mut decision = plan_after_attempt(attempts, claimed.prior_outcome_unknown, result.clone(), now, rng);
         decision.error = decision.error.map(|reason| to_single_line(&reason, MAX_DELIVERY_ERROR_CHARS));
         decision
@@ -118,13 +119,16 @@ async fn commit(shared: &Shared, outcomes: &[Outcome]) -> Result<Vec<RecordedOut
     let delivered: Vec<&ClaimedDelivery> = delivered.map(|(outcome, _)| &*outcome.claimed).collect();
     let finished_ids = deliveries::mark_delivered(&mut tx, &delivered, now).await?;
 
-    let (mut recorded, mut channel_health) = (Vec::with_capacity(outcomes.len()), BTreeMap::new());
+    let mut recorded = Vec::with_capacity(outcomes.len());
+    let mut channel_health = BTreeMap::new();
     for (outcome, decision) in decisions {
-        let (claimed, delivery) = (&outcome.claimed, &outcome.claimed.delivery);
-        let holds_lease = match is_delivered(&decision) {
-            true => finished_ids.contains(&delivery.id),
-            false => deliveries::finish_attempt(&mut tx, claimed, &decision, now).await?,
-        };
+        let claimed = &outcome.claimed;
+        let delivery = &outcome.claimed.delivery;
+        let holds_lease = if is_delivered(&decision) {
+finished_ids.contains(&delivery.id)
+} else {
+deliveries::finish_attempt(&mut tx, claimed, &decision, now).await?
+};
         if !holds_lease {
             recorded.push(None);
             continue;

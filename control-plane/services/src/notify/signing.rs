@@ -70,7 +70,8 @@ pub fn rotate_signing_keys(
     keep_until: Option<Timestamp>,
     rng: &mut impl CryptoRng,
 ) -> Result<SigningSecret, SecretError> {
-    let (organisation, id) = (channel.organisation_id, channel.id);
+    let organisation = channel.organisation_id;
+    let id = channel.id;
     let previous = match keep_until {
         Some(_) => Some(decrypt_current_keys(keys, channel)?),
         None => None,
@@ -94,7 +95,8 @@ pub fn rotate_signing_keys(
 
 fn decrypt_current_keys(keys: &Keys, channel: &Channel) -> Result<KeySet, SecretError> {
     let encrypted_secret = channel.sealed_secret.as_ref().ok_or(SecretError::Missing)?;
-    let (organisation, id) = (channel.organisation_id, channel.id);
+    let organisation = channel.organisation_id;
+    let id = channel.id;
     let decrypt = |context: String, ciphertext: &[u8]| keys.decrypt(context.as_bytes(), ciphertext);
     let signer = channel.signing.sealed_signer.as_ref();
     let signer =

@@ -25,7 +25,8 @@ pub async fn load_history(
     range: &Range<Timestamp>,
     mut audience: Option<&mut Audience<'_>>,
 ) -> Result<ObjectiveHistory, StoreError> {
-    let (mut combined, recent) = (ObjectiveHistory::default(), range.end - MAX_BURN_WINDOW..range.end);
+    let mut combined = ObjectiveHistory::default();
+    let recent = range.end - MAX_BURN_WINDOW..range.end;
     for batch in members.chunks(HISTORY_BATCH_SIZE) {
         let ids = Vec::from_iter(batch.iter().map(|member| member.monitor.id));
         let mut tx = store.read().await?;

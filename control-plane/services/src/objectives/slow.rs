@@ -20,8 +20,8 @@ pub(super) async fn load_timeline(
 ) -> Result<Timeline, StoreError> {
     let mut tx = store.read().await?;
     let day_of = |at: Timestamp| (at - Timestamp::UNIX_EPOCH) / DAY;
-    let (now, days) =
-        (tx.now().await?, day_of(range.start)..=day_of(range.end - TimeDelta::MILLISECOND));
+    let now = tx.now().await?;
+    let days = day_of(range.start)..=day_of(range.end - TimeDelta::MILLISECOND);
     let revisions = history::load_revisions(&mut tx, key.organisation, key.monitor, now).await?;
     let policies = revisions.iter().map(|revision| SlowPolicy::from_spec(&revision.spec, revision.created_at));
     let Some(rule) = SlowRule::new(key.limit, policies.collect()) else {
@@ -36,7 +36,8 @@ pub(super) async fn load_timeline(
     }
     counts.retain(|day, checks| cached.get(day).is_none_or(|entry| entry.checks < *checks));
 
-    let (outdated, mut recalculated) = (Vec::from_iter(counts), Vec::new());
+    let outdated = Vec::from_iter(counts);
+    let mut recalculated = Vec::new();
     for consecutive in outdated.chunk_by(|previous, next| previous.0 + 1 == next.0) {
         for batch in consecutive.chunks(SLOW_SCAN_BATCH_DAYS) {
             recalculated.extend(calculate_days(&mut tx, key, &rule, batch, now).await?);
@@ -65,7 +66,8 @@ async fn calculate_days(
     days: &[(i64, i64)],
     now: Timestamp,
 ) -> Result<Vec<SlowDay>, StoreError> {
-    let (first, last) = (day_range(days[0].0), day_range(days[days.len() - 1].0));
+    let first = day_range(days[0].0);
+    let last = day_range(days[days.len() - 1].0);
     let query_range = first.start - rule.margin()..last.end + rule.margin();
     let mut regions = Vec::new();
     for series in series::list_for_monitor(tx, key.organisation, key.monitor, None).await? {

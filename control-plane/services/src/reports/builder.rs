@@ -68,7 +68,8 @@ impl<'a> ReportBuilder<'a> {
     }
 
     pub(super) fn add(&mut self, monitor: &LoadedMonitor<'a>) {
-        let (member, times) = (monitor.member, monitor.member.time_ranges());
+        let member = monitor.member;
+        let times = monitor.member.time_ranges();
         let mut monitor_tally = ReportTotals::default();
         add_to_tally(&mut monitor_tally, monitor, &times);
         if monitor_tally.time_spent == TimeSpent::default()
@@ -118,7 +119,8 @@ impl<'a> ReportBuilder<'a> {
     /// Records a monitor's outages and corrections. Must be called before the monitor's row is
     /// pushed.
     fn add_events(&mut self, monitor: &LoadedMonitor<'_>, times: &[Range<Timestamp>]) {
-        let (monitor_index, name) = (self.monitors.len(), &monitor.member.latest_identity().name);
+        let monitor_index = self.monitors.len();
+        let name = &monitor.member.latest_identity().name;
         let monitor_outages = list_outages(&monitor.history, &monitor.incidents, times);
         self.outage_count += monitor_outages.len();
         let listed = monitor_outages.iter().take(MAX_REPORT_OUTAGES - self.outages.len());

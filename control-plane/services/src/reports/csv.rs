@@ -72,7 +72,8 @@ fn number_cells<const N: usize>(values: [Option<f64>; N]) -> String {
 
 fn monitor_row(row: &ReportMonitor) -> Vec<String> {
     let labels = Vec::from_iter(row.labels.iter().map(|(name, value)| format!("{name}={value}")));
-    let (name, labels) = (escape_csv_cell(&row.name), escape_csv_cell(&labels.join(", ")));
+    let name = escape_csv_cell(&row.name);
+    let labels = escape_csv_cell(&labels.join(", "));
     vec![
         name,
         optional_cell(&row.title),
@@ -112,7 +113,8 @@ fn objective_row(row: &ReportObjective) -> Vec<String> {
 }
 
 fn outage_row(row: &ReportOutage) -> Vec<String> {
-    let (start, end) = (optional_cell(&Some(row.started_at)), optional_cell(&row.ended_at));
+    let start = optional_cell(&Some(row.started_at));
+    let end = optional_cell(&row.ended_at);
     let seconds =
         number_cells([Some(row.counted_seconds), row.seconds_to_acknowledge, row.seconds_to_recover]);
     vec![

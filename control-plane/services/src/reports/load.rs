@@ -47,7 +47,9 @@ pub(super) async fn load_monitors<'a>(
     let mut current_specs = monitors::latest_specs(tx, organisation, ids.clone()).await?;
     let all_series = series::list_for_monitors(tx, organisation, ids).await?;
 
-    let (mut loaded, mut queries, mut query_owners) = (Vec::new(), Vec::new(), Vec::new());
+    let mut loaded = Vec::new();
+    let mut queries = Vec::new();
+    let mut query_owners = Vec::new();
     for member in members {
         let id = &member.monitor.id;
         for series in all_series.iter().filter(|series| series.monitor_id == *id) {

@@ -109,7 +109,8 @@ pub fn build<'a>(
     request: &'a ReportRequest,
 ) -> BoxFuture<'a, Result<Report, ReportError>> {
     Box::pin(async move {
-        let (_permit, period) = (REPORT_PERMITS.acquire().await, &request.period);
+        let _permit = REPORT_PERMITS.acquire().await;
+        let period = &request.period;
         let mut tx = store.read().await?;
         let known_monitors = uptime_history::load_known_monitors(&mut tx, organisation, period.start).await?;
         let name = organisations::name(&mut tx, organisation).await?;

@@ -34,10 +34,11 @@ pub(super) async fn read(managers: &SecretManagers, id: &str) -> Result<String, 
         url => parse_url(url),
     };
     let url = url.map_err(SecretReadError::InvalidAwsUrl)?;
-    let credentials = match settings.aws_role_arn.is_empty() {
-        true => static_credentials(settings),
-        false => managers.role_credentials.get_or_init(|| aws_role::assume_role(managers)).await.clone()?,
-    };
+    let credentials = if settings.aws_role_arn.is_empty() {
+static_credentials(settings)
+} else {
+managers.role_credentials.get_or_init(|| aws_role::assume_role(managers)).await.clone()?
+};
 
     let body = json!({ "SecretId": id }).to_string().into_bytes();
     let signing_input = sigv4::Request { method: "POST", url: &url, headers: HEADERS.into(), body: &body };

@@ -61,12 +61,11 @@ impl SecretManagers {
         let timed_out = std::sync::Mutex::new(Vec::new());
         let has_timed_out = |manager| timed_out.lock().is_ok_and(|managers| managers.contains(&manager));
         let fetch = |source: SecretSource| async {
-            let response = match has_timed_out(source.manager) {
-                true => None,
-                false => {
-                    tokio::time::timeout(SECRET_READ_TIMEOUT, self.fetch_if_allowed(organisation, &source)).await.ok()
-                }
-            };
+            let response = if has_timed_out(source.manager) {
+None
+} else {
+tokio::time::timeout(SECRET_READ_TIMEOUT, self.fetch_if_allowed(organisation, &source)).await.ok()
+};
             if let (None, Ok(mut managers)) = (&response, timed_out.lock()) {
                 managers.push(source.manager);
             }

@@ -77,7 +77,8 @@ async fn propagate_to_owner(
         && let Ok(spec) = monitor.decrypt_spec(keys, organisation)
     {
         if should_write {
-            let (revision, now) = (monitor.revision + 1, tx.now().await?);
+            let revision = monitor.revision + 1;
+            let now = tx.now().await?;
             return Ok(monitors::replace(
                 tx,
                 keys,

@@ -84,7 +84,8 @@ async fn load_names(store: &Store, checks: &[TracedCheck]) -> Result<NamesById, 
         monitors.entry(check.origin.organisation_id).or_default().push(check.row.monitor_id);
     }
 
-    let (mut tx, mut names) = (store.read().await?, NamesById::new());
+    let mut tx = store.read().await?;
+    let mut names = NamesById::new();
     for (organisation_id, ids) in monitors {
         names.extend(spans::load_names(&mut tx, organisation_id, ids).await?);
     }
@@ -123,7 +124,8 @@ impl TracedCheck {
     }
 
     fn export_ingest(&self, exporter: &Exporter) {
-        let (ingest, Range { start, end }) = (self.context.child(b"ingest"), self.ingest_time.clone());
+        let ingest = self.context.child(b"ingest");
+        let Range { start, end } = self.ingest_time.clone();
         Span::new("ingest", ingest, Some(self.context), start).end(exporter, end);
         for event in &self.events {
             let name = format!("incident {}", event.kind);

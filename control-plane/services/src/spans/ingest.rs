@@ -130,7 +130,8 @@ impl StoredChecks {
                 }
 
                 let row = NewResult { message: None, sample: None, details: None, ..row };
-                let (origin, ingest_time) = (origin.clone(), now - elapsed..now);
+                let origin = origin.clone();
+                let ingest_time = now - elapsed..now;
                 exporter.checks.push(TracedCheck { context, origin, row, ingest_time, events });
             }
         }

@@ -25,8 +25,8 @@ impl Span {
         parent: Option<TraceContext>,
         start: SystemTime,
     ) -> Self {
-        let (trace, span) =
-            (TraceId::from_bytes(context.trace_id), SpanId::from_bytes(context.span_id));
+        let trace = TraceId::from_bytes(context.trace_id);
+        let span = SpanId::from_bytes(context.span_id);
         Self(SpanData {
             span_context: SpanContext::new(
                 trace,
@@ -92,6 +92,7 @@ pub(super) fn parse_context(traceparent: &str) -> Option<(TraceContext, Context)
     let headers = HashMap::from([(TRACEPARENT.to_owned(), traceparent.to_owned())]);
     let remote_context = TraceContextPropagator::new().extract(&headers);
     let span = remote_context.span().span_context().clone();
-    let (trace_id, span_id) = (span.trace_id().to_bytes(), span.span_id().to_bytes());
+    let trace_id = span.trace_id().to_bytes();
+    let span_id = span.span_id().to_bytes();
     span.is_valid().then_some((TraceContext { trace_id, span_id }, remote_context))
 }

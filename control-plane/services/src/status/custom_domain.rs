@@ -69,7 +69,8 @@ pub fn rewrite_for_custom_domain(cache: &PageCache, settings: &ServerSettings, m
     let host_header = request.headers().get(HOST).and_then(|host| host.to_str().ok());
     let authority = host_header.or(request.uri().host()).unwrap_or_default();
     let host = authority.split(':').next().unwrap_or_default().trim_end_matches('.').to_lowercase();
-    let (page, path) = (hosts.find(&host, settings), request.uri().path());
+    let page = hosts.find(&host, settings);
+    let path = request.uri().path();
     let Some(path) = page.and_then(|(names, mode)| rewrite_path(path, page_name_for_path(path, names)?, mode))
     else {
         return request;

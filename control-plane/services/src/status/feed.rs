@@ -137,7 +137,8 @@ pub(super) fn shields_json(status: &PageSnapshot) -> String {
 pub(super) fn badge(status: &PageSnapshot) -> String {
     let (message, color) = label_and_colour(status.state);
     let width = |text: &str| 12 + text.chars().count() * 7;
-    let (label_width, message_width) = (width(&status.title), width(message));
+    let label_width = width(&status.title);
+    let message_width = width(message);
     let badge = html! {
         svg xmlns="http://www.w3.org/2000/svg" width=(label_width + message_width) height="20" role="img"
             aria-label=(format!("{}: {message}", status.title)) {

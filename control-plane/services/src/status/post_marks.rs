@@ -33,7 +33,8 @@ pub(super) fn render_markers(status: &PageSnapshot, component: &ComponentStatus)
 fn render_marker(first_day: i64, day_count: usize, posts: &[&Post]) -> Markup {
     let Some(first) = posts.first() else { return Markup::default() };
     let titles: Vec<&str> = posts.iter().map(|post| post.title.as_str()).collect();
-    let (x, width) = (usize::try_from(first_day).unwrap_or(0) * DAY_WIDTH, day_count * DAY_WIDTH);
+    let x = usize::try_from(first_day).unwrap_or(0) * DAY_WIDTH;
+    let width = day_count * DAY_WIDTH;
     html! {
         a href={ "#post-" (first.id) } tabindex="-1" {
             title { (titles.join("\n")) }

@@ -83,7 +83,8 @@ fn render_charts(regions: &[RegionResponseTimes]) -> Markup {
 
 /// Renders a sparkline, leaving a gap for each half hour without a successful check.
 fn render_chart(points: &[Option<Micros>], max: Micros) -> Markup {
-    let (mut line, mut area) = (String::new(), String::new());
+    let mut line = String::new();
+    let mut area = String::new();
     let indexed_points: Vec<_> = points.iter().enumerate().collect();
     for run in indexed_points.split(|(_, micros)| micros.is_none()) {
         let (Some((first, _)), Some((last, _))) = (run.first(), run.last()) else { continue };

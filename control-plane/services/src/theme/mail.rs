@@ -111,7 +111,8 @@ pub fn buttons(links: &[(&str, String)]) -> Markup {
 
 /// Renders a table with one row per `(label, value)` pair.
 pub fn details_table<'a>(rows: impl IntoIterator<Item = (&'a str, &'a str)>) -> Markup {
-    let (label_style, value_style) = (inline_css_vars(&format!("{CELL_STYLE};{LABEL_STYLE}")), inline_css_vars(CELL_STYLE));
+    let label_style = inline_css_vars(&format!("{CELL_STYLE};{LABEL_STYLE}"));
+    let value_style = inline_css_vars(CELL_STYLE);
     html! {
         table width="100%" cellpadding="0" cellspacing="0" style=(inline_css_vars(FONT_STYLE)) {
             @for (label, value) in rows {

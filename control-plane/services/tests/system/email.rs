@@ -263,7 +263,8 @@ async fn removed_recipient_does_not_receive_queued_email() {
 async fn password_login_requires_trusted_certificate() {
     let certified = rcgen::generate_simple_self_signed(vec!["localhost".to_owned()]).unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let (certificate, key) = (dir.path().join("cert.pem"), dir.path().join("key.pem"));
+    let certificate = dir.path().join("cert.pem");
+    let key = dir.path().join("key.pem");
     std::fs::write(&certificate, certified.cert.pem()).unwrap();
     std::fs::write(&key, certified.signing_key.serialize_pem()).unwrap();
     for (tls_mode, scheme, query) in [("at once", "smtps", ""), ("STARTTLS", "smtp", "?tls=required")]

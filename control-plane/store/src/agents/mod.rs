@@ -167,7 +167,8 @@ pub async fn list(
         texts "$6", " ORDER BY a.id LIMIT $3");
 
     let states: Vec<String> = filter.states.iter().map(|state| state.as_str().to_owned()).collect();
-    let (any_region, region) = (filter.region.is_none(), filter.region.as_deref().unwrap_or(""));
+    let any_region = filter.region.is_none();
+    let region = filter.region.as_deref().unwrap_or("");
     let values = params![organisation_id, after.unwrap_or(""), limit, any_region, region, states];
     tx.fetch_all(sql, values).await?.iter().map(agent_from_row).collect()
 }

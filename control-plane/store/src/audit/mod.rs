@@ -101,7 +101,8 @@ pub async fn record_action(
     action: &'static str,
     (kind, id, name): (&str, impl std::fmt::Display, &str),
 ) -> Result<(), StoreError> {
-    let (id, changes) = (id.to_string(), Diff::default());
+    let id = id.to_string();
+    let changes = Diff::default();
     record(tx, caller, AuditEvent { action, kind, id, name, changes }).await
 }
 

@@ -43,7 +43,8 @@ pub async fn record_sign_in(
     network: Network,
     method: &'static str,
 ) -> Result<(), StoreError> {
-    let (id, changes) = (user.id.to_string(), Diff::added(&Field::Method(method)));
+    let id = user.id.to_string();
+    let changes = Diff::added(&Field::Method(method));
     let event = AuditEvent { action: "signed in", kind: SIGN_IN_KIND, id, name: &user.email, changes };
     record_as(tx, &Author::from_user(user, network), event).await
 }

@@ -201,6 +201,7 @@ pub async fn close_open_rounds(
     let sql = crate::among!(tx, "UPDATE bursts SET settled_at = $3,
             outcome = CASE WHEN expires_at <= $3 THEN $4 ELSE $5 END
         WHERE organisation_id = $1 AND settled_at IS NULL AND monitor_id ", uuids "$2", "");
-    let (expired, cancelled) = (RoundOutcome::Expired.as_str(), RoundOutcome::Cancelled.as_str());
+    let expired = RoundOutcome::Expired.as_str();
+    let cancelled = RoundOutcome::Cancelled.as_str();
     tx.execute(sql, params![organisation_id, monitor_ids, now, expired, cancelled]).await.map(drop)
 }

@@ -67,7 +67,8 @@ pub async fn record_results(
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id FOR UPDATE");
     let sql = tx.for_update(select, select_for_update);
     for row in tx.fetch_all(sql, params![organisation_id, ids.clone()]).await? {
-        let (id, required_failures): (ConfirmationId, i64) = (row.get("id")?, row.get("failures")?);
+        let id: ConfirmationId = row.get("id")?;
+        let required_failures: i64 = row.get("failures")?;
         for (region_id, tally) in tallies.get(&id).into_iter().flatten() {
             let RegionTally { failures, succeeded } = *tally;
             let values = params![organisation_id, id, *region_id, failures, succeeded, required_failures, now];
@@ -105,8 +106,8 @@ pub async fn close_expired(tx: &mut Tx, now: Timestamp, limit: i64) -> Result<u6
     let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     let mut closed = 0;
     for row in tx.fetch_all(sql, params![now, limit]).await? {
-        let (organisation_id, id): (OrganisationId, ConfirmationId) =
-            (row.get("organisation_id")?, row.get("id")?);
+        let organisation_id: OrganisationId = row.get("organisation_id")?;
+        let id: ConfirmationId = row.get("id")?;
         let values = params![organisation_id, id, now, RoundOutcome::Expired.as_str()];
         closed += tx.execute(CLOSE_ROUND, values).await?;
     }

@@ -208,7 +208,8 @@ pub async fn load_alert_status(tx: &mut Tx, delivery: &Delivery) -> Result<Optio
     const SELECT_LEAD: &str = "SELECT state, verdict, resolved_at FROM incidents
         WHERE organisation_id = $1 AND id = $2";
 
-    let (organisation_id, lead_id) = (delivery.organisation_id, delivery.notice.incident_id);
+    let organisation_id = delivery.organisation_id;
+    let lead_id = delivery.notice.incident_id;
     let alert_params = || params![organisation_id, lead_id, delivery.channel_id];
     let mut row = None;
     for (sql, values) in [(SELECT_MEMBER, alert_params()), (SELECT_RESOLUTION, alert_params()), (SELECT_LEAD, params![organisation_id, lead_id])]

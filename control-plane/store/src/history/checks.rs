@@ -40,7 +40,8 @@ pub async fn load_checks(
     let span_us = span_to_micros(span);
     let range = (*span_us.start()).max(MIN_UNIX_TIME)..=*span_us.end();
     let mut matching = Vec::new();
-    let (organisation_id, monitor_id) = (span.organisation_id, span.monitor_id);
+    let organisation_id = span.organisation_id;
+    let monitor_id = span.monitor_id;
     for series in series::list_for_monitor(tx, organisation_id, monitor_id, Some(region)).await? {
         // A few of the latest checks may have arrived after the span ended, so fetch extra rows
         // before filtering them out.

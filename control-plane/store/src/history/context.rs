@@ -29,7 +29,8 @@ pub(crate) async fn load_context(tx: &mut Tx, spans: &[MonitorSpan]) -> Result<V
 
     let build_history = |span: &MonitorSpan| {
         let assignments = assignments.remove(&span.monitor_id).unwrap_or_default();
-        let (agents, reaches_span) = (distinct_agent_ids(&assignments), |until: Timestamp| until >= span.from);
+        let agents = distinct_agent_ids(&assignments);
+        let reaches_span = |until: Timestamp| until >= span.from;
         let distrust = distrust.iter().filter(|period| {
             agents.contains(&period.agent_id) && period.from <= span.until && period.until.is_none_or(reaches_span)
         });

@@ -59,7 +59,8 @@ pub async fn load_memberships(
         ORDER BY number DESC LIMIT $4";
 
     let values = params![organisation_id, incident_id, until, MAX_EVENTS];
-    let (mut memberships, mut last_decision_at) = (Vec::new(), None);
+    let mut memberships = Vec::new();
+    let mut last_decision_at = None;
     for row in &tx.fetch_all(SQL, values).await? {
         match GroupMembership::from_event_row(row, last_decision_at)? {
             Some(membership) => memberships.push(membership),

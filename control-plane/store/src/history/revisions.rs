@@ -40,7 +40,8 @@ pub async fn load_revisions_by_monitor(
 
     let mut by_monitor: BTreeMap<MonitorId, Vec<Revision>> = BTreeMap::new();
     for row in &rows {
-        let (monitor_id, number): (MonitorId, i64) = (row.get("monitor_id")?, row.get("revision")?);
+        let monitor_id: MonitorId = row.get("monitor_id")?;
+        let number: i64 = row.get("revision")?;
         match specs::redacted_from_row(row) {
             Ok(spec) => by_monitor.entry(monitor_id).or_default().push(Revision {
                 number,

@@ -76,7 +76,8 @@ pub async fn apply_condition(
         return Ok((None, incident.map(|existing| existing.id)));
     };
 
-    let (subject, track) = (subject.clone(), Track::Verdict);
+    let subject = subject.clone();
+    let track = Track::Verdict;
     let new_change = NewChange { subject, track, incident, change, evidence, recovered_at: None };
     let id = record_one(tx, organisation_id, &new_change, now).await?;
     let open_id = (new_change.change.kind() != EventKind::Resolved).then_some(id);

@@ -88,12 +88,14 @@ pub async fn load_monitors(
 
     let enabled = monitors.into_iter().filter(|monitor| monitor.spec.enabled);
     let compared = enabled.map(|monitor| {
-        let (id, spec) = (monitor.monitor_id, &monitor.spec);
+        let id = monitor.monitor_id;
+        let spec = &monitor.spec;
         let to_compared_region = |monitor_region: &MonitorRegion| {
             let key = (id, monitor_region.region_id?);
             let status = view(monitor_region, Thresholds::from_spec(spec).stale_after, now);
             let (limit, certificate) = baselines.get(&key).copied().unwrap_or_default();
-            let (check, slowdown) = (latest_results.remove(&key), open_slowdowns.remove(&key));
+            let check = latest_results.remove(&key);
+            let slowdown = open_slowdowns.remove(&key);
             let duration = check.as_ref().and_then(results::CurrentResult::duration);
             (monitor_region.vote_exclusion.is_none() || slowdown.is_some()).then(|| ComparedRegion {
                 id: key.1,

@@ -146,8 +146,8 @@ impl Record for StoredSecret {
     }
 
     fn column_values(&self) -> Result<Vec<Value>, StoreError> {
-        let (lower_name, hosts) =
-            (self.name.to_ascii_lowercase(), to_json_column("hosts", &self.hosts)?);
+        let lower_name = self.name.to_ascii_lowercase();
+        let hosts = to_json_column("hosts", &self.hosts)?;
         let mut values = params![self.id, &self.name, lower_name, hosts, self.source.clone()];
         values.extend(params![self.sealed_value.clone(), self.value_changed_at, self.refreshed_at]);
         values.extend(params![self.failing_since, self.failure.clone(), self.revision]);

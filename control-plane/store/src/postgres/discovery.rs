@@ -29,7 +29,9 @@ pub struct DiscoveryError {
 /// Returns the first server that accepts writes, or a message describing why each server was
 /// unusable.
 pub async fn find_writable(servers: &[PgConnectOptions]) -> Result<PgConnectOptions, DiscoveryError> {
-    let (mut causes, mut saturated_server, mut rejected_logins) = (Vec::new(), None, 0);
+    let mut causes = Vec::new();
+    let mut saturated_server = None;
+    let mut rejected_logins = 0;
     for server in servers {
         let cause = match tokio::time::timeout(POSTGRES_CONNECT_TIMEOUT, probe_server(server)).await {
             Ok((server, Ok(true))) => return Ok(server),

@@ -186,7 +186,8 @@ impl Transaction {
     }
 
     pub(super) async fn commit(self) -> Result<(), StoreError> {
-        let (servers, pool_generation) = (self.servers, self.pool_generation);
+        let servers = self.servers;
+        let pool_generation = self.pool_generation;
         with_timeout(self.conn.commit()).await.map_err(|error| {
             if !is_usable_after(&error) {
                 servers.mark_suspect(pool_generation);

@@ -64,10 +64,11 @@ impl Servers {
     pub(super) async fn connect(
         options: Vec<PgConnectOptions>,
     ) -> Result<(Self, PgConnectOptions), StoreError> {
-        let to_store_error = |DiscoveryError { message, rejected_logins }| match rejected_logins == options.len() {
-            true => StoreError::LoginRejected(message),
-            false => StoreError::NoWritableServer(message),
-        };
+        let to_store_error = |DiscoveryError { message, rejected_logins }| if rejected_logins == options.len() {
+StoreError::LoginRejected(message)
+} else {
+StoreError::NoWritableServer(message)
+};
         let server = find_writable(&options).await.map_err(to_store_error)?;
 
         let current = ActivePool { pool: create_pool(&server), generation: 1, server: server.clone() };
@@ -90,8 +91,8 @@ impl Servers {
     /// Reloads credentials from the configuration, returning `Some` on success. Switching to a
     /// different database requires a restart.
     async fn reload_credentials(&self) -> Option<()> {
-        let (UrlSource(source), mut last_reload_at) =
-            (self.url_source.get()?.clone(), self.last_reload_at.lock().await);
+        let UrlSource(source) = self.url_source.get()?.clone();
+        let mut last_reload_at = self.last_reload_at.lock().await;
         if last_reload_at.is_some_and(|at| at.elapsed() < POSTGRES_CREDENTIALS_RELOAD_INTERVAL) {
             return None;
         }

@@ -46,7 +46,8 @@ pub async fn finish_claims(
         FROM listed l WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id = l.id",
         hint "monitor_id IN (SELECT id FROM listed)");
 
-    let (mut completed_ids, mut rows) = (Vec::new(), Vec::new());
+    let mut completed_ids = Vec::new();
+    let mut rows = Vec::new();
     for (id, remainder) in remainders {
         match remainder {
             None => completed_ids.push(*id),

@@ -33,11 +33,13 @@ pub async fn load_completeness(
         WHERE reported_through < $2 OR late_from IS NOT NULL OR overdue_at IS NOT NULL");
 
     let now = tx.now().await?;
-    let (mut marks, mut late_from) = (BTreeMap::new(), BTreeMap::new());
+    let mut marks = BTreeMap::new();
+    let mut late_from = BTreeMap::new();
     for row in
         tx.fetch_all(sql, params![organisation_id, now - LAG_TOLERANCE, monitor_ids.to_vec()]).await?
     {
-        let (id, overdue_at): (MonitorId, _) = (row.get("monitor_id")?, row.get("overdue_at")?);
+        let id: MonitorId = row.get("monitor_id")?;
+        let overdue_at = row.get("overdue_at")?;
         let watermark: Option<Timestamp> = row.get("reported_through")?;
         let reported_through = watermark.filter(|at| *at < now - LAG_TOLERANCE);
         // Skip monitors without agents, because heartbeat verdicts are never recalculated.

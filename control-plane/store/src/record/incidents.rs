@@ -68,7 +68,8 @@ pub async fn correct_incident(
         FROM incidents WHERE organisation_id = $1 AND id = $2";
 
     let CorrectedSpan { started_at, recovered_at, summary, details, event } = span;
-    let (event_count, details) = (i64::from(event.is_some()), to_json_column("details", details)?);
+    let event_count = i64::from(event.is_some());
+    let details = to_json_column("details", details)?;
     let values = params![organisation_id, id, *started_at, *recovered_at, summary, event_count, details];
     tx.execute(UPDATE_INCIDENT, values).await?;
     let Some(event) = event else { return Ok(()) };

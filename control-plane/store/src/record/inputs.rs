@@ -133,7 +133,8 @@ async fn load_counted_successes(
                 AND a.anchor_ms + (s.last_slot + 1) * a.interval_ms >= l.from_at)
         ORDER BY s.first_slot LIMIT $4");
 
-    let (reason, limit) = (i64::from(i32::from(MissedReason::SpoolFull)), 4 * MAX_CHECKS_PER_REGION as i64);
+    let reason = i64::from(i32::from(MissedReason::SpoolFull));
+    let limit = 4 * MAX_CHECKS_PER_REGION as i64;
     let rows =
         tx.fetch_all(sql, params![organisation_id, spans_to_json(spans), reason, limit]).await?;
     group_by_monitor(&rows, |row| {

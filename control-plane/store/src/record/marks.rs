@@ -139,8 +139,8 @@ pub async fn claim(
     let claimed: Vec<ClaimedMark> = rows.iter().map(claim_from_row).collect::<Result<_, _>>()?;
 
     let keys = claimed.iter().map(|entry| {
-        let (organisation_id, monitor_id) =
-            (encode_json_uuid(entry.organisation_id), encode_json_uuid(entry.monitor_id));
+        let organisation_id = encode_json_uuid(entry.organisation_id);
+        let monitor_id = encode_json_uuid(entry.monitor_id);
         json!({ "organisation_id": organisation_id, "monitor_id": monitor_id })
     });
     tx.execute(mark_claimed, params![encode_json_rows(keys), is_upgrade]).await?;

@@ -43,7 +43,8 @@ pub async fn find_evidence(
         Some(at) => at,
         None => tx.now().await?,
     };
-    let (start, end) = (incident.started_at.to_micros(), ended_at.to_micros());
+    let start = incident.started_at.to_micros();
+    let end = ended_at.to_micros();
 
     let mut failures = load_boundary_failures(tx, &all_series, incident.verdict, (start, end)).await?;
     // Sort so that the most representative failure is last.

@@ -51,7 +51,8 @@ pub async fn insert_all(
         series_by_region.insert(key, series::get_or_insert_many(tx, key, monitor_ids).await?);
     }
 
-    let (mut checks, mut anomalous_series) = (Vec::new(), Vec::new());
+    let mut checks = Vec::new();
+    let mut anomalous_series = Vec::new();
     for (&(origin, rows), &agent) in batches.iter().zip(&agents) {
         let Some(series_by_monitor) = series_by_region.get(&region_key(origin)) else { continue };
         for row in rows {
@@ -62,10 +63,11 @@ pub async fn insert_all(
             checks.push(NewCheck {
                 series: series_info.id,
                 agent,
-                burst_index: match origin.undated {
-                    true => undated_index(row.confirmation_id.as_uuid()),
-                    false => row.confirmation_index,
-                },
+                burst_index: if origin.undated {
+undated_index(row.confirmation_id.as_uuid())
+} else {
+row.confirmation_index
+},
                 burst_id: (!row.confirmation_id.is_nil()).then_some(row.confirmation_id),
                 arrival: origin.received_at - row.due.floor_millis(),
                 behind: origin.complete_through.map(|through| origin.received_at - through),
@@ -75,7 +77,8 @@ pub async fn insert_all(
     }
 
     baselines::request_update(tx, anomalous_series.into_iter().collect()).await?;
-    let (mut inserted_by_agent, started_at) = (HashMap::new(), clock::monotonic());
+    let mut inserted_by_agent = HashMap::new();
+    let started_at = clock::monotonic();
     match &mut tx.kind {
         TxKind::Sqlite(tx) => {
             for checks in checks.chunk_by(|a, b| a.agent == b.agent).collect::<Vec<_>>() {

@@ -151,10 +151,11 @@ fn check_from_row(row: &Row) -> Result<StoredCheck, StoreError> {
             revision: row.get("revision")?,
             slot: row.get("slot")?,
             confirmation_id,
-            confirmation_index: match row.get("undated")? {
-                true => undated_index(confirmation_id.as_uuid()),
-                false => row.get("burst_index")?,
-            },
+            confirmation_index: if row.get("undated")? {
+undated_index(confirmation_id.as_uuid())
+} else {
+row.get("burst_index")?
+},
             due: row.get("due_us")?,
             started: row.get("started_us")?,
             ended: row.get("ended_us")?,

@@ -133,7 +133,8 @@ pub(super) async fn select_recent(
 ) -> Result<Vec<StoredCheck>, StoreError> {
     let Selection { ref range, outcomes, direction, limit: most } = *selection;
     let limit = i64::try_from(most).unwrap_or(i64::MAX);
-    let (start, end) = (*range.start(), *range.end());
+    let start = *range.start();
+    let end = *range.end();
 
     // Omit the outcome condition when it isn't needed, because it makes PostgreSQL sort the whole
     // range.

@@ -48,10 +48,11 @@ pub async fn search(
         filtered_page(tx, organisation_id, monitor_id, &filter, before, limit + 1).await?;
     let has_more = results.len() > limit;
     results.truncate(limit);
-    let next = match has_more {
-        true => results.last().map(|result| result.position),
-        false => cutoff.map(|due_us| Position::upper_bound(due_us - Micros::MICROSECOND)),
-    };
+    let next = if has_more {
+results.last().map(|result| result.position)
+} else {
+cutoff.map(|due_us| Position::upper_bound(due_us - Micros::MICROSECOND))
+};
     Ok(SearchPage { results, next })
 }
 
@@ -67,7 +68,8 @@ async fn segment_scan_cutoff(
     const SQL: &str = "SELECT day, checks FROM segments
         WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day DESC LIMIT $4";
 
-    let (first_day, last_day) = (epoch_day(*range.start()), epoch_day(*range.end()));
+    let first_day = epoch_day(*range.start());
+    let last_day = epoch_day(*range.end());
     let mut days: Vec<(i64, i64)> = Vec::new();
     for series in all_series {
         for row in tx.fetch_all(SQL, params![series.id, first_day, last_day, MAX_SCANNED_SEGMENTS + 1]).await? {
@@ -76,9 +78,11 @@ async fn segment_scan_cutoff(
     }
     days.sort_unstable_by_key(|(day, _)| std::cmp::Reverse(*day));
 
-    let (mut searched_days, mut searched_results) = (0, 0);
+    let mut searched_days = 0;
+    let mut searched_results = 0;
     for pair in days.windows(2) {
-        let ((day, checks), (older_day, _)) = (pair[0], pair[1]);
+        let (day, checks) = pair[0];
+        let (older_day, _) = pair[1];
         searched_days += 1;
         searched_results += checks;
         if older_day < day && (searched_days >= MAX_SCANNED_SEGMENTS || searched_results >= MAX_SCANNED_RESULTS) {

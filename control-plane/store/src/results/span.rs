@@ -105,7 +105,8 @@ pub(super) async fn select_from_segments(
     selection: &Selection,
 ) -> Result<Vec<StoredCheck>, StoreError> {
     let Selection { ref range, outcomes, direction, limit } = *selection;
-    let (mut first_day, mut last_day) = (epoch_day(*range.start()), epoch_day(*range.end()));
+    let mut first_day = epoch_day(*range.start());
+    let mut last_day = epoch_day(*range.end());
 
     let mut checks = Vec::new();
     while checks.len() < limit && first_day <= last_day {
@@ -148,8 +149,10 @@ pub async fn count(
                 JOIN segments d ON d.series = s.id AND d.day > $5 AND d.day < $6
             WHERE s.organisation_id = $1 AND s.monitor_id = $2) AS n";
 
-    let (start, end) = (*range.start(), *range.end());
-    let (first_day, last_day) = (epoch_day(start), epoch_day(end));
+    let start = *range.start();
+    let end = *range.end();
+    let first_day = epoch_day(start);
+    let last_day = epoch_day(end);
     let values = params![organisation_id, monitor_id, start, end, first_day, last_day];
     let row = tx.fetch_optional(SQL, values).await?;
     let mut count: i64 = row.map_or(Ok(0), |row| row.get("n"))?;

@@ -39,7 +39,8 @@ pub async fn load_ranges(
                 AND c.due_us BETWEEN l.from_us AND l.until_us LIMIT 1 OFFSET $2) IS NOT NULL AS is_alone
         FROM listed l");
 
-    let (mut unbatched, mut with_segments) = (BTreeSet::new(), BTreeSet::new());
+    let mut unbatched = BTreeSet::new();
+    let mut with_segments = BTreeSet::new();
     for row in tx.fetch_all(sql, params![ranges_to_json(ranges), MAX_ROWS_PER_BATCHED_RANGE]).await? {
         let series: i64 = row.get("series")?;
         unbatched.extend(row.get::<bool>("is_alone")?.then_some(series));
@@ -47,7 +48,8 @@ pub async fn load_ranges(
     }
 
     let batched: Vec<_> = ranges.iter().filter(|(series, _)| !unbatched.contains(&series.id)).cloned().collect();
-    let (mut rows, mut results) = (load_all_recent(tx, &batched).await?, Vec::new());
+    let mut rows = load_all_recent(tx, &batched).await?;
+    let mut results = Vec::new();
     for (series, range) in ranges {
         let selection = Selection::any_outcome(range.clone(), direction, limit);
         if unbatched.contains(&series.id) {

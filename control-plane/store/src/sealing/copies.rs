@@ -110,7 +110,8 @@ async fn redact_column(
     column: Column,
     redact: impl Fn(&str) -> Option<String>,
 ) -> Result<u64, StoreError> {
-    let (mut cursor, mut changed) = ((OrganisationId::nil(), Uuid::nil()), 0);
+    let mut cursor = (OrganisationId::nil(), Uuid::nil());
+    let mut changed = 0;
     loop {
         let rows = tx.fetch_all(column.read, params![cursor.0, cursor.1, BATCH_SIZE]).await?;
         for row in &rows {

@@ -100,8 +100,8 @@ async fn migrate_remaining_secrets(tx: &mut Tx, keys: &Keys) -> Result<u64, Stor
     let audit_entries = copies::redact_audit_log(tx).await?;
     let jobs = addresses::encrypt_ping_keys(tx, keys).await?;
     let subscribers = addresses::encrypt_subscribers(tx, keys).await?;
-    let (results, copies) =
-        (results::redact_results(tx).await?, copies::redact_quoted_messages(tx, redact_cut_message).await?);
+    let results = results::redact_results(tx).await?;
+    let copies = copies::redact_quoted_messages(tx, redact_cut_message).await?;
 
     let rewrite_copies = rewritten!("region_states", "incidents", "incident_events", "deliveries");
     Ok(rewrite_if_changed(tx, specs, rewritten!("monitors", "monitor_revisions")).await?

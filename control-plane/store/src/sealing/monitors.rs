@@ -15,7 +15,8 @@ pub(super) async fn encrypt_current_specs(tx: &mut Tx, keys: &Keys) -> Result<u6
     const UPDATE: &str = "UPDATE monitors SET open_spec = $3, sealed_spec = $4
         WHERE organisation_id = $1 AND id = $2";
 
-    let (mut cursor, mut changed) = ((OrganisationId::nil(), MonitorId::nil()), 0);
+    let mut cursor = (OrganisationId::nil(), MonitorId::nil());
+    let mut changed = 0;
     loop {
         let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1, BATCH_SIZE]).await?;
         for row in &rows {
@@ -49,7 +50,8 @@ pub(super) async fn encrypt_revisions(tx: &mut Tx, keys: &Keys) -> Result<u64, S
                     AND a.monitor_id = monitor_revisions.monitor_id
                     AND a.revision = monitor_revisions.revision AND a.ended_at IS NULL)";
 
-    let (mut cursor, mut changed) = ((OrganisationId::nil(), MonitorId::nil(), 0i64), 0);
+    let mut cursor = (OrganisationId::nil(), MonitorId::nil(), 0i64);
+    let mut changed = 0;
     loop {
         let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1, cursor.2, BATCH_SIZE]).await?;
         for row in &rows {
@@ -76,8 +78,8 @@ fn redact_and_encrypt(
     row: &Row,
 ) -> Result<Option<(String, Vec<u8>)>, StoreError> {
     let Ok(spec) = specs::redacted_from_row(row) else { return Ok(None) };
-    let (stored_json, encrypted): (String, Option<Vec<u8>>) =
-        (row.get("open_spec")?, row.get("sealed_spec")?);
+    let stored_json: String = row.get("open_spec")?;
+    let encrypted: Option<Vec<u8>> = row.get("sealed_spec")?;
     let full_json = specs::decrypt(keys, organisation_id, monitor_id, &stored_json, encrypted.as_deref()).ok();
     let full_spec: Option<MonitorSpec> = full_json.and_then(|json| serde_json::from_str(&json).ok());
 
@@ -100,7 +102,8 @@ pub(super) async fn encrypt_assignment_sets(tx: &mut Tx, keys: &Keys) -> Result<
     const UPDATE: &str = "UPDATE assignment_set_parts SET sealed_payload = $4
         WHERE organisation_id = $1 AND agent_id = $2 AND part = $3";
 
-    let (mut cursor, mut changed) = ((OrganisationId::nil(), String::new(), 0i64), 0);
+    let mut cursor = (OrganisationId::nil(), String::new(), 0i64);
+    let mut changed = 0;
     loop {
         // Use a small batch, because each part can be up to a megabyte.
         let rows = tx.fetch_all(SELECT, params![cursor.0, &cursor.1, cursor.2, 16i64]).await?;

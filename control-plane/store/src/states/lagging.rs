@@ -25,7 +25,8 @@ pub async fn max_result_lag(
 ) -> Result<TimeDelta, StoreError> {
     const SQL: &str = "SELECT MIN(complete_through) AS through FROM agents
         WHERE ($1 OR organisation_id = $2) AND state = 'enrolled' AND lost_at IS NULL AND last_heartbeat_at > $3";
-    let (all_organisations, id) = (organisation_id.is_none(), organisation_id.unwrap_or_default());
+    let all_organisations = organisation_id.is_none();
+    let id = organisation_id.unwrap_or_default();
     let row = tx.fetch_optional(SQL, params![all_organisations, id, now - MAX_LAG]).await?;
     let watermark: Option<Timestamp> = row.map_or(Ok(None), |row| row.get("through"))?;
     Ok(watermark.map_or(TimeDelta::ZERO, |watermark| (now - watermark).max(TimeDelta::ZERO)))

@@ -23,7 +23,8 @@ pub async fn update_region_states(
         FROM listed l WHERE organisation_id = $1 AND monitor_id = l.monitor AND region_id = l.region",
         hint "monitor_id IN (SELECT monitor FROM listed)");
 
-    let (mut repeated, mut full_updates) = (Vec::new(), Vec::new());
+    let mut repeated = Vec::new();
+    let mut full_updates = Vec::new();
     for (key, before, after) in updates {
         let StateRow { failures, latest_slot, latest_check_at, observed_at, .. } = after;
         if after != (StateRow { failures, latest_slot, latest_check_at, observed_at, ..before }) {

@@ -177,7 +177,8 @@ async fn load_specs_with_edit_times(
         WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
 
-    let (mut specs, mut edit_times) = (Vec::with_capacity(rows.len()), BTreeMap::new());
+    let mut specs = Vec::with_capacity(rows.len());
+    let mut edit_times = BTreeMap::new();
     for row in &rows {
         let id: MonitorId = row.get("id")?;
         if row.get::<i64>("revision")? > 1 {
@@ -205,7 +206,8 @@ async fn load_assignments(
     let rows: Vec<AssignmentRow> =
         fetch_json_rows(tx, sql, params![organisation_id, monitor_ids.to_vec()]).await?;
 
-    let (mut current_assignments, mut with_results) = (BTreeMap::new(), BTreeSet::new());
+    let mut current_assignments = BTreeMap::new();
+    let mut with_results = BTreeSet::new();
     for row in rows {
         let AssignmentRow {
             revision,
@@ -217,7 +219,8 @@ async fn load_assignments(
             complete_through,
             ..
         } = row;
-        let (key, distrusted) = ((row.monitor_id, row.region_id), row.distrusted_at.is_some());
+        let key = (row.monitor_id, row.region_id);
+        let distrusted = row.distrusted_at.is_some();
         with_results.extend(row.able_at.map(|_| key));
         let slots = Slots { anchor_ms: anchor, interval_ms: interval, first_due_ms: first_due };
         current_assignments.insert(

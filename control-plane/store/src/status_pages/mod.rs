@@ -159,7 +159,8 @@ pub async fn rename_parts(
 
     let sql = tx.for_update(SELECT, SELECT_FOR_UPDATE);
     for row in &tx.fetch_all(sql, params![organisation_id, page_id]).await? {
-        let (id, old_parts): (StatusPostId, Vec<String>) = (row.get("id")?, row.json("parts")?);
+        let id: StatusPostId = row.get("id")?;
+        let old_parts: Vec<String> = row.json("parts")?;
         let parts: Vec<&str> =
             old_parts.iter().map(|name| renames.get(name.as_str()).copied().unwrap_or(name)).collect();
         if parts != old_parts {

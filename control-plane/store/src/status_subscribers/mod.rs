@@ -49,8 +49,9 @@ pub async fn reencrypt_all(
     const UPDATE: &str = "UPDATE status_subscribers SET address_hash = $3, sealed_address = $4
         WHERE organisation_id = $1 AND id = $2";
 
-    let (mut cursor, mut changed, mut skipped) =
-        ((OrganisationId::nil(), SubscriberId::nil()), 0, Vec::new());
+    let mut cursor = (OrganisationId::nil(), SubscriberId::nil());
+    let mut changed = 0;
+    let mut skipped = Vec::new();
     loop {
         let rows = tx.fetch_all(SELECT, params![cursor.0, cursor.1]).await?;
         for row in &rows {

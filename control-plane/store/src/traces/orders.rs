@@ -74,6 +74,7 @@ pub async fn record_result(
 ) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE traces SET answer = $4, answered_at = $5, envelope = NULL
         WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND envelope IS NOT NULL";
-    let (encoded_path, now) = (path.to_wire().encode_to_vec(), tx.now().await?);
+    let encoded_path = path.to_wire().encode_to_vec();
+    let now = tx.now().await?;
     tx.execute(SQL, params![organisation_id, id, agent_id, encoded_path, now]).await.map(drop)
 }

@@ -40,7 +40,8 @@ impl Source {
     }
 
     pub async fn checksum(&mut self, table: &TableSchema) -> sqlx::Result<Checksum> {
-        let (mut rows, mut checksum) = (self.encoded_rows(table), Checksum::default());
+        let mut rows = self.encoded_rows(table);
+        let mut checksum = Checksum::default();
         while let Some(row) = rows.try_next().await? {
             checksum.add(&row);
         }

@@ -78,13 +78,15 @@ impl Target {
         table: &TableSchema,
         mut on_progress: impl FnMut(u64),
     ) -> sqlx::Result<Checksum> {
-        let (name, columns) = (quote_identifier(&table.name), table.column_list(""));
+        let name = quote_identifier(&table.name);
+        let columns = table.column_list("");
         let mut tx = self.conn.begin().await?;
         sqlx::raw_sql(AssertSqlSafe(format!("TRUNCATE {name} CASCADE"))).execute(&mut *tx).await?;
 
         let statement = format!("COPY {name} ({columns}) FROM STDIN (FORMAT binary)");
         let mut copy = tx.copy_in_raw(&statement).await?;
-        let (mut buffer, mut checksum) = (rows::HEADER.to_vec(), Checksum::default());
+        let mut buffer = rows::HEADER.to_vec();
+        let mut checksum = Checksum::default();
         let mut source_rows = source.encoded_rows(table);
         while let Some(row) = source_rows.try_next().await? {
             checksum.add(&row);

@@ -45,11 +45,13 @@ pub async fn list_unsigned(
     let rows = tx.fetch_all(SQL, params![now, limit, MAX_AGENT_AUTOMATED_TRIALS, MAX_AGENT_TRIALS]).await?;
     rows.iter()
         .map(|row| {
-            let (organisation_id, id, agent_id): (OrganisationId, TrialId, String) =
-                (row.get("organisation_id")?, row.get("id")?, row.get("agent_id")?);
+            let organisation_id: OrganisationId = row.get("organisation_id")?;
+            let id: TrialId = row.get("id")?;
+            let agent_id: String = row.get("agent_id")?;
             let encrypted: Vec<u8> = row.get("sealed_order")?;
             let spec_json = decrypt_order(keys, organisation_id, id, &agent_id, &encrypted)?;
-            let (region, wait_ms) = (row.get("region")?, row.get::<Option<TimeDelta>>("wait_ms")?);
+            let region = row.get("region")?;
+            let wait_ms = row.get::<Option<TimeDelta>>("wait_ms")?;
             let expires_at = wait_ms.map_or(row.get("expires_at")?, |wait_ms| now + wait_ms);
             let preview = row.get::<i64>("wants_preview")? == 1;
             Ok(UnsignedTrial {
@@ -91,7 +93,8 @@ pub async fn list_open_orders(
     let rows = tx.fetch_all(sql, params![agent_ids, now]).await?;
     rows.iter()
         .map(|row| {
-            let (id, agent_id): (TrialId, String) = (row.get("id")?, row.get("agent_id")?);
+            let id: TrialId = row.get("id")?;
+            let agent_id: String = row.get("agent_id")?;
             let encrypted: Vec<u8> = row.get("sealed_order")?;
             let envelope = decrypt_order(keys, row.get("organisation_id")?, id, &agent_id, &encrypted)?;
             Ok(OpenOrder { kind: OrderKind::Trial, agent_id, id: id.as_uuid(), envelope })

@@ -13,7 +13,8 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 async fn duplicate_enrolment_and_stale_session_reports_are_rejected() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
-        let (organisation, id) = (fleet.organisation_id, &fleet.agents[0]);
+        let organisation = fleet.organisation_id;
+        let id = &fleet.agents[0];
         let mut tx = store.begin().await.unwrap();
         let duplicate = NewAgent {
             organisation_id: organisation,
@@ -27,7 +28,8 @@ async fn duplicate_enrolment_and_stale_session_reports_are_rejected() {
         drop(tx);
 
         let mut tx = store.begin().await.unwrap();
-        let (old_session, new_session) = (new_id(), new_id());
+        let old_session = new_id();
+        let new_session = new_id();
         for session_id in [old_session, new_session] {
             let hello = AgentHello {
                 session_id,
@@ -100,7 +102,8 @@ async fn blocked_agents_are_listed_and_revocation_is_permanent() {
 async fn watermark_and_batch_numbers_advance_in_order() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
-        let (organisation, id) = (fleet.organisation_id, &fleet.agents[0]);
+        let organisation = fleet.organisation_id;
+        let id = &fleet.agents[0];
         let mut tx = store.begin().await.unwrap();
         for (through, latest, should_update) in
             [(10, 90, true), (10, 90, false), (9, 90, false), (11, 11, true), (7, 10, true)]
@@ -142,7 +145,8 @@ async fn watermark_and_batch_numbers_advance_in_order() {
 async fn marking_agent_offline_and_online_is_idempotent() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
-        let (organisation, id) = (fleet.organisation_id, &fleet.agents[0]);
+        let organisation = fleet.organisation_id;
+        let id = &fleet.agents[0];
         let mut tx = store.begin().await.unwrap();
         assert!(!agents::mark_online(&mut tx, organisation, id).await.unwrap());
         assert!(agents::mark_offline(&mut tx, organisation, id, at(5)).await.unwrap());

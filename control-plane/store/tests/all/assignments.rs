@@ -38,8 +38,10 @@ fn assignment(
 async fn region_allows_one_current_assignment_and_keeps_history() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
-        let (organisation, monitor) = (fleet.organisation_id, new_id());
-        let (region, agent) = (fleet.regions[0], fleet.agents[0].as_str());
+        let organisation = fleet.organisation_id;
+        let monitor = new_id();
+        let region = fleet.regions[0];
+        let agent = fleet.agents[0].as_str();
         let first = assignment(monitor, region, agent, 10);
         let mut tx = store.begin().await.unwrap();
         assignments::assign(&mut tx, organisation, std::slice::from_ref(&first)).await.unwrap();
@@ -81,8 +83,10 @@ async fn region_allows_one_current_assignment_and_keeps_history() {
 async fn unstarted_assignment_can_return_to_original_agent() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
-        let (organisation, monitor) = (fleet.organisation_id, new_id());
-        let (region, agent) = (fleet.regions[0], fleet.agents[0].as_str());
+        let organisation = fleet.organisation_id;
+        let monitor = new_id();
+        let region = fleet.regions[0];
+        let agent = fleet.agents[0].as_str();
         let future_assignment = assignment(monitor, region, agent, 1_000);
         let mut tx = store.begin().await.unwrap();
         for assignee in [agent, "another", agent] {
@@ -105,7 +109,8 @@ async fn unstarted_assignment_can_return_to_original_agent() {
 async fn assignment_set_is_replaced_only_by_newer_version() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
-        let (organisation, agent) = (fleet.organisation_id, fleet.agents[0].as_str());
+        let organisation = fleet.organisation_id;
+        let agent = fleet.agents[0].as_str();
         let make_set = |version, parts: &[&[u8]]| StoredSet {
             version,
             content_hash: vec![1; 32],
@@ -182,7 +187,8 @@ async fn fleet_excludes_regions_that_never_had_agents() {
 async fn monitor_edited_during_planning_stays_queued() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
-        let (organisation, [unchanged, edited]) = (fleet.organisation_id, [new_id(), new_id()]);
+        let organisation = fleet.organisation_id;
+        let [unchanged, edited] = [new_id(), new_id()];
         let mut tx = store.begin().await.unwrap();
         for monitor in [unchanged, edited] {
             assignments::add_unplanned(&mut tx, organisation, &[(monitor, 1)]).await.unwrap();

@@ -63,7 +63,8 @@ fn flow_spec() -> MonitorSpec {
 
 /// Inserts a plain text secret into every affected table, and returns the flow monitor's series ID.
 async fn insert_plaintext_secrets(tx: &mut Tx, keys: &Keys, fleet: &TestFleet, id: MonitorId, message: &str) -> i64 {
-    let (organisation_id, region_id) = (fleet.organisation_id, fleet.regions[0]);
+    let organisation_id = fleet.organisation_id;
+    let region_id = fleet.regions[0];
     monitors::insert(tx, keys, organisation_id, id, &flow_spec(), at(1)).await.unwrap();
     monitors::replace(tx, keys, organisation_id, id, 2, &flow_spec(), at(2)).await.unwrap();
     for sql in [
@@ -127,7 +128,9 @@ async fn count_exposed_secrets(tx: &mut Tx, series: i64) -> (usize, usize) {
 #[tokio::test]
 async fn upgrade_removes_plaintext_and_keeps_secrets_usable() {
     on_both_databases(async |store| {
-        let (keys, fleet, id) = (random_keys(), create_test_fleet(&store, 1).await, clock::new_id());
+        let keys = random_keys();
+        let fleet = create_test_fleet(&store, 1).await;
+        let id = clock::new_id();
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();
         let series = insert_plaintext_secrets(&mut tx, &keys, &fleet, id, MESSAGE).await;
@@ -162,7 +165,8 @@ async fn upgrade_removes_plaintext_and_keeps_secrets_usable() {
 async fn background_redaction_removes_secrets_from_responses() {
     const SCHEDULE_REDACTION: &str = "INSERT INTO upkeep (name, position) VALUES ('redact_answers', 0)";
     on_both_databases(async |store| {
-        let (keys, fleet) = (random_keys(), create_test_fleet(&store, 1).await);
+        let keys = random_keys();
+        let fleet = create_test_fleet(&store, 1).await;
         let mut tx = store.begin().await.unwrap();
         let message = r#"`a` is false: response.headers["set-cookie"] is "sid=pl4nted""#;
         let series = insert_plaintext_secrets(&mut tx, &keys, &fleet, clock::new_id(), message).await;

@@ -194,7 +194,8 @@ async fn expired_lease_is_reclaimed_and_old_holder_fenced() {
 async fn deliveries_are_ordered_per_incident() {
     on_both_databases(async |store| {
         let outbox = TestOutbox::new(store);
-        let (incident, other_incident) = (clock::new_id(), clock::new_id());
+        let incident = clock::new_id();
+        let other_incident = clock::new_id();
         let opened = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
         let widened = outbox.enqueue(incident, 2, NoticeKind::Widened, at(101)).await;
         let other_opened = outbox.enqueue(other_incident, 1, NoticeKind::Opened, at(102)).await;
@@ -311,7 +312,8 @@ async fn dead_letter_can_be_replayed_or_discarded_once() {
 #[tokio::test]
 async fn replayed_dead_letters_keep_event_order() {
     on_both_databases(async |store| {
-        let (outbox, incident) = (TestOutbox::new(store), clock::new_id());
+        let outbox = TestOutbox::new(store);
+        let incident = clock::new_id();
         let opening = outbox.enqueue(incident, 1, NoticeKind::Opened, at(100)).await;
         let recovery = outbox.enqueue(incident, 2, NoticeKind::Resolved, at(100)).await;
         let mut tx = outbox.store.begin().await.unwrap();
@@ -339,7 +341,8 @@ async fn dead_lettering_channel_skips_in_flight_deliveries() {
         let claimed = outbox.claim_one(at(100)).await.unwrap();
         let pending = outbox.enqueue(clock::new_id(), 1, NoticeKind::Opened, at(100)).await;
         let mut tx = outbox.store.begin().await.unwrap();
-        let (organisation, channel) = (outbox.organisation, outbox.channel);
+        let organisation = outbox.organisation;
+        let channel = outbox.channel;
         let failed_count = deliveries::fail_pending_for_channel(&mut tx, organisation, channel, "gone", at(200))
             .await
             .unwrap();

@@ -27,7 +27,8 @@ fn group(lead: IncidentId, newest_started_at: Timestamp) -> StoredGroup {
 
 /// Inserts an open monitor incident, optionally in a group, and returns its ID.
 async fn insert_incident(tx: &mut Tx, organisation: OrganisationId, group: Option<GroupId>) -> IncidentId {
-    let (id, monitor): (IncidentId, MonitorId) = (clock::new_id(), clock::new_id());
+    let id: IncidentId = clock::new_id();
+    let monitor: MonitorId = clock::new_id();
     let sql = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name,
             state, verdict, scope, severity, summary, regions, group_id, started_at, opened_at,
             last_event, paged)
@@ -41,7 +42,8 @@ async fn insert_incident(tx: &mut Tx, organisation: OrganisationId, group: Optio
 #[tokio::test]
 async fn group_with_same_lead_and_priority_is_reopened() {
     on_both_databases(async |store| {
-        let (organisation, lead) = (clock::new_id(), clock::new_id());
+        let organisation = clock::new_id();
+        let lead = clock::new_id();
         let mut tx = store.begin().await.unwrap();
         let low_priority = StoredGroup { quiet: true, ..group(lead, at(1)) };
         assert_eq!(groups::insert(&mut tx, organisation, &low_priority).await.unwrap(), low_priority.id);

@@ -66,7 +66,8 @@ async fn evaluate_all(
     monitors: &[MonitorId],
     now: Timestamp,
 ) -> EvaluationSummary {
-    let (organisation, monitors) = (fleet.organisation_id, monitors.to_vec());
+    let organisation = fleet.organisation_id;
+    let monitors = monitors.to_vec();
     evaluation::evaluate(tx, organisation, monitors, GROUP_WAIT, now).await.unwrap()
 }
 
@@ -145,7 +146,8 @@ async fn local_incident_escalates_to_global_then_resolves() {
 
         let recorded = self::pending_intents(&mut tx, &fleet).await;
         let recorded: Vec<_> = recorded.iter().map(|intent| (intent.kind, intent.quiet)).collect();
-        let (resolved, opened) = (NoticeKind::Resolved, NoticeKind::Opened);
+        let resolved = NoticeKind::Resolved;
+        let opened = NoticeKind::Opened;
         assert_eq!(recorded, [(resolved, false), (opened, true), (opened, false)]);
         let timeline = incidents::timeline(&mut tx, organisation, resolved_incident.id, 0, 9).await.unwrap();
         let events: Vec<_> = timeline.iter().map(|event| (event.number, event.kind.as_str())).collect();

@@ -11,7 +11,8 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 use std::net::{IpAddr, Ipv4Addr};
 
 async fn insert_user(tx: &mut Tx) -> User {
-    let (organisation, id): (OrganisationId, UserId) = (clock::new_id(), clock::new_id());
+    let organisation: OrganisationId = clock::new_id();
+    let id: UserId = clock::new_id();
     let email = format!("{}@example.com", id.as_uuid().simple());
     let user =
         User { organisation, id, email, role: Role::Editor, generation: 1, created_at: at(1) };
@@ -31,7 +32,8 @@ async fn is_known_network(tx: &mut Tx, user: &User, n: i64) -> bool {
 async fn least_recently_used_network_is_evicted_first() {
     on_both_databases(async |store| {
         let mut tx = store.begin().await.unwrap();
-        let (ann, bob) = (insert_user(&mut tx).await, insert_user(&mut tx).await);
+        let ann = insert_user(&mut tx).await;
+        let bob = insert_user(&mut tx).await;
         let sign_in = async |tx: &mut Tx, user: &User, n, now| {
             known_addresses::record_sign_in(tx, user.organisation, user.id, network(n), now)
                 .await

@@ -9,7 +9,8 @@ use hyperverge_test_servers::back_ends::on_both_databases;
 #[tokio::test]
 async fn lease_is_exclusive_and_takeover_increments_fencing_token() {
     on_both_databases(async |store| {
-        let (holder_a, holder_b) = (new_id(), new_id());
+        let holder_a = new_id();
+        let holder_b = new_id();
         let mut tx = store.begin().await.unwrap();
         let nil = OrganisationId::nil();
         let first = leases::acquire(&mut tx, nil, "work", holder_a, TimeDelta::from_mins(1))

@@ -14,7 +14,8 @@ const NOW: Timestamp = at(1_000);
 const EXPIRES_AT: Timestamp = at(2_000);
 
 async fn create_session(tx: &mut Tx) -> LoginSession {
-    let (organisation, id): (OrganisationId, UserId) = (clock::new_id(), clock::new_id());
+    let organisation: OrganisationId = clock::new_id();
+    let id: UserId = clock::new_id();
     let email = format!("{}@example.com", id.as_uuid().simple());
     let user =
         User { organisation, id, email, role: Role::Editor, generation: 3, created_at: at(1) };
@@ -67,7 +68,8 @@ async fn concurrent_refreshes_accept_one_and_detect_reuse() {
 async fn expired_revoked_and_unknown_tokens_are_rejected() {
     on_both_databases(async |store| {
         let mut tx = store.begin().await.unwrap();
-        let (expiring, revoked) = (create_session(&mut tx).await, create_session(&mut tx).await);
+        let expiring = create_session(&mut tx).await;
+        let revoked = create_session(&mut tx).await;
         login_sessions::revoke_family(&mut tx, revoked.organisation, revoked.family, NOW).await.unwrap();
         tx.commit().await.unwrap();
         assert_eq!(redeem(store.clone(), token_hash(&expiring), EXPIRES_AT).await, Redemption::Rejected);
@@ -82,7 +84,8 @@ async fn expired_revoked_and_unknown_tokens_are_rejected() {
 async fn session_is_scoped_to_user_and_valid_until_revoked() {
     on_both_databases(async |store| {
         let mut tx = store.begin().await.unwrap();
-        let (session, other) = (create_session(&mut tx).await, create_session(&mut tx).await);
+        let session = create_session(&mut tx).await;
+        let other = create_session(&mut tx).await;
         let LoginSession { organisation, user, family, .. } = session;
         let access = login_sessions::validate_session(&mut tx, organisation, user, family).await;
         assert_eq!(access.unwrap(), Some((Role::Editor, 3)));

@@ -26,7 +26,8 @@ async fn revisions(tx: &mut Tx, id: MonitorId) -> Vec<(i64, bool)> {
 #[tokio::test]
 async fn revisions_are_kept_after_monitor_is_deleted() {
     on_both_databases(async |store| {
-        let (organisation, id) = (clock::new_id(), clock::new_id());
+        let organisation = clock::new_id();
+        let id = clock::new_id();
         let mut tx = store.begin().await.unwrap();
         monitors::insert(&mut tx, &random_keys(), organisation, id, &spec("a", &["*"]), at(5))
             .await
@@ -65,7 +66,8 @@ async fn revisions_are_kept_after_monitor_is_deleted() {
 #[tokio::test]
 async fn monitor_names_are_unique_and_paginated_in_order() {
     on_both_databases(async |store| {
-        let (organisation, other_organisation) = (clock::new_id(), clock::new_id());
+        let organisation = clock::new_id();
+        let other_organisation = clock::new_id();
         let mut tx = store.begin().await.unwrap();
         for name in ["c-1", "a", "c", "b"] {
             let id = clock::new_id();
@@ -86,7 +88,8 @@ async fn monitor_names_are_unique_and_paginated_in_order() {
         drop(tx);
 
         let mut tx = store.read().await.unwrap();
-        let (mut after, mut names) = (String::new(), Vec::new());
+        let mut after = String::new();
+        let mut names = Vec::new();
         loop {
             let page = monitors::list_page(&mut tx, organisation, &after, 2).await.unwrap();
             let Some(last) = page.last() else { break };

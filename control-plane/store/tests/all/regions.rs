@@ -35,13 +35,15 @@ async fn concurrent_requests_create_region_once() {
 async fn retired_region_is_retrievable_but_not_listed() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 2).await;
-        let (organisation, first) = (fleet.organisation_id, fleet.regions[0]);
+        let organisation = fleet.organisation_id;
+        let first = fleet.regions[0];
         let mut tx = store.begin().await.unwrap();
         let region = regions::get(&mut tx, organisation, first).await.unwrap().unwrap();
         assert_eq!((region.name.as_str(), region.agents), ("region-0", 1));
         assert!(region.first_agent_at.is_some());
 
-        let (agent, state) = (&fleet.agents[0], AgentState::Revoked);
+        let agent = &fleet.agents[0];
+        let state = AgentState::Revoked;
         agents::set_state(&mut tx, organisation, agent, state, "gone").await.unwrap();
         regions::set_retired(&mut tx, organisation, first, Some(at(9))).await.unwrap();
         let retired = regions::find_by_name(&mut tx, organisation, "region-0").await.unwrap().unwrap();
@@ -62,13 +64,15 @@ async fn retired_region_is_retrievable_but_not_listed() {
 async fn enrolment_token_can_be_redeemed_listed_and_deleted() {
     on_both_databases(async |store| {
         let fleet = create_test_fleet(&store, 1).await;
-        let (organisation, region_id) = (fleet.organisation_id, fleet.regions[0]);
+        let organisation = fleet.organisation_id;
+        let region_id = fleet.regions[0];
         let mut tx = store.begin().await.unwrap();
         let mut ids = Vec::new();
         for n in 0..3u8 {
             let id = clock::new_id();
             let created_by = UserId::from_u128(1);
-            let (created_at, expires_at) = (at(5), at(100));
+            let created_at = at(5);
+            let expires_at = at(100);
             let secret_hash = vec![n; 32];
             let token = NewToken {
                 trusted_keys: Default::default(),

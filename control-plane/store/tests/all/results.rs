@@ -139,7 +139,8 @@ async fn latest_slot_ignores_other_revisions_and_regions() {
         let old_revision = NewResult { revision: 0, ..result(monitor, 99) };
         let rows = [old_revision, result(monitor, 4), result(monitor, 5)];
         results::insert(&mut tx, &origin(&fleet, 0), &rows).await.unwrap();
-        let (organisation, ids) = (fleet.organisation_id, vec![monitor]);
+        let organisation = fleet.organisation_id;
+        let ids = vec![monitor];
         let latest = results::load_latest_slots(&mut tx, organisation, fleet.regions[0], ids.clone()).await;
         let latest = latest.unwrap();
         let actual: Vec<_> = latest.iter().map(|(key, check)| (*key, check.slot, check.started_at)).collect();

@@ -49,7 +49,9 @@ async fn dump_secret_columns(tx: &mut Tx) -> String {
 #[tokio::test]
 async fn monitor_secrets_are_never_stored_in_plaintext() {
     on_both_databases(async |store| {
-        let (keys, organisation, id) = (random_keys(), clock::new_id(), clock::new_id());
+        let keys = random_keys();
+        let organisation = clock::new_id();
+        let id = clock::new_id();
         let mut tx = store.begin().await.unwrap();
         monitors::insert(&mut tx, &keys, organisation, id, &spec(), at(1)).await.unwrap();
         let monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
@@ -65,7 +67,8 @@ async fn monitor_secrets_are_never_stored_in_plaintext() {
 /// Stores a monitor, channel and assignment set with plain text secrets, as the first release did.
 async fn insert_legacy_data(store: &Store, keys: &Keys) -> LegacyFixture {
     let fleet = create_test_fleet(store, 1).await;
-    let (organisation, agent) = (fleet.organisation_id, fleet.agents[0].clone());
+    let organisation = fleet.organisation_id;
+    let agent = fleet.agents[0].clone();
     let monitor_id = clock::new_id();
     let mut tx = store.begin().await.unwrap();
     monitors::insert(&mut tx, keys, organisation, monitor_id, &spec(), at(1)).await.unwrap();

@@ -85,7 +85,8 @@ async fn steadily_up_monitors_are_not_due_for_evaluation() {
                 states::set_verdict(&mut tx, organisation, &up).await.unwrap();
             }
         }
-        let (region, other_region) = (fleet.regions[0], fleet.regions[1]);
+        let region = fleet.regions[0];
+        let other_region = fleet.regions[1];
         states::upsert_region_state(&mut tx, organisation, ids[1], region, &down_state(2)).await.unwrap();
         states::upsert_region_state(&mut tx, organisation, ids[2], other_region, &down_state(2)).await.unwrap();
         let unsteady =

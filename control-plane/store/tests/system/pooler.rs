@@ -25,8 +25,10 @@ impl Pooler {
         // PgBouncer won't run as root, so make the directory writable by an unprivileged user.
         std::fs::set_permissions(dir.path(), PermissionsExt::from_mode(0o777)).unwrap();
 
-        let (host, port) = (url.host_str().unwrap(), url.port().unwrap());
-        let (user, password) = (url.username(), url.password().unwrap());
+        let host = url.host_str().unwrap();
+        let port = url.port().unwrap();
+        let user = url.username();
+        let password = url.password().unwrap();
         let name = url.path().trim_start_matches('/');
         let configuration = format!(
             "[databases]\nhv = host={host} port={port} dbname={name} user={user} password={password}\n\
@@ -68,7 +70,8 @@ async fn store_works_through_transaction_mode_pooler() {
     // Start two replicas that migrate concurrently and then share three server connections.
     let url = pooler.url();
     let (first, second) = tokio::join!(Store::open(&url), Store::open(&url));
-    let (first, second) = (first.unwrap(), second.unwrap());
+    let first = first.unwrap();
+    let second = second.unwrap();
 
     let write = async |store: &Store| {
         for _ in 0..20 {

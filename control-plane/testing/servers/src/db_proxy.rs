@@ -50,7 +50,8 @@ impl DatabaseProxy {
     }
 
     fn listen(&self, listener: TcpListener) {
-        let (server, frozen) = (self.upstream, self.freeze_generation.subscribe());
+        let server = self.upstream;
+        let frozen = self.freeze_generation.subscribe();
         let accept_task = tokio::spawn(async move {
             let mut connections = JoinSet::new();
             while let Ok((client, _)) = listener.accept().await {

@@ -56,7 +56,8 @@ impl LegacyDatabase {
                     INSERT INTO others SELECT randomblob(16), hex(randomblob({length})) FROM n;"
                 )
             };
-            let (id, previous_id) = (round * 10, round * 10 - 10);
+            let id = round * 10;
+            let previous_id = round * 10 - 10;
             let steps = [
                 (0..9).map(|n| insert(id + n, SECRET_MARKER, n * 3)).collect::<String>()
                     + &insert(id + 9, SECRET_MARKER, repetitions),

@@ -105,7 +105,8 @@ impl MockReceiver {
 async fn accept(listener: TcpListener, tls: Option<TlsAcceptor>, state: Arc<State>) {
     loop {
         let (tcp, _) = listener.accept().await.unwrap();
-        let (state, tls) = (state.clone(), tls.clone());
+        let state = state.clone();
+        let tls = tls.clone();
         tokio::spawn(async move {
             match tls {
                 None => serve(tcp, &state).await,

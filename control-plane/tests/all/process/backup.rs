@@ -37,7 +37,8 @@ async fn backup_under_load_is_consistent_and_restorable() {
     let installation = TestInstallation::new();
     let server = installation.serve(&[]);
     let stop = Arc::new(AtomicBool::new(false));
-    let (url, writer_stop) = (installation.database_url(), stop.clone());
+    let url = installation.database_url();
+    let writer_stop = stop.clone();
     let runtime = tokio::runtime::Handle::current();
     let writer = std::thread::spawn(move || runtime.block_on(write_continuously(url, writer_stop)));
 

@@ -57,7 +57,8 @@ fn notice(number: usize) -> Notice {
 
 async fn insert_channel(store: &Store, installation: &TestInstallation, url: String) -> (OrganisationId, ChannelId) {
     let (_, keys) = installation.generate_keys(&installation.database_url()).await;
-    let (organisation, id) = (clock::new_id(), clock::new_id());
+    let organisation = clock::new_id();
+    let id = clock::new_id();
     let secret = SigningSecret::generate(&mut clock::rng());
     let channel = Channel {
         organisation_id: organisation,
@@ -94,7 +95,8 @@ async fn enqueue(
     let now = tx.now().await.unwrap();
     tx.execute(EXPIRE_LEASES_SQL, params![]).await.unwrap();
     for number in numbers {
-        let (notice, id) = (notice(number), clock::new_id());
+        let notice = notice(number);
+        let id = clock::new_id();
         let delivery =
             NewDelivery { organisation_id, id, channel_id, recipient: "", notice: &notice, now };
         assert!(deliveries::insert(&mut tx, &delivery).await.unwrap());
@@ -119,12 +121,14 @@ fn delivery_counts(receiver: &MockReceiver, offset: usize) -> BTreeMap<String, u
 /// number of duplicate deliveries.
 #[expect(clippy::print_stdout, reason = "the campaign's result")]
 async fn count_duplicates_after_kills(kills: usize, queue_len: usize) -> usize {
-    let (installation, receiver) = (TestInstallation::new(), MockReceiver::start([]).await);
+    let installation = TestInstallation::new();
+    let receiver = MockReceiver::start([]).await;
     drop(installation.serve(&[]));
     let store = Store::open(&installation.database_url()).await.unwrap();
     let channel = insert_channel(&store, &installation, receiver.url()).await;
 
-    let (mut rng, mut enqueued) = (StdRng::seed_from_u64(1), 0);
+    let mut rng = StdRng::seed_from_u64(1);
+    let mut enqueued = 0;
     for _ in 0..kills {
         let mut tx = store.read().await.unwrap();
         let pending = usize::try_from(deliveries::count_pending_and_dead(&mut tx).await.unwrap().0).unwrap();

@@ -23,8 +23,8 @@ fn wait_for_page(server: &ServerProcess, host: &str) -> Client {
 fn custom_domain_cannot_shadow_control_plane_routes() {
     let site = TestSite::new();
     let server = site.serve(&[]);
-    let (first, other) =
-        (site.create_organisation(&server, "first"), site.create_organisation(&server, "other"));
+    let first = site.create_organisation(&server, "first");
+    let other = site.create_organisation(&server, "other");
     let ping_path = first.create_heartbeat_monitor();
     first.post(PAGES_PATH, &page_json("shop", "")).json();
     other.post(PAGES_PATH, &page_json("monitors", HOST)).json();
@@ -46,8 +46,8 @@ fn custom_domain_cannot_shadow_control_plane_routes() {
 fn page_hosts_allowlist_restricts_custom_domains() {
     let site = TestSite::new();
     let server = site.serve(&[]);
-    let (first, other) =
-        (site.create_organisation(&server, "first"), site.create_organisation(&server, "other"));
+    let first = site.create_organisation(&server, "first");
+    let other = site.create_organisation(&server, "other");
     let ping_path = first.create_heartbeat_monitor();
     first.post(PAGES_PATH, &page_json("shop", "status.example.com")).json();
     other.post(PAGES_PATH, &page_json("taken", HOST)).json();
@@ -64,7 +64,8 @@ fn page_hosts_allowlist_restricts_custom_domains() {
     let (_, html) = server.get("/status/taken");
     assert!(html.contains("/status/taken/subscribe") && !html.contains(HOST), "{html}");
 
-    let (other, mut unlisted) = (other.with_address(server.address), page_json("new", "new.example.com"));
+    let other = other.with_address(server.address);
+    let mut unlisted = page_json("new", "new.example.com");
     let created = other.post(PAGES_PATH, &unlisted);
     unlisted["kind"] = json!("StatusPage");
     unlisted["name"] = json!("taken");

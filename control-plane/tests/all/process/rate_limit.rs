@@ -10,7 +10,8 @@ fn rate_limited_token_does_not_affect_other_clients() {
     let server = site.serve(&LOW_RATE_LIMITS);
     let owner = site.create_organisation(&server, "first");
     let token = create_api_token(&owner, "busy");
-    let (busy, other) = (owner.with_token(&token), owner.with_token(&create_api_token(&owner, "other")));
+    let busy = owner.with_token(&token);
+    let other = owner.with_token(&create_api_token(&owner, "other"));
     // Varying the IP address or the header's formatting must not bypass the limit.
     let rejected = send_until_rate_limited(|n| {
         let header = format!("bearer {}{token}", " ".repeat(n as usize));
@@ -53,7 +54,8 @@ fn invalid_tokens_are_rate_limited_by_address() {
     let site = TestSite::new();
     let server = site.serve(&LOW_RATE_LIMITS);
     let owner = site.create_organisation(&server, "first");
-    let (ping_path, valid_token) = (owner.create_heartbeat_monitor(), create_api_token(&owner, "unused"));
+    let ping_path = owner.create_heartbeat_monitor();
+    let valid_token = create_api_token(&owner, "unused");
     let page = json!({ "name": "shop", "title": "Shop", "published": true });
     owner.post("/api/v1/status-pages", &page).json();
 

@@ -63,7 +63,9 @@ fn invalid_configuration_is_not_applied() {
 #[test]
 fn reload_replaces_certificate_only_if_key_matches() {
     let installation = TestInstallation::new();
-    let (files, old, new) = (TlsFiles::new(&installation), self_signed(), self_signed());
+    let files = TlsFiles::new(&installation);
+    let old = self_signed();
+    let new = self_signed();
     files.write(&old);
     let [cert, key] = files.flags();
     let mut server = serve_with_config(&installation, "", &[&cert, &key]);

@@ -63,7 +63,8 @@ pub(crate) fn is_ready(server: &ServerProcess, certificate: &CertificateDer<'sta
 #[test]
 fn tls_listener_serves_https_and_rejects_plaintext() {
     let installation = TestInstallation::new();
-    let (files, identity) = (TlsFiles::new(&installation), self_signed());
+    let files = TlsFiles::new(&installation);
+    let identity = self_signed();
     files.write(&identity);
     let [cert, key] = files.flags();
 

@@ -37,7 +37,8 @@ fn serve_with_memory_limit(site: &TestSite) -> ServerProcess {
 #[expect(clippy::print_stdout, reason = "the campaign shows these figures")]
 fn assert_ready_during<T>(server: &ServerProcess, name: &str, work: impl FnOnce() -> T) -> T {
     let (done_tx, done_rx) = channel::<()>();
-    let (client, start) = (server.client(), clock::monotonic());
+    let client = server.client();
+    let start = clock::monotonic();
     let result = scope(|scope| {
         scope.spawn(move || {
             while done_rx.recv_timeout(PROBE_INTERVAL) == Err(RecvTimeoutError::Timeout) {

@@ -56,7 +56,8 @@ fn monitor_json(number: usize, fields: &str) -> String {
 
 /// Returns payloads for `POST /apply`, each about `bytes` long.
 pub(super) fn apply_payloads(bytes: usize) -> Vec<Payload> {
-    let (bytes, unlimited) = (bytes - 200, usize::MAX);
+    let bytes = bytes - 200;
+    let unlimited = usize::MAX;
     let request =
         |resources| format!(r#"{{"source":"a","dry_run":true,"resources":[{resources}]}}"#);
     let many_fields = || join_items(bytes / 14, |n| format!("\"{n}\":0"));
@@ -81,7 +82,9 @@ pub(super) fn apply_payloads(bytes: usize) -> Vec<Payload> {
     }
 
     let to_payload = |(name, body, statuses): (&str, String, _)| {
-        let (name, path, body) = (format!("apply: {name}"), "/api/v1/apply", body.into_bytes());
+        let name = format!("apply: {name}");
+        let path = "/api/v1/apply";
+        let body = body.into_bytes();
         Payload { name, method: "POST", path, encoding: "identity", body, statuses }
     };
     let mut payloads: Vec<_> = bodies.into_iter().map(to_payload).collect();
@@ -110,7 +113,8 @@ pub(super) fn other_payloads() -> Vec<Payload> {
     let deepest = format!("\"labels\":[{}]", nested_objects(bytes / 500));
     let ids = fill_with(bytes, VALUE_COUNT, |n| format!("\"{n:032}\""));
     let groups = join_items(VALUE_COUNT / 3, |_| r#"{"name":"","parts":[]}"#.into());
-    let (monitors, pages) = ("/api/v1/monitors", "/api/v1/status-pages");
+    let monitors = "/api/v1/monitors";
+    let pages = "/api/v1/status-pages";
     let mut bodies: Vec<(_, _, _, _, &[u16])> = vec![
         (
             "many ids",
@@ -136,7 +140,8 @@ pub(super) fn other_payloads() -> Vec<Payload> {
         bodies.push((name, "PATCH", monitors, change(fields), &[200]));
     }
     let to_payload = |(name, method, path, body, statuses): (&str, _, _, String, _)| {
-        let (name, body) = (format!("{method} {path}: {name}"), body.into_bytes());
+        let name = format!("{method} {path}: {name}");
+        let body = body.into_bytes();
         Payload { name, method, path, encoding: "identity", body, statuses }
     };
     bodies.into_iter().map(to_payload).collect()

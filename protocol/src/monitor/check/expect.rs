@@ -29,7 +29,8 @@ pub(super) fn check(spec: &MonitorSpec, problems: &mut Problems) {
 
 /// Rejects fields that the monitor's kind does not support.
 fn check_supported_fields(spec: &MonitorSpec, problems: &mut Problems) {
-    let (expect, warn) = (&spec.expect, &spec.warn);
+    let expect = &spec.expect;
+    let warn = &spec.warn;
     for (field, is_set, kinds) in [
         ("expect.status", expect.status != Expect::default().status, HTTP_ONLY),
         ("expect.body", expect.body.is_some(), HTTP_ONLY),

@@ -22,10 +22,11 @@ impl Graphql {
     pub fn body(&self) -> String {
         // Escape `{{` in the query so that it is not mistaken for a placeholder.
         let query = json!(self.query).to_string().replace("{{", "{\\u007b");
-        match self.variables.is_empty() {
-            true => format!(r#"{{"query":{query}}}"#),
-            false => format!(r#"{{"query":{query},"variables":{}}}"#, json!(self.variables)),
-        }
+        if self.variables.is_empty() {
+format!(r#"{{"query":{query}}}"#)
+} else {
+format!(r#"{{"query":{query},"variables":{}}}"#, json!(self.variables))
+}
     }
 
     /// Returns every string value in the variables, including nested ones.

@@ -113,7 +113,8 @@ impl HttpOptions {
     /// Returns a copy containing only the options shared by all HTTP-based monitor kinds.
     #[must_use]
     pub fn shared(&self) -> Self {
-        let (auth, proxy) = (self.auth.clone(), self.proxy.clone());
+        let auth = self.auth.clone();
+        let proxy = self.proxy.clone();
         let redirects_within = self.redirects_within.clone();
         Self { auth, proxy, redirects_within, verify: self.verify, ..Self::default() }
     }

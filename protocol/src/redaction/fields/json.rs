@@ -19,7 +19,8 @@ pub fn spans(text: &str) -> Option<Vec<Span>> {
     }
 
     let mut scanner = JsonScanner { text, spans: Vec::new() };
-    let (mut pos, mut index) = (0, 0);
+    let mut pos = 0;
+    let mut index = 0;
     while !text[pos..].trim().is_empty() {
         pos = scanner.scan_value(pos, PathHash::ROOT.child(&format!("{index}")));
         index += 1;
@@ -105,9 +106,11 @@ impl JsonScanner<'_> {
     fn scan_object(&mut self, mut pos: usize, path: PathHash) -> usize {
         // Secrets in GraphQL variables are tied to the query, because the query determines how they
         // are used.
-        let (mut query, mut variables) = (None, 0..0);
+        let mut query = None;
+        let mut variables = 0..0;
         // Also detect name-value pairs such as `{"name": "password", "value": "…"}`.
-        let (mut pair_name, mut pair_value): (Option<String>, _) = (None, None);
+        let mut pair_name: Option<String> = None;
+        let mut pair_value = None;
 
         loop {
             pos = self.skip_whitespace(pos);
@@ -123,7 +126,8 @@ impl JsonScanner<'_> {
             let key_end = self.string_end(pos);
             let name: String = serde_json::from_str(&self.text[pos..key_end]).unwrap_or_default();
             let start = self.skip_whitespace(self.skip_whitespace(key_end) + 1);
-            let (field_path, first_span) = (path.child(&name), self.spans.len());
+            let field_path = path.child(&name);
+            let first_span = self.spans.len();
             pos = self.scan_value(start, field_path);
             let value = &self.text[start..pos];
 

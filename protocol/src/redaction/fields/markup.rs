@@ -20,7 +20,8 @@ pub(super) fn element_content(text: &str, name: &Range<usize>) -> Option<Range<u
     if text[name.end..tag_end].ends_with('/') || text[name.end..tag_end].contains('<') {
         return None;
     }
-    let (tag, content) = (&text[name.start - prefix_len..name.end], &text[tag_end + 1..]);
+    let tag = &text[name.start - prefix_len..name.end];
+    let content = &text[tag_end + 1..];
     let content_len = content.find(&format!("</{tag}")).unwrap_or(content.len());
     Some(tag_end + 1..tag_end + 1 + content_len)
 }

@@ -51,7 +51,8 @@ impl TextScanner<'_> {
 
     /// Returns the range of the secret introduced by `word`, if any.
     fn secret_after(&self, word: &Range<usize>) -> Option<Range<usize>> {
-        let (name, after) = (&self.text[word.clone()], &self.text[word.end..]);
+        let name = &self.text[word.clone()];
+        let after = &self.text[word.end..];
         if after.starts_with("://") {
             return self.url_password(word.end + 3);
         }
@@ -170,7 +171,8 @@ impl TextScanner<'_> {
         let line_start = self.text[..start].rfind('\n').map_or(0, |index| index + 1);
         let key_indent = indent(&self.text[line_start..]);
 
-        let (mut pos, mut end) = (line_end, line_end);
+        let mut pos = line_end;
+        let mut end = line_end;
         for (index, line) in self.text[line_end..].split_inclusive('\n').enumerate() {
             let text = line.trim();
             let is_item = indent(line) == key_indent && text.starts_with("- ");

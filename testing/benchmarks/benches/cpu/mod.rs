@@ -7,7 +7,8 @@ use tokio::runtime::{Builder, Runtime};
 /// Returns the calling thread's CPU time, including time in the kernel.
 pub(crate) fn thread_cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
-    let (secs, nanos) = (u64::try_from(time.tv_sec), u32::try_from(time.tv_nsec));
+    let secs = u64::try_from(time.tv_sec);
+    let nanos = u32::try_from(time.tv_nsec);
     Duration::new(secs.unwrap_or_default(), nanos.unwrap_or_default())
 }
 

@@ -100,7 +100,10 @@ fn measure(case: &Case) -> [Duration; 2] {
     let check = CheckId { monitor_name: "bench", region: "here", slot: 1, trace: None };
 
     let workers = |use_baseline: bool| {
-        let (addresses, prepared, context, check) = (&addresses, &prepared, &context, &check);
+        let addresses = &addresses;
+        let prepared = &prepared;
+        let context = &context;
+        let check = &check;
         (0..CONCURRENCY).map(move |worker| async move {
             for iteration in 0..CHECKS_PER_ROUND / CONCURRENCY {
                 let index = (worker + iteration) % addresses.len();

@@ -138,10 +138,11 @@ async fn handle_connection(mut stream: TcpStream, greeting: &[u8], responses: &[
         if length == 0 {
             return Ok(());
         }
-        match response.is_empty() {
-            true => stream.write_all(&upgrade_response(&buf[..length])).await?,
-            false => stream.write_all(response).await?,
-        }
+        if response.is_empty() {
+stream.write_all(&upgrade_response(&buf[..length])).await?
+} else {
+stream.write_all(response).await?
+}
     }
     stream.read(&mut buf).await.map(drop)
 }

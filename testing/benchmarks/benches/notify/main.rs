@@ -44,7 +44,8 @@ impl LoadGenerator {
     /// Calls `send` with the event numbers due in each tick. Returns each event's start time.
     async fn run(&self, mut send: impl AsyncFnMut(Vec<usize>)) -> Vec<Instant> {
         let mut ticks = tokio::time::interval(TICK_INTERVAL);
-        let (start, mut start_times) = (clock::monotonic(), Vec::with_capacity(self.event_count));
+        let start = clock::monotonic();
+        let mut start_times = Vec::with_capacity(self.event_count);
         while start_times.len() < self.event_count {
             ticks.tick().await;
             let due = (start.elapsed().as_secs_f64() * self.rate as f64) as usize + 1;

@@ -15,7 +15,8 @@ pub(crate) async fn run() -> Option<String> {
     let load = LoadGenerator::new(EVENTS_PER_SECOND);
     let fixture = Stage::new().await;
     let _running = fixture.run(DeliveryTimings::default());
-    let (mut channels, mut receivers) = (Vec::new(), Vec::new());
+    let mut channels = Vec::new();
+    let mut receivers = Vec::new();
     for _ in 0..2 {
         let (url, arrivals) = start_healthy_receiver(load.event_count).await;
         channels.push(fixture.webhook(&url).await.0);

@@ -29,7 +29,8 @@ pub(super) fn mixed_spec(index: u32) -> Value {
 }
 
 fn delayed_spec(index: u32) -> Value {
-    let (address, port) = (address(index), delay_server::PORT);
+    let address = address(index);
+    let port = delay_server::PORT;
     json!({ "target": format!("http://{address}:{port}/after/{DELAY_US}/m{index}") })
 }
 

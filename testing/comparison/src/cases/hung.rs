@@ -78,7 +78,8 @@ pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     }
 
     if let [healthy, hung] = lateness[..] {
-        let (reported, observed) = (hung.0 - healthy.0, hung.1 - healthy.1);
+        let reported = hung.0 - healthy.0;
+        let observed = hung.1 - healthy.1;
         table.add_goal(
             "hung targets: what they add to the others' lateness, p99, ms",
             "under 1",

@@ -52,7 +52,10 @@ impl Drop for PingPermissionGuard {
 
 pub(super) async fn run(fixture: &Fixture) -> anyhow::Result<Table> {
     let _permission = PingPermissionGuard::grant()?;
-    let (mut agent_samples, mut fping_burst, mut fping_paced, mut runs) = (vec![], vec![], vec![], vec![]);
+    let mut agent_samples = vec![];
+    let mut fping_burst = vec![];
+    let mut fping_paced = vec![];
+    let mut runs = vec![];
     for _ in 0..fixture.round_count {
         let workload = Workload::new(
             TARGET_COUNT,
@@ -117,7 +120,9 @@ async fn measure_fping(interval: &str, seconds: u64) -> anyhow::Result<(f64, f64
     command.args((0..TARGET_COUNT).map(|index| target_address(index).to_string()));
     command.stdout(Stdio::null()).stderr(Stdio::null());
 
-    let (echoes_before, cpu_before, start) = (echo_request_count()?, children_cpu_secs()?, crate::clock::monotonic());
+    let echoes_before = echo_request_count()?;
+    let cpu_before = children_cpu_secs()?;
+    let start = crate::clock::monotonic();
     command.status().await.context("fping")?;
     let elapsed = (crate::clock::monotonic() - start).as_secs_f64();
     let pings = (echo_request_count()? - echoes_before) as f64;

@@ -128,7 +128,8 @@ impl Measurements {
     /// Records an exporter run, unless so many probes failed that its cost is meaningless.
     fn add_exporter_run(&mut self, run: ExporterRun) {
         if run.failed > 0 {
-            let (failed, probes) = (run.failed, run.probes);
+            let failed = run.failed;
+            let probes = run.probes;
             let treatment = if run.is_valid() { "counted" } else { "left out" };
             self.notes.push(format!(
                 "blackbox_exporter: {failed} of {probes} probes failed in one turn, which is {treatment}."

@@ -40,7 +40,8 @@ pub(super) async fn handle_connection(
 
     let mut delays = path.split('/').skip(2).map_while(|text| text.parse().ok());
     let mut next_delay = || Duration::from_micros(delays.next().unwrap_or(0));
-    let (processing, transfer) = (next_delay(), next_delay());
+    let processing = next_delay();
+    let transfer = next_delay();
     tokio::time::sleep(processing).await;
     let timings = if transfer.is_zero() {
         let first_byte_at = conn.send(&[RESPONSE_START, RESPONSE_END].concat()).await?;
@@ -104,7 +105,8 @@ impl Connection {
 
     /// Reads from the socket once, appending only application data to `buf`.
     async fn read_once(&mut self, buf: &mut Vec<u8>) -> io::Result<Duration> {
-        let (stream, mut scratch) = (&self.stream, [0; 4_096]);
+        let stream = &self.stream;
+        let mut scratch = [0; 4_096];
         let read = || timestamps::receive(stream, &mut scratch);
         let meta = stream.async_io(Interest::READABLE, read).await?;
         let bytes = &scratch[..meta.len];

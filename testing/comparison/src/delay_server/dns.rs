@@ -21,7 +21,8 @@ pub(super) async fn serve(socket: Arc<UdpSocket>, log: TimingLog) {
         let Ok(meta) = socket.async_io(Interest::READABLE, receive).await else { return };
         let parsed = meta.from.zip(Query::parse(&buffer[..meta.len]));
         let Some((from, query)) = parsed else { continue };
-        let (socket, log) = (Arc::clone(&socket), log.clone());
+        let socket = Arc::clone(&socket);
+        let log = log.clone();
         tokio::spawn(async move {
             tokio::time::sleep(DNS_DELAY).await;
             let now = clock::unix_time();
@@ -57,7 +58,8 @@ impl Query {
 
         let (kind, rest) = rest.split_first_chunk()?;
         let length = message.len() - rest.get(2..)?.len();
-        let (bytes, name) = (message[..length].to_vec(), labels.join("."));
+        let bytes = message[..length].to_vec();
+        let name = labels.join(".");
         Some(Self { bytes, name, record_type: u16::from_be_bytes(*kind) })
     }
 

@@ -113,7 +113,8 @@ impl ServerTimings {
     /// Parses a line written by [`TimingLog`] and records it.
     fn parse_line(&mut self, line: &str) -> Option<()> {
         let mut fields = line.split(' ');
-        let (kind, key) = (fields.next()?, fields.next()?.to_owned());
+        let kind = fields.next()?;
+        let key = fields.next()?.to_owned();
         let mut next_ms = || Some(fields.next()?.parse::<f64>().ok()? / 1_000.0);
         if kind == "request" {
             let timings = RequestTimings { tls: next_ms()?, processing: next_ms()?, transfer: next_ms()? };
@@ -183,7 +184,8 @@ fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
 fn serve(listener: TcpListener, tls: Option<Arc<ServerConfig>>, log: TimingLog) {
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
-            let (tls, log) = (tls.clone(), log.clone());
+            let tls = tls.clone();
+            let log = log.clone();
             tokio::spawn(async move {
                 // Errors are ignored, because a prober may disconnect at any time.
                 let _result = connection::handle_connection(stream, tls, &log).await;

@@ -44,7 +44,8 @@ fn describe_command(
 
 /// Parses help text into `(section, name)` pairs.
 fn parse_help(help: &str) -> Vec<(&str, String)> {
-    let (mut section, mut argument_count) = ("", 0);
+    let mut section = "";
+    let mut argument_count = 0;
     let mut entries = Vec::new();
     for line in help.lines() {
         if line.ends_with(':') && !line.starts_with(' ') {

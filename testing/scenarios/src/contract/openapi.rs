@@ -41,7 +41,8 @@ struct Comparison<'a> {
 impl Comparison<'_> {
     fn compare_operation(&mut self, location: &str, old: &Value, new: &Value) {
         self.compare_parameters(location, old, new);
-        let (old_body, new_body) = (&old["requestBody"], &new["requestBody"]);
+        let old_body = &old["requestBody"];
+        let new_body = &new["requestBody"];
         if !old_body["required"].as_bool().unwrap_or(false)
             && new_body["required"].as_bool().unwrap_or(false)
         {
@@ -66,7 +67,8 @@ impl Comparison<'_> {
                 self.changes.push(format!("{location} {status} is gone"));
             }
             for (status, updated) in matching {
-                let (response, updated) = (resolve_ref(self.released, response), resolve_ref(self.current, updated));
+                let response = resolve_ref(self.released, response);
+                let updated = resolve_ref(self.current, updated);
                 self.compare_content(&format!("{location} {status}"), response, updated, Direction::Response);
             }
         }
@@ -75,7 +77,8 @@ impl Comparison<'_> {
     fn compare_parameters(&mut self, location: &str, old: &Value, new: &Value) {
         let list =
             |operation: &Value| operation["parameters"].as_array().cloned().unwrap_or_default();
-        let (old, new) = (list(old), list(new));
+        let old = list(old);
+        let new = list(new);
         let find = |parameters: &[Value], target: &Value| {
             let is_same = |param: &&Value| param["name"] == target["name"] && param["in"] == target["in"];
             parameters.iter().find(is_same).cloned()
@@ -115,7 +118,8 @@ impl Comparison<'_> {
             return;
         }
 
-        let (old, new) = (flatten_schema(self.released, old), flatten_schema(self.current, new));
+        let old = flatten_schema(self.released, old);
+        let new = flatten_schema(self.current, new);
         self.compare_values(location, &old, &new, direction);
         for (name, field) in &old.fields {
             let location = format!("{location} .{name}");

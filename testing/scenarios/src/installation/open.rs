@@ -47,7 +47,9 @@ pub async fn open(archive: &Path) -> Result<(Testbed, Recording)> {
     let agents = agents.collect::<Result<_>>()?;
     let client = testbed::owner_client(&control_plane)?;
     let target = Target::start().await?;
-    let (gateways, receiver, dir) = (Vec::new(), Some(receiver), Some(dir));
+    let gateways = Vec::new();
+    let receiver = Some(receiver);
+    let dir = Some(dir);
     let testbed = Testbed { control_plane, gateways, postgres, agents, client, target, receiver, dir };
     Ok((testbed, recording))
 }

@@ -66,8 +66,8 @@ async fn apply_is_atomic_and_diff_detects_drift() -> Result<()> {
 
 async fn check_apply_workflow(cli: &CliRunner, resources_dir: &Path) -> Result<()> {
     let path = resources_dir.to_str().context("a path of text")?;
-    let (diff, apply) =
-        (["diff", "-f", path, "--source", "ops"], ["apply", "-f", path, "--source", "ops"]);
+    let diff = ["diff", "-f", path, "--source", "ops"];
+    let apply = ["apply", "-f", path, "--source", "ops"];
     let apply_with = |flags: &[&'static str]| -> Vec<&str> {
         apply.iter().copied().chain(flags.iter().copied()).collect()
     };

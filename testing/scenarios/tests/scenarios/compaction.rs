@@ -43,7 +43,8 @@ async fn kills_during_compaction_do_not_lose_or_duplicate_results() -> Result<()
     let before = database.slot_counts().await?;
 
     let mut rng = StdRng::seed_from_u64(u64::try_from(kills)?);
-    let (mut killed, mut backlog) = (0, database.compaction_backlog().await?);
+    let mut killed = 0;
+    let mut backlog = database.compaction_backlog().await?;
     // Continue until something has been compacted, which takes longer runs on a busy machine.
     while killed < kills || backlog.0 >= kills * RESULTS_PER_KILL {
         ensure!(killed < kills + MAX_EXTRA_RUNS, "nothing was packed while processes were killed");

@@ -113,7 +113,8 @@ async fn run_commands(testbed: &Testbed, token: &str, commands: &str) -> Result<
     let output = tokio::time::timeout(PAGE_TIMEOUT, shell).await.context("it does not end")??;
 
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    let (stdout, stderr) = (text(&output.stdout), text(&output.stderr));
+    let stdout = text(&output.stdout);
+    let stderr = text(&output.stderr);
     ensure!(output.status.success(), "{}\n{stdout}\n{stderr}", output.status);
     // Also look for error responses, because `curl` exits successfully when the API rejects a
     // request.

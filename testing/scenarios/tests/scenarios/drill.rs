@@ -36,10 +36,11 @@ async fn backlog_is_delivered_after_control_plane_outage() -> Result<()> {
     poll_until("more slots are stored than the absence had", TIMEOUT, async || {
         let slots = database.slot_counts().await?;
         let caught_up = slots.values().filter(|slots| slots.len() > min_slots).count();
-        Ok(match caught_up == REGIONS.len() {
-            true => PollStatus::Ready(()),
-            false => PollStatus::Pending(format!("{slots:?}")),
-        })
+        Ok(if caught_up == REGIONS.len() {
+PollStatus::Ready(())
+} else {
+PollStatus::Pending(format!("{slots:?}"))
+})
     })
     .await?;
 

@@ -37,7 +37,8 @@ impl ApiClient {
         let request = request.bearer_auth(&self.token);
         let request = if body.is_null() { request } else { request.json(&body) };
         let response = request.send().await?;
-        let (actual, text) = (response.status().as_u16(), response.text().await?);
+        let actual = response.status().as_u16();
+        let text = response.text().await?;
         ensure!(actual == status, "{path} was answered {actual}: {text}");
         Ok(serde_json::from_str(&text).unwrap_or_default())
     }

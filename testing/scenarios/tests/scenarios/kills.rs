@@ -145,7 +145,8 @@ async fn verify_alerts_delivered(testbed: &Testbed, database: &Database) -> Resu
     // on which processes were killed in between.
     ensure!(paged.len() >= MONITORS.len(), "the outages paged nobody: {incidents:?}");
 
-    let (webhooks, emails) = (testbed.receiver()?.webhooks()?, testbed.receiver()?.emails()?);
+    let webhooks = testbed.receiver()?.webhooks()?;
+    let emails = testbed.receiver()?.emails()?;
     verify_stable_message_ids(&webhooks, &emails)?;
     for incident in &paged {
         verify_notified(testbed, incident, &webhooks)?;
@@ -165,7 +166,8 @@ fn verify_notified(testbed: &Testbed, incident: &IncidentRow, webhooks: &[Webhoo
         webhook.incident_id() == notified_id && webhook.body["data"]["opening_included"] == true
     });
     for kinds in testbed.notification_kinds(&notified_id)? {
-        let (id, first) = (incident.id, kinds.first().map(String::as_str));
+        let id = incident.id;
+        let first = kinds.first().map(String::as_str);
         ensure!(opening_included || first == Some("opened"), "{id} was never told, or late: {kinds:?}");
         let last = kinds.last().map(String::as_str);
         ensure!(last == Some("resolved"), "{id} was never told to be over: {kinds:?}");

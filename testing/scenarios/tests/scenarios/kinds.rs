@@ -16,7 +16,8 @@ async fn each_monitor_kind_reports_verdict_and_details() -> Result<()> {
     let testbed = Testbed::start(TestbedConfig { regions: vec![REGION], ..TestbedConfig::default() }).await?;
     testbed.create_channels().await?;
     let localhost = Ipv4Addr::LOCALHOST.into();
-    let (greeting, name_server) = (targets::start_greeting_server(localhost)?, targets::start_dns_server(localhost)?);
+    let greeting = targets::start_greeting_server(localhost)?;
+    let name_server = targets::start_dns_server(localhost)?;
 
     let http = json!({ "assert": ["response.status == 200 && response.version == \"1.1\""] });
     let http = testbed.create_monitor("page", "1s", http).await?;

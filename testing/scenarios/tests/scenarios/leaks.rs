@@ -20,7 +20,8 @@ pub(crate) async fn wait_for_alerts(testbed: &Testbed, monitors: &[(String, Stri
     }
     // The monitors share a host, so they are grouped into a single notification.
     poll_until("people are notified", TIMEOUT, async || {
-        let (webhooks, emails) = (testbed.receiver()?.webhooks()?, testbed.receiver()?.emails()?);
+        let webhooks = testbed.receiver()?.webhooks()?;
+        let emails = testbed.receiver()?.emails()?;
         let arrived =
             !webhooks.is_empty() && emails.iter().any(|email| email.subject().contains("[DOWN]"));
         Ok(if arrived { PollStatus::Ready(()) } else { PollStatus::Pending(format!("{emails:?}")) })

@@ -25,7 +25,8 @@ const SETTINGS: [(&str, &str); 2] = [
 async fn named_secrets_do_not_leak_after_rotation() -> Result<()> {
     let control_plane_env = SETTINGS.into();
     let setup = TestbedConfig { regions: vec![REGION], control_plane_env, ..TestbedConfig::default() };
-    let (testbed, mut targets) = (Testbed::start(setup).await?, EchoTargets::start()?);
+    let testbed = Testbed::start(setup).await?;
+    let mut targets = EchoTargets::start()?;
     let file = tempfile::NamedTempFile::new_in(env!("CARGO_TARGET_TMPDIR"))?;
     std::fs::write(&file, secret_value(OLD_PREFIX))?;
     create_secret(&testbed, INLINE_SECRET, "value", json!(secret_value(OLD_PREFIX))).await?;

@@ -47,7 +47,8 @@ async fn outage_is_detected_and_notified_once() -> Result<()> {
 
     // Give any extra notifications time to arrive.
     testbed.wait_for_results(&monitor, &REGIONS, QUIET_PERIOD, TIMEOUT).await?;
-    let (webhooks, emails) = (testbed.receiver()?.webhooks()?, testbed.receiver()?.emails()?);
+    let webhooks = testbed.receiver()?.webhooks()?;
+    let emails = testbed.receiver()?.emails()?;
     ensure!(webhooks.len() == 2 && emails.len() == 2, "{webhooks:?}\n{emails:?}");
     ensure!(testbed.monitor_incidents(&monitor).await?.len() == 1, "one trouble, one incident");
     for webhook in &webhooks {

@@ -113,7 +113,8 @@ pub(crate) fn monitor_spec(kind: Kind, secret: &str, targets: &EchoTargets) -> O
 
 /// Returns the configuration of a channel that sends `secret` to the echo server.
 pub(crate) fn channel_config(kind: ChannelKind, secret: &str, targets: &EchoTargets) -> Value {
-    let (base_url, url_secret) = (format!("http://{}", targets.echo), truncate(secret, MAX_URL_SECRET_LEN));
+    let base_url = format!("http://{}", targets.echo);
+    let url_secret = truncate(secret, MAX_URL_SECRET_LEN);
     let field_value = |name: &str, form: ConfigFieldType| match (kind, name, form) {
         // These fields aren't secret.
         (_, "chat_id" | "channel", _) => json!("ops"),

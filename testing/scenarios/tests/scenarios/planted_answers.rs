@@ -48,10 +48,8 @@ fn start_udp_server() -> Result<SocketAddr> {
 /// never quote a response.
 fn failing_specs(kind: Kind) -> Result<Vec<Value>> {
     let localhost = Ipv4Addr::LOCALHOST.into();
-    let (ok_server, error_server) = (
-        targets::start_tcp_server(localhost, |_| response_with_secrets("200 OK"))?,
-        targets::start_tcp_server(localhost, |_| response_with_secrets("500 Broken"))?,
-    );
+    let ok_server = targets::start_tcp_server(localhost, |_| response_with_secrets("200 OK"))?;
+    let error_server = targets::start_tcp_server(localhost, |_| response_with_secrets("500 Broken"))?;
     let banner_server = |prefix: &str| start_banner_server(format!("{prefix} go away, token={CANARY}-token\r\n"));
     let assertions = [
         r#"response.headers["set-cookie"].contains("Secure")"#,

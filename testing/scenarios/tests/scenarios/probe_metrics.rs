@@ -47,7 +47,8 @@ async fn probe_metrics_match_blackbox_exporter() -> Result<()> {
     }
     let http = &blackbox_metrics["http"];
     for name in MATCHING_METRICS {
-        let (actual, expected) = (metric_values(&metrics, name), metric_values(http, name));
+        let actual = metric_values(&metrics, name);
+        let expected = metric_values(http, name);
         ensure!(actual == expected, "{name} is {actual:?}, and {expected:?} by blackbox_exporter");
     }
 

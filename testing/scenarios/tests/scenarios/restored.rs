@@ -65,7 +65,8 @@ async fn restore_resumes_ingest_without_sending_stale_alert() -> Result<()> {
     let database = Database::open(&testbed.control_plane.database_path()).await?;
     let stored = database.slot_counts().await?;
     for ((agent, batches), skip) in testbed.agents.iter().zip(acks_by_agent(&testbed)?).zip(ack_counts) {
-        let (region, batches) = (agent.region(), &batches[skip..]);
+        let region = agent.region();
+        let batches = &batches[skip..];
         ensure!(batches.iter().all(|batch| batch.number > BATCHES_SINCE_BACKUP), "{region} was not ahead");
         let slots = verify_slots_stored(batches, region, &stored, monitor.parse()?)?;
         print_line(&format!("{region}: {} batches with {slots} checks after the restore", batches.len()));

@@ -16,7 +16,8 @@ const SECRET_LENGTHS: [usize; 3] = [8, 80, 4_000];
 async fn canary_secrets_do_not_leak() -> Result<()> {
     let testbed = Testbed::start(TestbedConfig { regions: vec![REGION], ..TestbedConfig::default() }).await?;
     create_canary_webhook(&testbed, &format!("{CANARY}-channel")).await?;
-    let (targets, secrets) = (EchoTargets::start()?, SECRET_LENGTHS.map(canary_secret));
+    let targets = EchoTargets::start()?;
+    let secrets = SECRET_LENGTHS.map(canary_secret);
     let (mut monitors, _) = tokio::try_join!(
         create_canary_monitors(&testbed, &targets, &secrets),
         create_canary_channels(&testbed, &targets, &secrets)

@@ -43,7 +43,8 @@ async fn status_page_is_served_during_database_outage() -> Result<()> {
 
     servers.crash_primary().await?;
     let stopped_at = now();
-    let (mut request_count, mut ticker) = (0, tokio::time::interval(POLL_INTERVAL));
+    let mut request_count = 0;
+    let mut ticker = tokio::time::interval(POLL_INTERVAL);
     while now() < stopped_at + downtime {
         ticker.tick().await;
         let response = reqwest::get(&url).await?;

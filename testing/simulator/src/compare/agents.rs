@@ -24,7 +24,8 @@ impl FaultGenerator<'_> {
             "link_loss",
             "link_delay",
         ]);
-        let (duration_ms, regions) = (self.pick_duration_ms(), self.pick_regions(1));
+        let duration_ms = self.pick_duration_ms();
+        let regions = self.pick_regions(1);
         let clock_skew = format!("{}s", self.random.between(5, 3_600));
         let mut fields = json!({ "regions": regions });
         match kind {
@@ -48,7 +49,9 @@ impl FaultGenerator<'_> {
         let count = self.fleet.region_count();
         let max_faulty = (count / 2).max(1);
         let faulty_count = if self.random.chance(0.3) { self.random.between(1, max_faulty) } else { 1 };
-        let (kind, duration_ms, faulty_regions) = (self.pick_kind(kinds), self.pick_duration_ms(), self.pick_regions(faulty_count));
+        let kind = self.pick_kind(kinds);
+        let duration_ms = self.pick_duration_ms();
+        let faulty_regions = self.pick_regions(faulty_count);
         let mut faults = vec![self.fault(kind, duration_ms, json!({ "regions": faulty_regions }))];
 
         if self.random.chance(0.25) {
@@ -64,7 +67,8 @@ impl FaultGenerator<'_> {
     /// Breaks the agents in a quorum of regions in quick succession, with the same or different
     /// causes.
     pub(super) fn quorum_of_agents(mut self) -> Vec<Value> {
-        let (regions, first_start) = (self.pick_regions(self.fleet.faulty_regions), self.start_ms);
+        let regions = self.pick_regions(self.fleet.faulty_regions);
+        let first_start = self.start_ms;
         let mut kind = self.pick_kind(&FALSE_FAILURE_KINDS);
         let mut faults = Vec::new();
         for region in regions {
@@ -80,7 +84,9 @@ impl FaultGenerator<'_> {
 
     /// Breaks one or all of the agents in a single-region fleet.
     pub(super) fn single_region(mut self) -> Vec<Value> {
-        let (kind, duration_ms, regions) = (self.pick_kind(&FALSE_FAILURE_KINDS), self.pick_duration_ms(), self.pick_regions(1));
+        let kind = self.pick_kind(&FALSE_FAILURE_KINDS);
+        let duration_ms = self.pick_duration_ms();
+        let regions = self.pick_regions(1);
         let first_agents: Vec<String> = regions.iter().map(|region| format!("{region}-1")).collect();
         let selector = if self.random.chance(0.5) {
             json!({ "regions": regions })

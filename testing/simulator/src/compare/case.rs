@@ -28,7 +28,8 @@ impl Case {
     /// Generates case `number` of the campaign for `seed`. Numbers from [`CAMPAIGN_SIZE`] upwards
     /// continue with the following seeds.
     pub fn generate(seed: u64, number: u64) -> Result<Self, ScenarioError> {
-        let (seed, index) = (seed.wrapping_add(number / CAMPAIGN_SIZE), number % CAMPAIGN_SIZE);
+        let seed = seed.wrapping_add(number / CAMPAIGN_SIZE);
+        let index = number % CAMPAIGN_SIZE;
         let case_seed = seed.wrapping_mul(SEED_STRIDE).wrapping_add(index);
         let mut random = Random::new(case_seed, Stream::Scenarios);
         let kind_index = usize::try_from(index).unwrap_or(0) % Kind::ALL.len();

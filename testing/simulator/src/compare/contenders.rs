@@ -47,7 +47,8 @@ pub(super) fn run_hyperverge(case: &Case) -> (World, ContenderRun, Vec<Contender
     let watchers = AttachedRules::attach(&mut world);
     world.run();
     let name = "HyperVerge".to_owned();
-    let (pages, probes) = (hyperverge_alerts(&world), world.counts.checks);
+    let pages = hyperverge_alerts(&world);
+    let probes = world.counts.checks;
     let shared_probe_runs = watchers.outcomes(&world);
     (world, ContenderRun { name, observation_source: None, pages, probes }, shared_probe_runs)
 }

@@ -180,12 +180,15 @@ impl FaultGenerator<'_> {
     }
 
     fn global_immediate(mut self) -> Vec<Value> {
-        let (kind, duration_ms, monitors) = (self.pick_kind(&IMMEDIATE_FAILURE_KINDS), self.pick_duration_ms(), self.pick_monitors(1));
+        let kind = self.pick_kind(&IMMEDIATE_FAILURE_KINDS);
+        let duration_ms = self.pick_duration_ms();
+        let monitors = self.pick_monitors(1);
         vec![self.fault(kind, duration_ms, json!({ "monitors": monitors }))]
     }
 
     fn global_hanging(mut self) -> Vec<Value> {
-        let (duration_ms, monitors) = (self.pick_duration_ms(), self.pick_monitors(1));
+        let duration_ms = self.pick_duration_ms();
+        let monitors = self.pick_monitors(1);
         vec![self.fault("hang", duration_ms, json!({ "monitors": monitors }))]
     }
 
@@ -193,13 +196,16 @@ impl FaultGenerator<'_> {
     fn regional(mut self) -> Vec<Value> {
         let kind = self.pick_kind(&["refuse", "reset", "status", "hang"]);
         let region_count = self.random.between(1, self.fleet.region_count() - 1);
-        let (duration_ms, regions, monitors) = (self.pick_duration_ms(), self.pick_regions(region_count), self.pick_monitors(1));
+        let duration_ms = self.pick_duration_ms();
+        let regions = self.pick_regions(region_count);
+        let monitors = self.pick_monitors(1);
         vec![self.fault(kind, duration_ms, json!({ "monitors": monitors, "regions": regions }))]
     }
 
     /// Breaks the provider network that several targets share.
     fn provider(mut self) -> Vec<Value> {
-        let (kind, duration_ms) = (self.pick_kind(&["refuse", "hang", "reset"]), self.pick_duration_ms());
+        let kind = self.pick_kind(&["refuse", "hang", "reset"]);
+        let duration_ms = self.pick_duration_ms();
         vec![self.fault(kind, duration_ms, json!({ "networks": [PROVIDER_NETWORK] }))]
     }
 
@@ -208,7 +214,8 @@ impl FaultGenerator<'_> {
         let (min, max) = [(1_200, 2_400), (1_200, 2_400), (3_500, 4_500), (12_000, 20_000)]
             [usize::try_from(self.random.between(0, 3)).unwrap_or(0)];
         let latency = format!("{}ms", self.random.between(min, max));
-        let (duration_ms, monitors) = (self.pick_duration_ms(), self.pick_monitors(1));
+        let duration_ms = self.pick_duration_ms();
+        let monitors = self.pick_monitors(1);
         vec![self.fault("slow", duration_ms, json!({ "monitors": monitors, "latency": latency }))]
     }
 
@@ -221,7 +228,8 @@ impl FaultGenerator<'_> {
     }
 
     fn certificate(mut self) -> Vec<Value> {
-        let (duration_ms, monitors) = (self.pick_duration_ms(), self.pick_monitors(1));
+        let duration_ms = self.pick_duration_ms();
+        let monitors = self.pick_monitors(1);
         vec![self.fault("certificate", duration_ms, json!({ "monitors": monitors }))]
     }
 
@@ -231,7 +239,8 @@ impl FaultGenerator<'_> {
             [(1, 5), (10, 60), (75, 95)][usize::try_from(self.random.between(0, 2)).unwrap_or(0)];
         let failure_rate = f64::from(i32::try_from(self.random.between(min, max)).unwrap_or(1)) / 100.0;
         let duration_ms = self.random.between(300_000, 900_000);
-        let (kind, monitors) = (self.pick_kind(&["status", "reset"]), self.pick_monitors(1));
+        let kind = self.pick_kind(&["status", "reset"]);
+        let monitors = self.pick_monitors(1);
         vec![self.fault(kind, duration_ms, json!({ "monitors": monitors, "share": failure_rate }))]
     }
 
@@ -243,7 +252,8 @@ impl FaultGenerator<'_> {
         let mut faults = vec![self.fault(kind, duration_ms, json!({}))];
         if self.random.chance(0.25) {
             self.start_ms += self.random.between(0, duration_ms);
-            let (outage_ms, monitors) = (duration_ms + self.pick_duration_ms(), self.pick_monitors(1));
+            let outage_ms = duration_ms + self.pick_duration_ms();
+            let monitors = self.pick_monitors(1);
             faults.push(self.fault("refuse", outage_ms, json!({ "monitors": monitors })));
         }
         faults
@@ -251,12 +261,14 @@ impl FaultGenerator<'_> {
 
     /// Breaks targets very briefly in all regions, or for up to 40 seconds in one region.
     fn blip(mut self) -> Vec<Value> {
-        let (kind, monitors) = (self.pick_kind(&IMMEDIATE_FAILURE_KINDS), self.pick_monitors(3));
+        let kind = self.pick_kind(&IMMEDIATE_FAILURE_KINDS);
+        let monitors = self.pick_monitors(3);
         if self.random.chance(0.5) {
             let duration_ms = self.random.between(300, 3_000);
             return vec![self.fault(kind, duration_ms, json!({ "monitors": monitors }))];
         }
-        let (duration_ms, regions) = (self.random.between(3_000, 40_000), self.pick_regions(1));
+        let duration_ms = self.random.between(3_000, 40_000);
+        let regions = self.pick_regions(1);
         vec![self.fault(kind, duration_ms, json!({ "monitors": monitors, "regions": regions }))]
     }
 }

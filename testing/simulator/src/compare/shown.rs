@@ -64,7 +64,8 @@ impl AttachedRules {
     pub(super) fn outcomes(&self, world: &World) -> Vec<ContenderRun> {
         let mut outcomes = Vec::new();
         for ((index, rule), (input_description, results_used)) in world.rules().iter().enumerate().zip(&self.0) {
-            let (name, pages) = (rule.name().to_owned(), rule_alerts(world, index));
+            let name = rule.name().to_owned();
+            let pages = rule_alerts(world, index);
             outcomes.push(ContenderRun { name, observation_source: Some(input_description), pages, probes: results_used.get() });
         }
         outcomes
@@ -74,7 +75,8 @@ impl AttachedRules {
 fn competing_rules() -> Vec<(Box<dyn Rule>, ResultFilter, &'static str)> {
     let first_region_input = "all of the first region";
     let latest_input = "the latest of each region";
-    let (single_region, all_regions) = (ResultFilter::FirstRegion, ResultFilter::AllRegions);
+    let single_region = ResultFilter::FirstRegion;
+    let all_regions = ResultFilter::AllRegions;
     vec![
         (Box::new(ConsecutiveFailures::uptime_kuma()), single_region, first_region_input),
         (Box::new(ConsecutiveFailures::gatus()), single_region, first_region_input),

@@ -123,7 +123,8 @@ fn write_missed_goals(text: &mut String, misses: &[MissedGoal]) -> Result {
         let listed: Vec<String> =
             misses.iter().take(MAX_LISTED_FAULTS).map(|miss| miss.number.to_string()).collect();
         let ellipsis = if misses.len() > MAX_LISTED_FAULTS { ", …" } else { "" };
-        let (faults, listed) = (misses.len(), listed.join(", "));
+        let faults = misses.len();
+        let listed = listed.join(", ");
         writeln!(text, "| {kind} | {problem} | {faults} | {pages} | {listed}{ellipsis} |")?;
     }
     Ok(())

@@ -74,7 +74,8 @@ fn quorum_cases_break_enough_agents_to_reach_quorum() {
             && faulty_agents.len() < world.topology.agents.len();
         if case.kind == Kind::TwoAgents {
             let start_times = world.truth.effects.iter().map(|effect| effect.from);
-            let (first, last) = (start_times.clone().min().unwrap(), start_times.max().unwrap());
+            let first = start_times.clone().min().unwrap();
+            let last = start_times.max().unwrap();
             assert!(last - first <= 20_000, "not at nearly the same time");
             assert_eq!(world.topology.regions.len(), 3);
         }

@@ -25,7 +25,8 @@ pub(super) fn apply(
         update_incident(db, uuid_to_number(*incident), |row| row.group = None);
     }
     for group in changes.new_groups.values() {
-        let (id, is_low_priority) = (uuid_to_number(group.id), group.quiet);
+        let id = uuid_to_number(group.id);
+        let is_low_priority = group.quiet;
         db.groups.put(id, group.clone());
         let lead = uuid_to_number(group.lead_incident_id);
         events.push(ControlEvent::GroupFormed { id, cause: group.cause.clone(), lead, is_low_priority });
@@ -49,14 +50,16 @@ pub(super) fn apply(
     }
 
     for suppressed in changes.suppressed {
-        let (incident, kind, reason) =
-            (uuid_to_number(suppressed.incident_id), suppressed.kind, suppressed.explanation);
+        let incident = uuid_to_number(suppressed.incident_id);
+        let kind = suppressed.kind;
+        let reason = suppressed.explanation;
         events.push(ControlEvent::Suppressed { incident, kind, reason });
     }
     for postponed in changes.postponed {
         let key = (uuid_to_number(postponed.incident_id), postponed.event_number);
         let Some(intent) = db.intents.get(&key).cloned() else { continue };
-        let (due_at, suppression_reason) = (postponed.due_at, Some(postponed.reason));
+        let due_at = postponed.due_at;
+        let suppression_reason = Some(postponed.reason);
         db.intents.put(key, IntentRow { due_at, suppression_reason, ..intent });
     }
 
@@ -73,7 +76,9 @@ pub(super) fn apply(
     for settled in changes.settled {
         let key = (uuid_to_number(settled.incident_id), settled.event_number);
         let Some(intent) = db.intents.get(&key).cloned() else { continue };
-        let (incident, event, kind) = (key.0, key.1, intent.kind);
+        let incident = key.0;
+        let event = key.1;
+        let kind = intent.kind;
         let outcome = Some(settled.outcome);
         events.push(ControlEvent::IntentChanged { incident, event, kind, outcome: outcome.clone() });
         db.intents.put(key, IntentRow { outcome, ..intent });

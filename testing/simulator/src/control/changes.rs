@@ -30,7 +30,8 @@ pub(super) fn update_monitor(
     };
     events.push(ControlEvent::MonitorChanged { monitor, action });
 
-    let (number, spec) = (topology.monitors[monitor].revision + 1, new_spec.unwrap_or(old_spec).clone());
+    let number = topology.monitors[monitor].revision + 1;
+    let spec = new_spec.unwrap_or(old_spec).clone();
     let revision = Revision { number, spec, created_at: now, deleted: new_spec.is_none() };
     db.revisions.put((monitor, number), revision);
 
@@ -59,7 +60,9 @@ fn reset_monitor(
     let mut recovered_at = None;
     if let Some(state) = db.monitor_states.lock(&monitor).cloned() {
         recovered_at = state.recovered_at;
-        let (from, to, scope) = (state.verdict, Verdict::Unknown, None);
+        let from = state.verdict;
+        let to = Verdict::Unknown;
+        let scope = None;
         let next = MonitorState {
             generation: state.generation + 1,
             verdict: to,

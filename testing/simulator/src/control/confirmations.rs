@@ -69,7 +69,8 @@ pub(super) fn request_confirmations(
         for (region, agent) in &regions {
             let indices = topology.region_by_id.get(region).copied().zip(agent_index(agent));
             let Some((region, agent)) = indices else { continue };
-            let (signed, completed) = (false, false);
+            let signed = false;
+            let completed = false;
             let order = OrderRow { agent, signed, failures: 0, successes: 0, completed };
             db.orders.put((id, region), order);
         }
@@ -223,7 +224,8 @@ pub(super) fn orders_for_batch(
         let confirmation = db.confirmations.get(&number)?;
         let order = db.orders.get(&(number, region)).filter(|order| order.agent == agent);
         order.map(|_| {
-            let (revision, requested_at) = (confirmation.revision, confirmation.requested_at);
+            let revision = confirmation.revision;
+            let requested_at = confirmation.requested_at;
             let monitor_id = topology.monitors[confirmation.monitor].id;
             (
                 id,

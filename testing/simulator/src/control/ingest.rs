@@ -60,7 +60,8 @@ fn store_batch(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> BatchResponse {
-    let (agent, batch) = (pending.agent, &pending.batch);
+    let agent = pending.agent;
+    let batch = &pending.batch;
     let lane = batch_lane(batch);
     let expected = db.lanes.lock(&(agent, lane)).copied().unwrap_or(1);
     let acknowledge = |row: BatchRow| {
@@ -134,7 +135,8 @@ fn store_rows(
     events: &mut Vec<ControlEvent>,
     now: Timestamp,
 ) -> BatchRow {
-    let (agent, batch) = (pending.agent, &pending.batch);
+    let agent = pending.agent;
+    let batch = &pending.batch;
     let region = topology.agents[agent].region;
     let validator = build_validator(db, topology, agent, batch, now);
     let monitor_index = |id: &MonitorId| topology.monitor_by_id.get(id).copied();

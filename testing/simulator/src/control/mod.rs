@@ -64,7 +64,8 @@ impl ControlPlane {
     pub fn new(topology: &Topology, alerting_enabled: bool) -> Self {
         let mut db = Database::default();
         for monitor in 0..topology.monitors.len() {
-            let (verdict, scope) = (Verdict::Unknown, None);
+            let verdict = Verdict::Unknown;
+            let scope = None;
             let state = MonitorState {
                 monitor_id: topology.monitors[monitor].id,
                 generation: 0,
@@ -121,7 +122,8 @@ impl ControlPlane {
         spec: Option<&MonitorSpec>,
         now: i64,
     ) -> Vec<ControlEvent> {
-        let (mut events, clock) = (Vec::new(), self.clock(now));
+        let mut events = Vec::new();
+        let clock = self.clock(now);
         changes::update_monitor(
             &mut self.db,
             topology,

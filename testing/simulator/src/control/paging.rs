@@ -67,7 +67,9 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
 
     let intents = db.pending_intents.iter().filter_map(|((incident, event), ())| {
         let intent = db.intents.get(&(*incident, *event))?;
-        let (kind, due_at, is_low_priority) = (intent.kind, intent.due_at, intent.is_low_priority);
+        let kind = intent.kind;
+        let due_at = intent.due_at;
+        let is_low_priority = intent.is_low_priority;
         Some(QueuedIntent {
             incident_id: number_to_uuid(*incident),
             pending: PendingIntent { event_number: *event, kind, due_at, is_low_priority },
@@ -97,10 +99,11 @@ pub(super) fn load_snapshot(db: &Database, topology: &Topology, now: Timestamp) 
     PagingSnapshot {
         parents: parents.collect(),
         delivery_statuses: rows().map(|(id, _)| (number_to_uuid(id), delivery_status(db, id))).collect(),
-        region_last_healthy_at: match has_single_region_outage {
-            true => trust::load_fleet(db, topology).last_healthy_by_region(now),
-            false => BTreeMap::new(),
-        },
+        region_last_healthy_at: if has_single_region_outage {
+trust::load_fleet(db, topology).last_healthy_by_region(now)
+} else {
+BTreeMap::new()
+},
         offline_regions: offline_regions(db, topology),
         affected: affected_monitors(db, topology, &pending),
         objectives: BTreeMap::new(),
@@ -143,10 +146,11 @@ pub(super) fn load_monitor_facts(
         spec: Arc::clone(&topology.monitors[monitor].spec),
         // Recompute the verdict if a notification is pending, because the stored verdict may be
         // stale.
-        verdict: match has_pending_intent {
-            true => evaluation::load_monitor(db, topology, monitor).current_verdict(now),
-            false => stored_verdict().unwrap_or(Verdict::Unknown),
-        },
+        verdict: if has_pending_intent {
+evaluation::load_monitor(db, topology, monitor).current_verdict(now)
+} else {
+stored_verdict().unwrap_or(Verdict::Unknown)
+},
         recovered_at: db.monitor_states.get(&monitor).and_then(|state| state.recovered_at),
         revised_at: revision.filter(|revision| revision.number > 1).map(|revision| revision.created_at),
         is_intermittent: db.recent_checks.get(&monitor).is_some_and(|recent| recent.is_rate_suspected()),
@@ -180,7 +184,9 @@ fn last_outage(db: &Database, monitor: MonitorIndex) -> Option<LastOutage> {
     let mut outages = incidents.filter(|row| row.verdict == Verdict::Down || row.paged).peekable();
     outages.peek()?;
 
-    let (mut is_down, mut has_open, mut resolved_at) = (false, false, None);
+    let mut is_down = false;
+    let mut has_open = false;
+    let mut resolved_at = None;
     for row in outages {
         has_open |= row.resolved_at.is_none();
         is_down |= row.resolved_at.is_none() && row.verdict == Verdict::Down;
@@ -220,7 +226,8 @@ pub(super) fn count_monitors_by_cause(
 
 pub(super) fn recipient_resolver(topology: &Topology) -> RecipientResolver {
     let channels = topology.channels.iter().enumerate().map(|(index, name)| {
-        let (name, is_default) = (name.clone(), index == 0);
+        let name = name.clone();
+        let is_default = index == 0;
         (
             number_to_uuid(index as u64),
             ChannelTarget { name, is_default, is_human_facing: true, ..ChannelTarget::default() },

@@ -103,7 +103,9 @@ impl ControlPlane {
     }
 
     fn execute(&mut self, topology: &Topology, pending: &mut PendingTransaction, clock: Timestamp) {
-        let (db, replica, alerting_enabled) = (&mut self.db, pending.replica, self.alerting_enabled);
+        let db = &mut self.db;
+        let replica = pending.replica;
+        let alerting_enabled = self.alerting_enabled;
         let holder = (replica, pending.epoch);
         let events = &mut pending.events;
 

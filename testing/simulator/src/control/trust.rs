@@ -107,7 +107,8 @@ pub(super) fn load_fleet(db: &Database, topology: &Topology) -> FleetSnapshot {
         confirmed_healthy_at: confirmations::last_successful_round_at(db, *monitor, *region, current.agent),
     });
     let monitors = topology.monitors.iter().map(|monitor| {
-        let (revision, spec) = (monitor.revision, Arc::clone(&monitor.spec));
+        let revision = monitor.revision;
+        let spec = Arc::clone(&monitor.spec);
         (monitor.id, FleetMonitor { revision, spec, host: monitor.monitor.host.to_lowercase() })
     });
     let incident = |(subject, cause): (Subject, Option<&String>)| {

@@ -100,7 +100,8 @@ fn random_maintenance_windows(monitors: &[String], random: &mut Random) -> Value
     let Some(name) = random.choose(monitors).filter(|_| random.chance(0.2)).cloned() else {
         return json!([]);
     };
-    let (start, duration) = (random.between(WARM_UP_SECS, WARM_UP_SECS + FAULT_WINDOW_SECS), random.between(10, MAX_FAULT_SECS));
+    let start = random.between(WARM_UP_SECS, WARM_UP_SECS + FAULT_WINDOW_SECS);
+    let duration = random.between(10, MAX_FAULT_SECS);
     json!([{
         "name": "planned",
         "at": format!("{start}s"),
@@ -190,7 +191,8 @@ fn randomise_parameters(fault: &mut Fault, random: &mut Random) {
             // Limit backward steps. No result counts as new until the clock has caught up, and that
             // must happen in time for the run to settle.
             let max_backward_ms = if fault.kind == FaultKind::AgentClock { 3_600_000 } else { 120_000 };
-            let (forward, backward) = (random_span(1_000, 3_600_000), random_span(1_000, max_backward_ms));
+            let forward = random_span(1_000, 3_600_000);
+            let backward = random_span(1_000, max_backward_ms);
             fault.clock_offset = Some(if random.chance(0.5) { forward.to_string() } else { format!("-{backward}") });
         }
         FaultKind::AgentCrash => fault.reboot = random.chance(0.3),

@@ -84,7 +84,8 @@ impl GuaranteeChecker {
             // An update that announces more failing monitors is not a repeat.
             let too_soon = too_soon.filter(|_| notice.kind == NoticeKind::Opened || announced.is_empty());
             if let Some(previous) = too_soon.filter(|previous| latest_down_at.is_none_or(|down_at| down_at < *previous)) {
-                let (channel, elapsed) = (&ctx.topology.channels[*channel], ctx.now - previous);
+                let channel = &ctx.topology.channels[*channel];
+                let elapsed = ctx.now - previous;
                 let incident = notice.incident;
                 violations.push(format!("{channel} hears of #{incident} again after {elapsed} ms"));
             }

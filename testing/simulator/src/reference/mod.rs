@@ -152,7 +152,8 @@ impl ReferenceModel {
                 self.observations.record_result(ctx, result);
             }
             ControlEvent::BatchCommitted { agent, lane, number, rejected: refused, outdated } => {
-                let (batch, rejected) = ((*agent, *lane, *number), (*refused, *outdated));
+                let batch = (*agent, *lane, *number);
+                let rejected = (*refused, *outdated);
                 violations.extend(self.results.on_batch_committed(ctx, batch, rejected, self.has_clock_step));
                 self.silence.record_batch(ctx, *agent);
             }
@@ -258,7 +259,8 @@ impl ReferenceModel {
         let vote_count = self.observations.current_down_votes(ctx, monitor, MaxVoteAge::Any).len();
         let applies =
             !self.has_clock_step && !was_recently_changed(ctx, monitor) && !rates::has_failure_rate(ctx, monitor);
-        let (name, (_, quorum)) = (config.name(), min_voters_and_quorum(ctx, monitor));
+        let name = config.name();
+        let (_, quorum) = min_voters_and_quorum(ctx, monitor);
         (applies && vote_count < quorum).then(|| {
             format!("{name} turns down while {vote_count} regions of the {quorum} it needs see it fail")
         })

@@ -86,7 +86,9 @@ impl NoticeChecker {
         let name = || crate::report::subject_name(ctx.topology, subject);
         match kind {
             EventKind::Opened => {
-                let (opened_at, resolved_at, announced_at) = (ctx.now, None, None);
+                let opened_at = ctx.now;
+                let resolved_at = None;
+                let announced_at = None;
                 self.incidents.insert(id, TrackedIncident { subject, opened_at, resolved_at, announced_at });
                 if subject.0 == SubjectKind::Monitor {
                     self.by_monitor.entry(subject.1).or_default().push(id);
@@ -213,7 +215,8 @@ impl NoticeChecker {
         &self,
         announced: &[IncidentId],
     ) -> (BTreeSet<MonitorIndex>, Vec<(MonitorIndex, i64)>) {
-        let (mut open, mut resolved) = (BTreeSet::new(), Vec::new());
+        let mut open = BTreeSet::new();
+        let mut resolved = Vec::new();
         for tracked in announced.iter().filter_map(|id| self.incidents.get(id)) {
             let (SubjectKind::Monitor, monitor) = tracked.subject else { continue };
             match tracked.resolved_at {
@@ -278,8 +281,10 @@ impl NoticeChecker {
                 .chain(counts.resolved.keys());
             for channel in channels.collect::<BTreeSet<_>>() {
                 let count = |by_channel: &BTreeMap<usize, usize>| by_channel.get(channel).copied().unwrap_or(0);
-                let (opened, low_priority) = (count(&counts.opened), count(&counts.low_priority));
-                let (alerts, resolutions) = (opened + low_priority, count(&counts.resolved));
+                let opened = count(&counts.opened);
+                let low_priority = count(&counts.low_priority);
+                let alerts = opened + low_priority;
+                let resolutions = count(&counts.resolved);
                 let never_alerted = alerts == 0 && !counts.via_group.contains(channel);
                 if opened > 1 || low_priority > MAX_LOW_PRIORITY_ALERTS || never_alerted || resolutions != 1 {
                     let channel = &ctx.topology.channels[*channel];

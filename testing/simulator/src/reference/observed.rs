@@ -89,8 +89,10 @@ impl RegionState {
         self.is_down |= self.failures >= ctx.topology.monitors[result.monitor].thresholds.fail_after;
 
         let to_virtual_time = |time: i64| time - ctx.control.clock(0);
-        let (from, until) = (to_virtual_time(result.started_at), to_virtual_time(result.ended_at));
-        let (monitor, region) = (result.monitor, result.region);
+        let from = to_virtual_time(result.started_at);
+        let until = to_virtual_time(result.ended_at);
+        let monitor = result.monitor;
+        let region = result.region;
         self.has_real_failure |= ctx.truth.fails_within(monitor, region, from - MAX_CLOCK_ERROR_MS, until + MAX_CLOCK_ERROR_MS);
     }
 }
@@ -212,7 +214,8 @@ impl Observations {
             let state = &mut self.states[monitor][region];
             let assignment = ctx.control.db.assignments.get(&(monitor, region));
             if assignment.is_some_and(|row| row.agent == agent) && (state.is_down || state.failures > 0) {
-                let (slot, last_result_at) = (state.slot, state.last_result_at);
+                let slot = state.slot;
+                let last_result_at = state.last_result_at;
                 *state = RegionState { slot, last_result_at, last_non_failure_at: last_result_at, ..RegionState::default() };
             }
         }
@@ -304,8 +307,10 @@ impl Observations {
     pub(super) fn count_isolated_failures(&self, ctx: &CheckContext<'_>, agent: AgentIndex) -> usize {
         let clock = ctx.control.clock(ctx.now);
         let region = ctx.topology.agents[agent].region;
-        let (mut compared, mut isolated) = (0, Vec::new());
-        let (mut peer_checks, mut peer_failures) = (0, 0);
+        let mut compared = 0;
+        let mut isolated = Vec::new();
+        let mut peer_checks = 0;
+        let mut peer_failures = 0;
         for (monitor, states) in self.states.iter().enumerate() {
             let config = &ctx.topology.monitors[monitor];
             let max_age_ms = config.thresholds.stale_after - TimeDelta::from_millis(SLACK_MS / 2);

@@ -49,8 +49,8 @@ pub(super) fn any_rate_may_persist(ctx: &CheckContext<'_>) -> bool {
 
 /// Returns a violation if the monitor has a spurious failure rate, or is up despite a real one.
 pub(super) fn check_failure_rate(ctx: &CheckContext<'_>, timeliness: &TimelinessChecker, monitor: MonitorIndex) -> Option<String> {
-    let (config, state) =
-        (&ctx.topology.monitors[monitor], ctx.control.db.monitor_states.get(&monitor)?);
+    let config = &ctx.topology.monitors[monitor];
+    let state = ctx.control.db.monitor_states.get(&monitor)?;
     if reports_failure_rate(ctx, monitor) && !may_have_failure_rate(ctx, monitor, ctx.now) {
         return Some(format!("{} has a failure rate, and no fault scatters", config.name()));
     }

@@ -64,7 +64,8 @@ impl ResultChecker {
         lane: Lane,
         batch: &ResultBatch,
     ) -> Option<String> {
-        let (name, number) = (&ctx.topology.agents[agent].name, batch.number);
+        let name = &ctx.topology.agents[agent].name;
+        let number = batch.number;
         let Some(rejected) = self.committed.get(&(agent, lane, number)) else {
             return Some(format!("batch {number} of {name} is acknowledged and not stored"));
         };

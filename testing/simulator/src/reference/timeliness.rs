@@ -147,7 +147,8 @@ impl TimelinessChecker {
 
     /// Checks the detection, notification and recovery of every isolated fault.
     pub(super) fn check_faults(&self, ctx: &CheckContext<'_>, notices: &NoticeChecker) -> (CheckCoverage, Vec<String>) {
-        let (mut coverage, mut violations) = (CheckCoverage::default(), Vec::new());
+        let mut coverage = CheckCoverage::default();
+        let mut violations = Vec::new();
         for effect in &ctx.truth.effects {
             if effect.failure != FailureLevel::Down
                 || effect.failure_rate < 1.0

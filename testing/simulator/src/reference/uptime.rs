@@ -29,7 +29,8 @@ const MAX_BACKDATE_INTERVALS: i64 = 15;
 
 /// Checks every monitor's history. Returns the number of definite outages and any violations.
 pub(super) fn compare_all(ctx: &CheckContext<'_>) -> (u64, Vec<String>) {
-    let (mut outages, mut violations) = (0, Vec::new());
+    let mut outages = 0;
+    let mut violations = Vec::new();
     for monitor in 0..ctx.topology.monitors.len() {
         let changes = history::compute_verdicts(
             &ctx.control.db,

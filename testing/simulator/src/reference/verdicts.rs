@@ -81,7 +81,8 @@ impl VerdictChecker {
         verdict: Verdict,
         control_plane_down: bool,
     ) -> Option<String> {
-        let (quorum, name) = (ctx.topology.monitors[monitor].quorum, ctx.topology.monitors[monitor].name());
+        let quorum = ctx.topology.monitors[monitor].quorum;
+        let name = ctx.topology.monitors[monitor].name();
         let lag = MAX_LAG_MS + MAX_TRANSACTIONS * ctx.topology.max_transaction_ms;
         let timers = &mut self.timers[monitor];
         let is_current = |region: &usize| observations.is_vote_current(ctx, monitor, *region);

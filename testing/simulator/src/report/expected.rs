@@ -19,7 +19,8 @@ pub(super) fn compare(expect: &Expectations, report: &Report) -> Vec<Expectation
         .bounds()
         .into_iter()
         .filter_map(|(name, bound)| {
-            let (bound, count) = (bound?, actual_count(name));
+            let bound = bound?;
+            let count = actual_count(name);
             Some(Expectation {
                 name: name.to_owned(),
                 expected: bound.to_string(),

@@ -122,7 +122,8 @@ fn format_names(names: &[String]) -> String {
 /// Formats a time as `1:02:03.456`.
 fn format_time(ms: i64) -> String {
     let seconds = ms / 1_000;
-    let (hours, minutes) = (seconds / 3_600, seconds / 60 % 60);
+    let hours = seconds / 3_600;
+    let minutes = seconds / 60 % 60;
     format!("{hours}:{minutes:02}:{:02}.{:03}", seconds % 60, ms % 1_000)
 }
 

@@ -83,7 +83,8 @@ impl ProbeAgreement {
             let vote = |region: &&RegionIndex| self.last_check_failed.get(&(result.monitor, **region));
             connected.iter().filter(|region| vote(region) == Some(&is_down)).count()
         };
-        let (down, up) = (count_votes(true), count_votes(false));
+        let down = count_votes(true);
+        let up = count_votes(false);
         let threshold = required.min(connected.len());
         (down.max(up) >= threshold && down != up).then_some(down > up)
     }

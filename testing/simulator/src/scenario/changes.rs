@@ -72,9 +72,10 @@ pub(super) fn resolve(
                 entry.monitors.iter().any(|pattern| matches_pattern(pattern, &spec.name))
             };
             let Some(spec) = current.as_mut().filter(is_selected) else { continue };
-            let next = match entry.delete {
-                true => None,
-                false => match apply_overrides(spec, &entry.set) {
+            let next = if entry.delete {
+None
+} else {
+match apply_overrides(spec, &entry.set) {
                     Ok(next) if next == *spec => continue,
                     Ok(next) => Some(next),
                     Err(spec_errors) => {
@@ -82,8 +83,8 @@ pub(super) fn resolve(
                         spec_errors.into_iter().for_each(|error| errors.add(with_path_prefix(&set_path, error)));
                         break;
                     }
-                },
-            };
+                }
+};
             if changes.len() == MAX_MONITORS {
                 let rule = format!("must change at most {MAX_MONITORS} monitors in all");
                 errors.add(FieldProblem::new("changes", rule));

@@ -36,7 +36,8 @@ pub(super) fn min_settle_time(scenario: &Scenario) -> MinSettleTime {
     if scenario.changes.is_empty() {
         return min_for_config(scenario);
     }
-    let (before, after) = (min_for_config(scenario), min_for_config(&scenario.with_changes_applied()));
+    let before = min_for_config(scenario);
+    let after = min_for_config(&scenario.with_changes_applied());
     if after.duration_ms > before.duration_ms { after } else { before }
 }
 

@@ -112,7 +112,8 @@ fn check_copies(entry: &Map<String, Value>, path: &str, errors: &mut ValidationE
     let has_placeholder =
         |key: &str| entry.get(key).and_then(Value::as_str).is_some_and(|text| text.contains('#'));
     let field = |key: &str| format!("{path}.{key}");
-    let (copies, hosts) = (number("copies"), number("hosts"));
+    let copies = number("copies");
+    let hosts = number("hosts");
     match (copies, hosts) {
         (Some(copies), Some(hosts)) => {
             let in_range = (1..=copies).contains(&hosts);
@@ -131,7 +132,8 @@ fn check_copies(entry: &Map<String, Value>, path: &str, errors: &mut ValidationE
 }
 
 fn check_monitor(scenario: &Scenario, monitor: &Monitor, errors: &mut ValidationErrors) {
-    let (spec, path) = (&monitor.spec, monitor.field_path());
+    let spec = &monitor.spec;
+    let path = monitor.field_path();
     let entry = &scenario.file.monitors[monitor.entry_index];
 
     let accepts_healthy_status = spec.expect.status.iter().any(|range| range.contains(HEALTHY_STATUS));

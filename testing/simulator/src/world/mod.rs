@@ -224,7 +224,9 @@ impl World {
         self.now = self.scenario.duration;
         let unacked_batches: Vec<(AgentIndex, usize)> =
             self.agents.iter().map(|agent| (agent.index, agent.disk.batches.len())).collect();
-        let (topology, truth, control) = (&self.topology, &self.truth, &self.control);
+        let topology = &self.topology;
+        let truth = &self.truth;
+        let control = &self.control;
         let ctx = CheckContext { topology, truth, control, now: self.now };
         self.reference.finish(&ctx, &unacked_batches);
         if control.is_alerting_enabled() {
@@ -259,7 +261,9 @@ impl World {
         }
 
         if self.control.is_alerting_enabled() {
-            let (topology, truth, control) = (&self.topology, &self.truth, &self.control);
+            let topology = &self.topology;
+            let truth = &self.truth;
+            let control = &self.control;
             self.reference.tick(&CheckContext { topology, truth, control, now: self.now });
         }
         self.queue.push(self.now + 1_000, Event::Tick);
@@ -274,7 +278,9 @@ impl World {
         });
 
         for event in events {
-            let (topology, truth, control) = (&self.topology, &self.truth, &self.control);
+            let topology = &self.topology;
+            let truth = &self.truth;
+            let control = &self.control;
             self.reference.handle_event(&CheckContext { topology, truth, control, now: self.now }, &event);
             match event {
                 ControlEvent::ResultStored(result) => self.feed_rules(&result),

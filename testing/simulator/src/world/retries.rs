@@ -25,7 +25,8 @@ impl World {
 
     /// Runs a check starting now, including any retries, and returns the final response.
     pub(super) fn run_check(&mut self, monitor: MonitorIndex, agent: AgentIndex) -> CheckResponse {
-        let (mut elapsed, mut attempt) = (0, 1);
+        let mut elapsed = 0;
+        let mut attempt = 1;
         let mut wait = self.retries.map_or(0, |retries| retries.initial_delay_ms);
         loop {
             let at = self.now + elapsed;

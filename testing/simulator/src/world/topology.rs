@@ -143,7 +143,8 @@ impl Topology {
     /// Updates a monitor, or deletes it if `spec` is `None`. A deleted monitor is represented as
     /// paused.
     pub fn update_monitor(&mut self, monitor: MonitorIndex, spec: Option<&MonitorSpec>, now: i64) {
-        let (revision, changed_at) = (self.monitors[monitor].revision + 1, Some(now));
+        let revision = self.monitors[monitor].revision + 1;
+        let changed_at = Some(now);
         self.monitors[monitor] =
             MonitorConfig { revision, changed_at, ..self.monitor_with_spec(monitor, spec) };
     }
@@ -174,7 +175,8 @@ pub(crate) fn build_suppression(
 ) -> Suppression {
     let starts_at = EPOCH_MS + to_millis(entry.at);
     let ends_at = starts_at + to_millis(entry.duration);
-    let (text, matchers) = (entry.name.clone(), entry.matchers.clone());
+    let text = entry.name.clone();
+    let matchers = entry.matchers.clone();
     Suppression {
         id,
         kind,

@@ -255,7 +255,8 @@ fn detections_match_documented_schema() {
     delays.sort_unstable();
     assert_eq!(detection["verdict_delay_ms"], serde_json::json!([delays[0], delays[1], delays[1]]));
 
-    let (alert_delay, group_wait) = (&detection["page_delay_ms"], &detection["group_wait_ms"]);
+    let alert_delay = &detection["page_delay_ms"];
+    let group_wait = &detection["group_wait_ms"];
     let notified_at = start + alert_delay.as_i64().unwrap() + group_wait.as_i64().unwrap();
     assert_eq!(report["pages"][0]["at_ms"], notified_at);
     assert!(detections[1]["verdict_delay_ms"].is_null(), "one region is no quorum");

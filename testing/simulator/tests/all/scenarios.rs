@@ -59,10 +59,12 @@ fn every_fault_kind_has_documented_example() {
         cell.split('`').skip(1).step_by(2).map(str::to_owned).collect()
     };
 
-    let (mut all_examples, mut documented) = (BTreeSet::new(), BTreeSet::new());
+    let mut all_examples = BTreeSet::new();
+    let mut documented = BTreeSet::new();
     for row in faults.lines().filter(|line| line.starts_with("| `")) {
         let cells: Vec<&str> = row.trim_matches('|').split('|').collect();
-        let (kinds, examples) = (code_spans(cells[0]), code_spans(cells[cells.len() - 1]));
+        let kinds = code_spans(cells[0]);
+        let examples = code_spans(cells[cells.len() - 1]);
         let mut covered_kinds = BTreeSet::new();
         for file in &examples {
             let scenario = load(&root.join(format!("scenarios/{file}.toml"))).unwrap();

@@ -59,7 +59,8 @@ fn migration_names<'a>(tree: &'a Tree, dir: &'a str) -> BTreeSet<&'a str> {
 
 fn check_backends_match(tree: &Tree) -> Vec<Finding> {
     let [sqlite_dir, postgres_dir] = BACKEND_DIRS;
-    let (sqlite, postgres) = (migration_names(tree, sqlite_dir), migration_names(tree, postgres_dir));
+    let sqlite = migration_names(tree, sqlite_dir);
+    let postgres = migration_names(tree, postgres_dir);
     let find_missing = |present: &BTreeSet<&str>, expected: &BTreeSet<&str>, dir: &str| {
         let paths: Vec<String> =
             expected.difference(present).map(|name| format!("{dir}/{name}")).collect();
@@ -160,13 +161,15 @@ mod tests {
 
     #[test]
     fn reports_gap_in_migration_numbers() {
-        let (sqlite, postgres) = ("migrations/sqlite/0002_a.sql", "migrations/postgres/0002_a.sql");
+        let sqlite = "migrations/sqlite/0002_a.sql";
+        let postgres = "migrations/postgres/0002_a.sql";
         assert_eq!(reported_paths(&[(sqlite, ""), (postgres, "")]), [sqlite, postgres]);
     }
 
     #[test]
     fn reports_modified_released_migration() {
-        let (sqlite, postgres) = ("migrations/sqlite/0001_a.sql", "migrations/postgres/0001_a.sql");
+        let sqlite = "migrations/sqlite/0001_a.sql";
+        let postgres = "migrations/postgres/0001_a.sql";
         let list = format!(
             "# released\n{}  sqlite/0001_a.sql\n",
             hex::encode(Sha256::digest("select 1;"))

@@ -32,7 +32,8 @@ impl Simulation {
     fn new(limits: ConcurrencyLimits, set: Vec<AssignedMonitor<()>>) -> Self {
         let mut schedule = Schedule::new(limits, ResumeState::default());
         schedule.set_assignments(set, 0, i64::MAX, at(0));
-        let (started, missed) = (Vec::new(), Vec::new());
+        let started = Vec::new();
+        let missed = Vec::new();
         Self { schedule, now_ms: 0, completions: BinaryHeap::new(), started, missed }
     }
 
@@ -127,7 +128,8 @@ fn per_target_limit_delays_only_that_target() {
         .iter()
         .filter(|(monitor, _)| *monitor < 100)
         .for_each(|(monitor, _)| *starts_by_monitor.entry(*monitor).or_default() += 1);
-    let (min, max) = (starts_by_monitor.values().min(), starts_by_monitor.values().max());
+    let min = starts_by_monitor.values().min();
+    let max = starts_by_monitor.values().max();
     assert_eq!(starts_by_monitor.len(), 100);
     assert!(max.zip(min).is_some_and(|(max, min)| max - min <= 1), "{starts_by_monitor:?}");
 }
@@ -247,7 +249,8 @@ fn cpu_overload_sheds_evenly_and_keeps_ticks_short() {
     for (monitor, _) in &cpu.sim.started {
         *starts_by_monitor.entry(*monitor).or_default() += 1;
     }
-    let (min, max) = (starts_by_monitor.values().min(), starts_by_monitor.values().max());
+    let min = starts_by_monitor.values().min();
+    let max = starts_by_monitor.values().max();
     assert_eq!(starts_by_monitor.len() as i64, COUNT);
     assert!(max.zip(min).is_some_and(|(max, min)| max - min <= 1), "{min:?} {max:?}");
 }

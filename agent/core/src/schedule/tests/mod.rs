@@ -33,7 +33,8 @@ fn test_assignment(monitor: u128, revision: u64, interval_ms: i64) -> AssignedMo
 }
 
 fn drain(schedule: &mut Schedule<()>) -> (Vec<DueCheck<()>>, Vec<MissedRange>) {
-    let (mut started, mut missed) = (vec![], vec![]);
+    let mut started = vec![];
+    let mut missed = vec![];
     while let Some(effect) = schedule.poll_effect() {
         match effect {
             Effect::Start(due) => started.push(due),
@@ -45,7 +46,8 @@ fn drain(schedule: &mut Schedule<()>) -> (Vec<DueCheck<()>>, Vec<MissedRange>) {
 
 /// Advances the schedule in 10 ms steps, completing every check immediately.
 fn run_for(schedule: &mut Schedule<()>, start_ms: i64, duration_ms: i64) -> (Vec<i64>, Vec<MissedRange>) {
-    let (mut slots, mut misses) = (vec![], vec![]);
+    let mut slots = vec![];
+    let mut misses = vec![];
     for step in 0..=duration_ms / 10 {
         let now = at(start_ms + step * 10);
         loop {
@@ -117,7 +119,8 @@ fn overload_is_shared_fairly_between_monitors() {
     }
 
     assert_eq!(starts_by_monitor.len(), 10);
-    let (min, max) = (starts_by_monitor.values().min(), starts_by_monitor.values().max());
+    let min = starts_by_monitor.values().min();
+    let max = starts_by_monitor.values().max();
     assert!(max.zip(min).is_some_and(|(max, min)| max - min <= 1), "{starts_by_monitor:?}");
 }
 

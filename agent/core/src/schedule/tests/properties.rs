@@ -103,7 +103,8 @@ impl Model {
 
         for range in missed {
             let first_tracked = range.first.max(range.last - 200);
-            let (monitor, revision) = (range.monitor.as_u128(), range.revision);
+            let monitor = range.monitor.as_u128();
+            let revision = range.revision;
             if range.first < first_tracked {
                 self.long_missed_ranges.push((monitor, revision, range.first, first_tracked - 1));
             }
@@ -220,7 +221,8 @@ impl Model {
             Step::FinishOldest(_) => {}
             Step::Confirm(monitor, max_failures, age, lifetime) => {
                 let revision = self.assignments.get(&monitor).map_or(0, |assignment| assignment.revision);
-                let (id, monitor) = (Uuid::nil(), Uuid::from_u128(monitor));
+                let id = Uuid::nil();
+                let monitor = Uuid::from_u128(monitor);
                 let requested_at_ms = self.now.control_ms - age;
                 let expires_ms = requested_at_ms + lifetime;
                 let order = ConfirmationRound { id, monitor, revision, max_failures, requested_at_ms, expires_ms };

@@ -76,7 +76,8 @@ fn future_resume_state_is_ignored() {
 fn future_first_slot_can_be_brought_forward() {
     let mut schedule = Schedule::new(limits(8), ResumeState::default());
     let set = |first_slot| vec![AssignedMonitor { first_slot, ..test_assignment(1, 1, SECOND) }];
-    let (now, ahead) = (YEAR, YEAR + HOUR);
+    let now = YEAR;
+    let ahead = YEAR + HOUR;
     schedule.set_assignments(set(ahead / SECOND + 3), ahead, i64::MAX, at(ahead));
     assert!(run_for(&mut schedule, now, 5 * SECOND).0.is_empty());
     schedule.set_assignments(set(now / SECOND + 8), now + 5 * SECOND, i64::MAX, at(now + 5 * SECOND));
@@ -142,7 +143,8 @@ fn daily_checks_catch_up_promptly_after_suspend() {
     drain(&mut schedule);
 
     let resumed_at = 30 * HOUR + 10;
-    let (mut daily, mut started) = (BTreeSet::new(), 0);
+    let mut daily = BTreeSet::new();
+    let mut started = 0;
     for now in (resumed_at..resumed_at + MAX_SLOT_WAIT_MS + 10).step_by(10) {
         schedule.handle_timeout(at(now));
         let (due, missed) = drain(&mut schedule);

@@ -60,7 +60,8 @@ impl User {
         deadline: &mut Deadline<'_>,
         observation: &mut Observation,
     ) -> Result<(), Failure> {
-        let (mut scram, mut offset) = (ScramState::default(), 0);
+        let mut scram = ScramState::default();
+        let mut offset = 0;
         loop {
             match read_message(conn, &mut offset, deadline).await? {
                 (b'Z', _) => return Ok(()),

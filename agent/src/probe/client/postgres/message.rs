@@ -58,12 +58,14 @@ pub(super) fn server_error(conn: &Conversation<'_>, error: &[u8]) -> Failure {
     let fields: Vec<String> =
         error.split(|byte| *byte == 0).map(|f| String::from_utf8_lossy(f).into_owned()).collect();
     let field = |kind: char| fields.iter().find_map(|field| field.strip_prefix(kind));
-    let (code, error_text) = (field('C').unwrap_or_default(), field('M').unwrap_or_default());
+    let code = field('C').unwrap_or_default();
+    let error_text = field('M').unwrap_or_default();
     let is_pgbouncer_login_error = code == PGBOUNCER_ERROR_CODE && PGBOUNCER_LOGIN_ERRORS.iter().any(|text| error_text.contains(text));
-    match is_pgbouncer_login_error || LOGIN_ERROR_CODES.iter().any(|prefix| code.starts_with(prefix)) {
-        true => login_rejected(conn, &postgres::LOGIN, error_text),
-        false => unexpected_response(conn, error_text),
-    }
+    if is_pgbouncer_login_error || LOGIN_ERROR_CODES.iter().any(|prefix| code.starts_with(prefix)) {
+login_rejected(conn, &postgres::LOGIN, error_text)
+} else {
+unexpected_response(conn, error_text)
+}
 }
 
 /// Returns `true` if the error is from PgBouncer's admin console, which doesn't support `SELECT`.

@@ -34,13 +34,15 @@ pub(super) fn is_valid_signature(key: &[u8], signature: &[u8], message: &[u8]) -
 }
 
 fn verify(mut key: &[u8], mut signature: &[u8], message: &[u8]) -> Option<()> {
-    let (key_type, signature_type) = (read_field(&mut key)?, read_field(&mut signature)?);
+    let key_type = read_field(&mut key)?;
+    let signature_type = read_field(&mut signature)?;
     let signature_bytes = read_field(&mut signature)?;
     let verify_with = |algorithm: &'static dyn VerificationAlgorithm, key: &[u8], signature_bytes: &[u8]| {
         UnparsedPublicKey::new(algorithm, key).verify(message, signature_bytes).ok()
     };
     // The key's fields are the curve and point for ECDSA, or the exponent and modulus for RSA.
-    let (first, second) = (read_field(&mut key)?, read_field(&mut key));
+    let first = read_field(&mut key)?;
+    let second = read_field(&mut key);
     match (key_type, signature_type) {
         (b"ssh-rsa", b"rsa-sha2-256" | b"rsa-sha2-512") => {
             // Use the legacy algorithms, because OpenSSH accepts RSA keys as small as 1024 bits.
@@ -48,7 +50,8 @@ fn verify(mut key: &[u8], mut signature: &[u8], message: &[u8]) -> Option<()> {
                 b"rsa-sha2-256" => &RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY,
                 _ => &RSA_PKCS1_1024_8192_SHA512_FOR_LEGACY_USE_ONLY,
             };
-            let (e, n) = (strip_leading_zeros(first), strip_leading_zeros(second?));
+            let e = strip_leading_zeros(first);
+            let n = strip_leading_zeros(second?);
             RsaPublicKeyComponents { n, e }.verify(algorithm, message, &left_pad(signature_bytes, n.len())?).ok()
         }
         _ if key_type != signature_type => None,

@@ -59,9 +59,10 @@ impl<'a> Offer<'a> {
         if common.is_empty() {
             return Err(format!("the host key {}", self.keys));
         }
-        match CIPHERS.split(',').any(|name| contains(self.ciphers, name)) {
-            true => Ok((method, common)),
-            false => Err(format!("the cipher {}", self.ciphers)),
-        }
+        if CIPHERS.split(',').any(|name| contains(self.ciphers, name)) {
+Ok((method, common))
+} else {
+Err(format!("the cipher {}", self.ciphers))
+}
     }
 }

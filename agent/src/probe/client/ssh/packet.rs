@@ -67,7 +67,8 @@ pub(super) async fn expect_message(
 
         let padding = usize::from(packet[0]);
         let message = packet.get(1..packet.len().saturating_sub(padding)).unwrap_or_default();
-        let (message_type, message) = (message.first().copied(), message.to_vec());
+        let message_type = message.first().copied();
+        let message = message.to_vec();
         *offset += 4 + packet.len();
         match message_type {
             Some(ignored) if IGNORED_MESSAGES.contains(&ignored) => {}

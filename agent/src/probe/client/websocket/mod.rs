@@ -51,7 +51,8 @@ impl Websocket {
         }
         let is_ping = self.request.as_ref().is_some_and(Message::is_ping);
         // The expected text may be spread over several messages.
-        let (mut received, mut last_message) = (Vec::new(), None);
+        let mut received = Vec::new();
+        let mut last_message = None;
         loop {
             let data = match frames.next(conn, deadline).await {
                 Ok(None) => return self.check_truncated(conn, first_frame),

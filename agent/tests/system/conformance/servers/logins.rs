@@ -47,17 +47,19 @@ fn run(command: &mut Command) -> String {
 
 /// Starts Dovecot and returns its IMAP, IMAPS and SASL authentication ports.
 pub(crate) fn start_dovecot(ca: &TestCa) -> (Daemon, [u16; 3]) {
-    let (dir, ports) = (create_server_dir(ca), [reserved_port(), reserved_port(), reserved_port()]);
+    let dir = create_server_dir(ca);
+    let ports = [reserved_port(), reserved_port(), reserved_port()];
     let root = dir.path().display().to_string();
     let home = dir.path().join("home");
     std::fs::create_dir(&home).expect("a home");
     run(Command::new("chmod").arg("777").arg(&home));
 
     let [plain, tls, auth] = ports;
-    let (user, group) = match is_root() {
-        true => ("nobody".to_owned(), "nogroup".to_owned()),
-        false => (current_identity("-un"), current_identity("-gn")),
-    };
+    let (user, group) = if is_root() {
+("nobody".to_owned(), "nogroup".to_owned())
+} else {
+(current_identity("-un"), current_identity("-gn"))
+};
     let versioned = versioned_dovecot_settings(&root, &user, &group);
     let config = format!(
         "{versioned}\
@@ -106,7 +108,8 @@ pub(crate) struct Postfix {
 
 impl Postfix {
     pub(crate) fn start(ca: &TestCa, auth_port: u16) -> Self {
-        let (dir, port) = (create_server_dir(ca), reserved_port());
+        let dir = create_server_dir(ca);
+        let port = reserved_port();
         let root = dir.path().display().to_string();
         for name in ["etc", "spool", "lib"] {
             std::fs::create_dir(dir.path().join(name)).expect("a folder");
@@ -147,7 +150,8 @@ impl Drop for Postfix {
 /// Starts OpenSSH with a single key exchange algorithm, and returns its port and host key
 /// fingerprints. `key_types` are arguments to `ssh-keygen -t`.
 pub(crate) fn start_sshd(key_types: &[&str], kex_algorithm: &str) -> (Daemon, u16, Vec<String>) {
-    let (dir, port) = (tempfile::tempdir().expect("a folder"), reserved_port());
+    let dir = tempfile::tempdir().expect("a folder");
+    let port = reserved_port();
     let mut options = vec![
         format!("ListenAddress=127.0.0.1:{port}"),
         format!("KexAlgorithms={kex_algorithm}"),
@@ -177,7 +181,8 @@ pub(crate) fn start_sshd(key_types: &[&str], kex_algorithm: &str) -> (Daemon, u1
 
 /// Starts MariaDB with a user that can read the `shop` database.
 pub(crate) fn start_mariadb(ca: &TestCa) -> (Daemon, u16) {
-    let (dir, port) = (create_server_dir(ca), reserved_port());
+    let dir = create_server_dir(ca);
+    let port = reserved_port();
     let root = dir.path().display().to_string();
     let user = current_identity("-un");
     run(Command::new("mariadb-install-db").args([
@@ -215,7 +220,8 @@ pub(crate) fn start_mariadb(ca: &TestCa) -> (Daemon, u16) {
 
 /// Starts Redis and returns its plaintext and TLS ports.
 pub(crate) fn start_redis(ca: &TestCa) -> (Daemon, [u16; 2]) {
-    let (dir, ports) = (create_server_dir(ca), [reserved_port(), reserved_port()]);
+    let dir = create_server_dir(ca);
+    let ports = [reserved_port(), reserved_port()];
     let [plain, tls] = ports.map(|port| port.to_string());
     let args = [
         "--bind",
@@ -241,7 +247,8 @@ pub(crate) fn start_redis(ca: &TestCa) -> (Daemon, [u16; 2]) {
 /// Starts PostgreSQL as a non-root user, with TLS and the roles [`USER`], `md5`, `plain` and
 /// `unicode`.
 pub(crate) fn start_postgres(ca: &TestCa) -> (Daemon, u16) {
-    let (dir, port) = (create_server_dir(ca), reserved_port());
+    let dir = create_server_dir(ca);
+    let port = reserved_port();
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
     let bin_dir = PathBuf::from(run(Command::new(script).arg("--find")));
     let data = dir.path().join("data");

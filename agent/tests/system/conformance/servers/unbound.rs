@@ -24,10 +24,13 @@ impl Unbound {
         let [plain, tls, https] =
             [(); 3].map(|()| SocketAddr::from(([127, 0, 0, 1], reserved_port())));
         let stub = |zone: &str| {
-            let (ip, port) = (upstream.ip(), upstream.port());
+            let ip = upstream.ip();
+            let port = upstream.port();
             format!("stub-zone:\n  name: {zone}\n  stub-addr: {ip}@{port}\n")
         };
-        let (plain_port, tls_port, https_port) = (plain.port(), tls.port(), https.port());
+        let plain_port = plain.port();
+        let tls_port = tls.port();
+        let https_port = https.port();
         let config = format!(
             "server:
   directory: \".\"

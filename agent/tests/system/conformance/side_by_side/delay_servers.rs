@@ -72,7 +72,8 @@ fn handle_connection(stream: TcpStream, delays: Delays, tls: Option<Arc<ServerCo
 }
 
 fn serve_http(mut stream: impl Read + Write, delays: Delays) -> io::Result<()> {
-    let (mut request, mut buffer) = (Vec::new(), [0; 1024]);
+    let mut request = Vec::new();
+    let mut buffer = [0; 1024];
     while !request.ends_with(b"\r\n\r\n") {
         match stream.read(&mut buffer)? {
             0 => return Ok(()),
@@ -95,7 +96,8 @@ pub(super) fn start_name_server() {
     std::thread::spawn(move || {
         let mut query = [0; 512];
         while let Ok((length, from)) = socket.recv_from(&mut query) {
-            let (socket, query) = (socket.try_clone().expect("a handle"), query[..length].to_vec());
+            let socket = socket.try_clone().expect("a handle");
+            let query = query[..length].to_vec();
             std::thread::spawn(move || reply(&socket, &query, from));
         }
     });

@@ -72,8 +72,8 @@ fn every_phase_is_measured() {
 
         let mut samples = Vec::new();
         for delays in DELAYS {
-            let (http, https) =
-                (delay_servers::start_http_server(delays, None), delay_servers::start_http_server(delays, Some(Arc::clone(&tls))));
+            let http = delay_servers::start_http_server(delays, None);
+            let https = delay_servers::start_http_server(delays, Some(Arc::clone(&tls)));
             for scenario in [http_scenario(delays, "http", http), http_scenario(delays, "https", https), dns_scenario(delays)] {
                 samples.extend(measure(&scenario, &context, blackbox, rounds).await);
             }
@@ -217,7 +217,8 @@ async fn measure(
         assert_eq!(observation.outcome, Outcome::Ok, "{observation:?}");
         assert!(observation.phases.total() <= elapsed, "phases overlap: {observation:?} in {elapsed:?}");
 
-        let (module, target) = (scenario.module, scenario.target.clone());
+        let module = scenario.module;
+        let target = scenario.target.clone();
         let exporter_task = tokio::task::spawn_blocking(move || blackbox.probe(module, &target));
         let exporter_result = exporter_task.await.expect("an answer");
         assert!(exporter_result.success, "{}", exporter_result.log);

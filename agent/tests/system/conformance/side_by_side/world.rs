@@ -124,7 +124,9 @@ impl Fixture {
 
     /// Runs `case` with both tools, and describes any deviation from the expected result.
     async fn compare(&self, case: &TestCase) -> Option<String> {
-        let (blackbox, module, target) = (self.blackbox, case.module, case.target.clone());
+        let blackbox = self.blackbox;
+        let module = case.module;
+        let target = case.target.clone();
         let exporter_task = tokio::task::spawn_blocking(move || blackbox.probe(module, &target));
         let (observation, exporter_result) = tokio::join!(self.check(case), exporter_task);
         let exporter_result = exporter_result.expect("an answer");
@@ -157,7 +159,8 @@ fn write_certificates(dir: &Path) -> String {
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a root")
     };
-    let (root, untrusted_root) = (new_ca("Root"), new_ca("Unknown"));
+    let root = new_ca("Root");
+    let untrusted_root = new_ca("Unknown");
     let leaf = |name: &str| {
         let mut params = CertificateParams::new(vec![name.to_owned()]).expect("a name");
         params.distinguished_name.push(DnType::CommonName, name);

@@ -128,7 +128,8 @@ pub(super) async fn submit_password(
     Path(name): Path<String>,
     Form(submitted): Form<PasswordForm>,
 ) -> Result<Response, Problem> {
-    let (shared, settings) = (&api.shared, api.shared.settings());
+    let shared = &api.shared;
+    let settings = api.shared.settings();
     let lookup = shared.status_pages.get(&shared.store, &settings.server, &name).await?;
     let Some(cached) = lookup.filter(|cached| cached.page.allows_visitor(visitor.address)) else {
         return Ok(not_found_page());

@@ -66,7 +66,8 @@ async fn serve_status_page(
     let format = PageFormat::ALL.into_iter().find(|(_, suffix, _)| *suffix == extension);
     let (format, _, content_type) = format.ok_or_else(not_found)?;
 
-    let (shared, settings) = (&api.shared, api.shared.settings());
+    let shared = &api.shared;
+    let settings = api.shared.settings();
     let cached = shared.status_pages.get(&shared.store, &settings.server, name).await?;
     let Some(page) = cached.filter(|entry| entry.page.allows_visitor(visitor.address)) else {
         return if format == PageFormat::Html { Ok(not_found_page()) } else { Err(not_found()) };
@@ -99,8 +100,9 @@ async fn serve_status_page(
 
     let (uncompressed, gzipped) = page.body(format);
     let content_type = [(CONTENT_TYPE, content_type)];
-    Ok(match header_contains(ACCEPT_ENCODING, "gzip") {
-        true => (common_parts, content_type, [(CONTENT_ENCODING, "gzip")], gzipped).into_response(),
-        false => (common_parts, content_type, uncompressed).into_response(),
-    })
+    Ok(if header_contains(ACCEPT_ENCODING, "gzip") {
+(common_parts, content_type, [(CONTENT_ENCODING, "gzip")], gzipped).into_response()
+} else {
+(common_parts, content_type, uncompressed).into_response()
+})
 }

@@ -198,7 +198,8 @@ async fn confirm(
     }
 
     let created_at = tx.now().await?;
-    let (id, page_id) = (clock::new_id(), stored.id);
+    let id = clock::new_id();
+    let page_id = stored.id;
     let subscriber = Subscriber { organisation_id, id, page_id, kind, address, created_at };
     status_subscribers::add(&mut tx, &api.shared.keys, &subscriber).await?;
     tx.commit().await?;

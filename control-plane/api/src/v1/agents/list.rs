@@ -39,7 +39,8 @@ pub(super) async fn list(
     let query = PageQuery { limit, cursor };
     let after = query.decode_cursor()?;
     let mut tx = api.shared.store.read().await?;
-    let (organisation, limit) = (caller.organisation, query.fetch_limit()?);
+    let organisation = caller.organisation;
+    let limit = query.fetch_limit()?;
     let region = named::resolve_region(&mut tx, organisation, region.as_deref()).await?;
     let filter =
         AgentFilter { states: parse_states(state.as_deref())?, region: region.map(|region| region.name) };

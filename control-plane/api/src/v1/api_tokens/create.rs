@@ -38,7 +38,8 @@ pub(super) async fn create(
         BeginOutcome::Started(operation) => operation,
         BeginOutcome::Replayed(response) => return Ok(response),
     };
-    let (tx, now) = (&mut operation.tx, operation.now);
+    let tx = &mut operation.tx;
+    let now = operation.now;
 
     let grantor = VerifiedAdmin::lock(tx, &caller).await?;
     grantor.ensure_can_grant(role)?;

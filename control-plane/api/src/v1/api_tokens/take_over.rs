@@ -36,7 +36,8 @@ pub(super) async fn take_over(
     let new_owner = users::get(&mut tx, organisation, grantor.user_id).await?;
     let [before, after] =
         [&previous_owner, &new_owner].map(|user| Field::Person(user.as_ref().map(|user| user.email.as_str())));
-    let (id, changes) = (id.to_string(), Diff::between(&before, &after));
+    let id = id.to_string();
+    let changes = Diff::between(&before, &after);
     let entry = AuditEvent { action: "took over", kind: "api-token", id, name: &token.name, changes };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;

@@ -51,7 +51,8 @@ impl<'a> Batch<'a> {
         let unused_names = names.into_iter().filter(|name| !ids.contains_key(name));
         self.prefetched.extend(unused_names.map(|name| (name, None)));
 
-        let (resources, owner) = ((kind.as_ref(), ids.into_values().collect()), self.owner());
+        let resources = (kind.as_ref(), ids.into_values().collect());
+        let owner = self.owner();
         let owned_ids =
             sources::find_unchanged(tx, caller.organisation, resources, (&owner, &options.paths)).await?;
         let revisions = monitors::revisions_by_name(tx, caller.organisation, owned_ids).await?;
@@ -104,7 +105,8 @@ impl<'a> Batch<'a> {
         let ApplyContext { api, caller, options, .. } = self.ctx;
         let ids = self.pending.flush(tx, api, caller).await?;
         self.pending_bytes = 0;
-        let (resources, owner) = ((ResourceKind::Monitor.as_ref(), &*ids), self.owner());
+        let resources = (ResourceKind::Monitor.as_ref(), &*ids);
+        let owner = self.owner();
         Ok(sources::set_owner(tx, caller.organisation, resources, (&owner, &options.paths)).await?)
     }
 

@@ -32,7 +32,8 @@ pub(super) async fn apply_all(
         }
     }
 
-    let (mut applied, mut updated_secrets) = (BTreeSet::new(), Vec::new());
+    let mut applied = BTreeSet::new();
+    let mut updated_secrets = Vec::new();
     let mut batch = Batch::new(ctx);
     for (kind, indices) in plan_batches(resources) {
         batch.prefetch(tx, kind, indices.iter().map(|index| &resources[*index]).collect()).await?;

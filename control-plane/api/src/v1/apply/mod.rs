@@ -76,7 +76,8 @@ async fn apply(
 ) -> Result<Response, Problem> {
     let memory = RequestMemory::for_request(&request, &api);
     let body = body::read(request, MAX_APPLY_BYTES, |bytes| memory.reserve(bytes)).await?;
-    let (settings, parse_memory) = (api.shared.settings(), memory.clone());
+    let settings = api.shared.settings();
+    let parse_memory = memory.clone();
     let parsing = body::process(body, move |body| request::parse(body, &settings.limits, &parse_memory));
     let (options, resources) = parsing.await??;
 

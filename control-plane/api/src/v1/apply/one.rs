@@ -29,7 +29,8 @@ pub(super) async fn upsert(
     kind: ResourceKind,
     resource: &RawResource,
 ) -> Result<UpsertOutcome, Problem> {
-    let (ApplyContext { caller, options, .. }, body) = (ctx, resource.to_request_body()?);
+    let ApplyContext { caller, options, .. } = ctx;
+    let body = resource.to_request_body()?;
     let mut existing = kind.find_by_name(tx, caller.organisation, &resource.name).await?;
     if let (None, Some(old_name)) = (existing, &resource.renamed_from) {
         existing = kind.find_by_name(tx, caller.organisation, old_name).await?;
@@ -67,7 +68,8 @@ pub(super) async fn upsert(
             None => Diff::added(&Field::AppliedBy(&options.source)),
         };
         outcome.changes.extend(Changes::from(changes.clone()));
-        let (kind, id) = (kind.audit_name(), id.to_string());
+        let kind = kind.audit_name();
+        let id = id.to_string();
         audit::record(tx, &caller, AuditEvent { action: "changed", kind, id, name: &outcome.name, changes })
             .await?;
     }

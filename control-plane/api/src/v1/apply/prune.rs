@@ -84,7 +84,8 @@ async fn prune_monitors(
     paths: BTreeMap<MonitorId, Vec<String>>,
     response: &mut ResponseBuilder,
 ) -> Result<(), Problem> {
-    let (kind, ids) = (ResourceKind::Monitor, Vec::from_iter(paths.keys().copied()));
+    let kind = ResourceKind::Monitor;
+    let ids = Vec::from_iter(paths.keys().copied());
     let referrers = Referrers::load(tx, caller.organisation, None).await?;
     for PruneOutcome { id, name, error } in monitors::prune(tx, caller, ids.clone()).await? {
         if let Some(problem) = error {

@@ -65,7 +65,8 @@ pub(super) fn parse(
     // The list is known to be valid JSON, so this can only fail if it is too long.
     let items = deserializer.deserialize_seq(BoundedListVisitor(max_resources)).map_err(|_| too_many_error(max_resources, "resources"))?;
 
-    let (mut resources, mut peak_memory) = (Vec::new(), 0);
+    let mut resources = Vec::new();
+    let mut peak_memory = 0;
     for (index, item) in items.into_iter().enumerate() {
         let invalid_resource = |rule: String| Problem::invalid_field(format!("resources[{index}]"), rule);
         let json = body.slice_ref(item.get().as_bytes());
@@ -103,10 +104,11 @@ fn estimate_resource_memory(json: &[u8]) -> Result<usize, String> {
 }
 
 fn check_size(bytes: usize) -> Result<(), String> {
-    match bytes <= MAX_APPLY_RESOURCE_BYTES {
-        true => Ok(()),
-        false => Err(format!("must be at most {MAX_APPLY_RESOURCE_BYTES} bytes")),
-    }
+    if bytes <= MAX_APPLY_RESOURCE_BYTES {
+Ok(())
+} else {
+Err(format!("must be at most {MAX_APPLY_RESOURCE_BYTES} bytes"))
+}
 }
 
 fn too_many_error(max: usize, noun: &str) -> Problem {
@@ -141,8 +143,8 @@ impl RawResource {
             |name| fields.get(name).and_then(|value| serde_json::from_str::<String>(value.get()).ok());
         let cap_length =
             |name: String| name.chars().take(MAX_SUPPRESSION_TEXT_CHARS + 1).collect::<String>();
-        let (name, renamed_from) =
-            (string_field("name").map(cap_length).unwrap_or_default(), string_field("renamed_from").map(cap_length));
+        let name = string_field("name").map(cap_length).unwrap_or_default();
+        let renamed_from = string_field("renamed_from").map(cap_length);
         let source = if kind == ResourceKind::Secret.as_ref() { fields.get("source") } else { None };
         let secret_source = source.and_then(|source| serde_json::from_str(source.get()).ok());
         Ok(Self { kind, name, renamed_from, depends_on, secret_source, json: json.clone() })

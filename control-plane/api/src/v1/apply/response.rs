@@ -115,7 +115,8 @@ impl ResponseBuilder {
 }
 
 fn new_item(index: Option<usize>, kind: &str, name: String, action: ApplyAction) -> AppliedChange {
-    let (kind, changes) = (kind.to_owned(), Changes::new());
+    let kind = kind.to_owned();
+    let changes = Changes::new();
     AppliedChange {
         index,
         kind,

@@ -60,13 +60,12 @@ pub(super) fn account_router() -> OpenApiRouter<Api> {
 /// Builds the response for a token pair, moving the refresh token into a cookie if `use_cookie` is
 /// set.
 fn token_response(mut pair: types::TokenPair, api: &Api, use_cookie: bool) -> Response {
-    match use_cookie {
-        true => {
-            let token = std::mem::take(&mut pair.refresh_token);
+    if use_cookie {
+let token = std::mem::take(&mut pair.refresh_token);
             (cookie::set_session(&token, api.is_https()), Json(pair)).into_response()
-        }
-        false => Json(pair).into_response(),
-    }
+} else {
+Json(pair).into_response()
+}
 }
 
 /// Stores a new refresh token for the session, and signs an access token.

@@ -43,7 +43,8 @@ pub(super) async fn page(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Response, Problem> {
-    let (after, limit) = (query.parse_cursor(parse_position)?, query.fetch_limit()?);
+    let after = query.parse_cursor(parse_position)?;
+    let limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let ctx = DashboardContext::load(&mut tx, caller.organisation).await?;
     let ranking = Ranking::load(&mut tx, caller.organisation).await?;
@@ -56,7 +57,8 @@ pub(super) async fn page(
     items.sort_by_cached_key(|item| ids.iter().position(|id| *id == MonitorId::from_uuid(item.id)));
     items.iter_mut().for_each(|item| item.held_until = ctx.suppressed_until(item));
 
-    let (regions, behind_seconds) = (ctx.regions, ctx.lag_seconds);
+    let regions = ctx.regions;
+    let behind_seconds = ctx.lag_seconds;
     Ok(page.into_response_with(|types::Page { next_cursor, .. }| types::BoardPage {
         regions,
         counts,

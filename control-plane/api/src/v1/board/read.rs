@@ -39,10 +39,12 @@ impl BoardReader {
     ) -> Result<BoardUpdate, StoreError> {
         let mut tx = store.read().await?;
         let context = DashboardContext::load(&mut tx, organisation).await?;
-        let (now, regions) = (context.now, context.regions.clone());
+        let now = context.now;
+        let regions = context.regions.clone();
         let stamps = states::load_fingerprints(&mut tx, organisation).await?;
 
-        let (count, age) = (stamps.len().max(1), now.abs_diff(self.last_read_at).to_std());
+        let count = stamps.len().max(1);
+        let age = now.abs_diff(self.last_read_at).to_std();
         let yield_to_ingest = count > DASHBOARD_SCALING_THRESHOLD && states::is_catching_up(&mut tx, now).await?;
         let batch_size = match (regions == self.regions, yield_to_ingest) {
             (false, _) => count,

@@ -33,7 +33,8 @@ impl ManagedResource for Channels {
         let Some(id) = existing_id else {
             let created = insert(tx, api, organisation, body.parse_create(&returned::CHANNEL)?).await?;
             let changes = Diff::added(&created.channel);
-            let (id, kind) = (created.channel.id, "channel");
+            let id = created.channel.id;
+            let kind = "channel";
             let entry = AuditEvent {
                 action: "created",
                 kind,

@@ -43,7 +43,8 @@ pub(super) async fn coverage(
     }
 
     let recipients = channels::load_recipient_resolver(&mut tx, caller.organisation, now).await?;
-    let (mut uncovered, mut causes) = (Vec::new(), BTreeSet::new());
+    let mut uncovered = Vec::new();
+    let mut causes = BTreeSet::new();
     for monitor in monitors::load_all_enabled(&mut tx, caller.organisation).await?.values() {
         let channel_ids = recipients.resolve(&monitor.spec.notify, &simulated_outage(&monitor.spec));
         if channel_ids.iter().all(|id| channel_failures.contains_key(id)) {
@@ -53,7 +54,8 @@ pub(super) async fn coverage(
     }
 
     uncovered.sort_unstable();
-    let (uncovered_count, warning) = (uncovered.len(), format_warning(&uncovered, &causes));
+    let uncovered_count = uncovered.len();
+    let warning = format_warning(&uncovered, &causes);
     uncovered.truncate(MAX_LISTED_MONITORS);
     Ok(Json(types::ChannelCoverage { uncovered_count, uncovered, warning }))
 }
@@ -68,8 +70,10 @@ fn describe_channel_failure(channel: &Channel, now: Timestamp) -> Option<String>
 }
 
 fn simulated_outage(spec: &MonitorSpec) -> IncidentAttributes {
-    let (verdict, scope) = (Verdict::Down, Scope::Global);
-    let (name, labels) = (spec.name.clone(), spec.labels.clone());
+    let verdict = Verdict::Down;
+    let scope = Scope::Global;
+    let name = spec.name.clone();
+    let labels = spec.labels.clone();
     IncidentAttributes {
         subject: SubjectKind::Monitor,
         name,

@@ -66,10 +66,12 @@ pub(super) async fn insert(
     draft: Draft<types::NewChannel>,
 ) -> Result<CreatedChannel, Problem> {
     let Draft { value: new, problems } = draft;
-    let (name, is_default) = (new.name.clone(), new.default);
+    let name = new.name.clone();
+    let is_default = new.default;
     let disabled_reason = (!new.enabled).then(|| MANUALLY_DISABLED_REASON.to_owned());
-    let (templates, remind_every, time_zone) =
-        (new.templates.clone(), new.remind_every, new.time_zone.clone());
+    let templates = new.templates.clone();
+    let remind_every = new.remind_every;
+    let time_zone = new.time_zone.clone();
     let config = validate(new, problems)?;
     let config =
         restore_channel_secrets(config, None).map_err(|problem| Problem::invalid(vec![problem]))?;

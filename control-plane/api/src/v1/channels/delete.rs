@@ -37,7 +37,8 @@ pub(super) async fn delete(
 
 /// Deletes a channel that the caller has already locked.
 pub(super) async fn delete_locked(tx: &mut Tx, caller: &Caller, channel: &Channel) -> Result<(), Problem> {
-    let (organisation, id) = (caller.organisation, channel.id);
+    let organisation = caller.organisation;
+    let id = channel.id;
     references::ensure_unreferenced(tx, channel).await?;
     let now = tx.now().await?;
     resolve_deleted_channel(tx, channel, now).await?;

@@ -123,7 +123,8 @@ pub(super) async fn update_locked(
         changes.add_secret_change("config");
     }
 
-    let (id, name) = (channel.id.to_string(), channel.name.as_str());
+    let id = channel.id.to_string();
+    let name = channel.name.as_str();
     let entry = AuditEvent { action: "changed", kind: "channel", id, name, changes: changes.clone() };
     audit::record(tx, caller, entry).await?;
     Ok((channel, changes.into()))

@@ -102,7 +102,8 @@ pub(super) async fn propagate_rename(
     from: &str,
     channel: &Channel,
 ) -> Result<(), Problem> {
-    let (organisation, to) = (channel.organisation_id, channel.name.as_str());
+    let organisation = channel.organisation_id;
+    let to = channel.name.as_str();
     let referrers = ChannelReferences::load(ctx.tx, organisation, from).await?;
     rename_in_monitors(ctx, keys, &referrers.monitors, NOTIFY_FIELD, (from, to)).await?;
 

@@ -51,7 +51,8 @@ pub(super) async fn list(
     Params(query): Params<DifferencesQuery>,
 ) -> Result<Paged<types::RegionDifference>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let (skipped, rows) = (page.cursor_number()?, page.fetch_limit()? as usize);
+    let skipped = page.cursor_number()?;
+    let rows = page.fetch_limit()? as usize;
     let label_filter = query.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default();
 
     let mut tx = api.shared.store.read().await?;

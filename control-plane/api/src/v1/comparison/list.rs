@@ -76,10 +76,11 @@ pub(super) async fn compare(
     }
 
     let matches = query.find_monitors(&mut tx, organisation).await?;
-    let ranks = match matches.len() > 1 || !after.is_empty() {
-        true => region_comparison::rank_affected_monitors(&mut tx, organisation, &range, as_of).await?,
-        false => Default::default(),
-    };
+    let ranks = if matches.len() > 1 || !after.is_empty() {
+region_comparison::rank_affected_monitors(&mut tx, organisation, &range, as_of).await?
+} else {
+Default::default()
+};
     let with_sort_key = |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&HEALTHY_RANK)), id);
     let mut remaining: Vec<(String, MonitorId)> =
         matches.into_iter().map(with_sort_key).filter(|(key, _)| *key > after).collect();
@@ -87,7 +88,9 @@ pub(super) async fn compare(
 
     let ids: Vec<MonitorId> = remaining.iter().take(limit).map(|(_, id)| *id).collect();
     let loaded_monitors = states::load_monitors(&mut tx, organisation, &ids).await?;
-    let (mut page_monitors, mut series_count, mut consumed) = (Vec::new(), 0, 0);
+    let mut page_monitors = Vec::new();
+    let mut series_count = 0;
+    let mut consumed = 0;
     while consumed < ids.len() && series_count < COMPARISON_SERIES_PER_PAGE {
         let monitor = loaded_monitors.iter().find(|monitor| monitor.monitor_id == ids[consumed]);
         page_monitors.extend(monitor.filter(|monitor| monitor.spec.kind != Kind::Heartbeat));

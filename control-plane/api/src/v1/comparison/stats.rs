@@ -72,7 +72,8 @@ pub(super) async fn load(
 
 fn region_stats(region: String, data: RegionData<'_>) -> types::RegionStats {
     let RegionData { state, totals, baseline: band, slowdowns, latest_result } = data;
-    let (checks, failed) = (u64::from(totals.checks), u64::from(totals.failed));
+    let checks = u64::from(totals.checks);
+    let failed = u64::from(totals.failed);
     let median_ratio =
         totals.p50.zip(band).map(|(p50, baseline)| p50.as_micros() as f64 / baseline.median.max(1) as f64);
     let latency_ratio = slowdowns

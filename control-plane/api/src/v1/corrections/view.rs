@@ -53,7 +53,9 @@ impl CrudResource for Correction {
         let correction =
             ManualCorrection { id: hyperverge_control_base::clock::new_id(), kind, time: period, reason };
         manual_corrections::attach(ctx.tx, ctx.caller.organisation, &correction, &ids).await?;
-        let (monitor_count, created_by, created_at) = (ids.len() as i64, ctx.caller.user, ctx.now);
+        let monitor_count = ids.len() as i64;
+        let created_by = ctx.caller.user;
+        let created_at = ctx.now;
         Ok(StoredCorrection { correction, monitors, labels, monitor_count, created_by, created_at })
     }
 

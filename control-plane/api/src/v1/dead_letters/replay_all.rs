@@ -41,7 +41,8 @@ pub(super) async fn replay_all(
     let disabled_channels = disabled.map(|channel| channel.name).collect();
 
     let changes = Diff::added(&Field::Replayed(replayed));
-    let (kind, name) = ("dead-letter", name.as_deref().unwrap_or_default());
+    let kind = "dead-letter";
+    let name = name.as_deref().unwrap_or_default();
     let entry = AuditEvent { action: "resent", kind, id: String::new(), name, changes };
     audit::record(&mut tx, &caller, entry).await?;
     tx.commit().await?;

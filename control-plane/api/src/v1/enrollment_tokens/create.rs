@@ -43,7 +43,8 @@ pub(super) async fn create(
         BeginOutcome::Replayed(response) => return Ok(response),
     };
 
-    let (tx, now) = (&mut create.tx, create.now);
+    let tx = &mut create.tx;
+    let now = create.now;
     VerifiedAdmin::lock(tx, &caller).await?;
     if tokens::count_usable(tx, caller.organisation, now).await? >= limits::MAX_ACTIVE_ENROLLMENT_TOKENS {
         return Err(Problem::conflict("there are 1000 unused tokens; delete some first"));

@@ -35,7 +35,8 @@ pub(crate) async fn issue(
     let secret: [u8; SECRET_BYTES] = clock::rng().random();
     let keys = keys.enrolment_keys();
     let link_keys = keys.link.iter().map(hex::encode).collect();
-    let (assignment_key, region) = (hex::encode(keys.assignment), options.region.name);
+    let assignment_key = hex::encode(keys.assignment);
+    let region = options.region.name;
     let mut token =
         EnrollmentToken::new(options.addresses, link_keys, assignment_key, region.clone(), &secret);
     token.url = options.url;

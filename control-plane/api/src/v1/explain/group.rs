@@ -38,7 +38,8 @@ pub(super) async fn load_group_at(
         _ => return Ok(None),
     };
 
-    let (id, lead_id) = (group.id, group.lead_incident_id);
+    let id = group.id;
+    let lead_id = group.lead_incident_id;
     let size = groups::load_sizes(tx, organisation, vec![id]).await?.remove(&id).unwrap_or_default();
     let members = incidents::list_earliest_in_groups(tx, organisation, vec![id], MAX_GROUP_MEMBERS_IN_LIST).await?;
     let name = history::subject_name(tx, organisation, lead_id).await?.unwrap_or_default();

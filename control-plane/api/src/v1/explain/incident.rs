@@ -186,7 +186,8 @@ fn truncation_notes(
 ) -> Vec<String> {
     let mut notes = Vec::new();
     if let Some(next) = events.get(1).filter(|event| event.number > 2) {
-        let (last, id) = (next.number - 1, incident.id);
+        let last = next.number - 1;
+        let id = incident.id;
         notes.push(format!("decisions 2 to {last}: see GET /api/v1/incidents/{id}/timeline"));
     }
     if incident_deliveries.len() >= usize::try_from(deliveries::MAX_INCIDENT_DELIVERIES).unwrap_or(usize::MAX) {

@@ -192,7 +192,8 @@ fn build_summary(
 ) -> String {
     let revision = history.revisions.iter().rfind(|revision| revision.created_at <= at);
     let name = revision.map_or("the monitor", |revision| &revision.spec.name);
-    let (spec, regions) = (replay.spec(), replay.regions());
+    let spec = replay.spec();
+    let regions = replay.regions();
     explain_notification_state(&MonitorAtTime { name, spec, evaluation, regions, notification_state: snapshot.notification_state() })
 }
 

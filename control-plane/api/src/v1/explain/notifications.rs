@@ -127,10 +127,11 @@ fn undelivered_state(delivery: &Delivery, channels: &[Channel], at: Timestamp) -
     let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
     let name = channel.map_or("a deleted channel", |channel| &channel.name);
     let error = delivery.last_error.as_ref().map(|error| format!(" ({error})")).unwrap_or_default();
-    match delivery.settled_at.is_some_and(|settled_at| settled_at <= at) {
-        true => OwnedNotificationState::NotSent(format!("{name} could not be reached{error}")),
-        false => OwnedNotificationState::Pending(format!("{name} had not accepted it yet{error}")),
-    }
+    if delivery.settled_at.is_some_and(|settled_at| settled_at <= at) {
+OwnedNotificationState::NotSent(format!("{name} could not be reached{error}"))
+} else {
+OwnedNotificationState::Pending(format!("{name} had not accepted it yet{error}"))
+}
 }
 
 /// Returns the notification that was pending at time `at`, preferring outage notifications.

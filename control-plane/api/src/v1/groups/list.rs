@@ -36,7 +36,8 @@ pub(super) async fn list(
     let states = [("open", true), ("resolved", false)];
     let is_open = named::parse_choice("state", query.state.as_deref(), &states)?;
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let (before, rows) = (page.cursor_id()?, page.fetch_limit()?);
+    let before = page.cursor_id()?;
+    let rows = page.fetch_limit()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let stored_groups = groups::list_page(&mut tx, organisation, is_open, before, rows).await?;

@@ -35,7 +35,8 @@ fn lower_rlimit(resource: Resource, max: u64) -> io::Result<()> {
 }
 
 async fn convert_request(mut request: ImportRequest) -> Result<ImportResult, ImportError> {
-    let (files, variables) = (take(&mut request.files), take(&mut request.variables));
+    let files = take(&mut request.files);
+    let variables = take(&mut request.variables);
     if !(1..=MAX_IMPORT_FILES).contains(&files.len()) {
         return Err(ImportError::new("files", format!("must be 1 to {MAX_IMPORT_FILES} files")));
     }
@@ -69,7 +70,8 @@ fn parse_format(request: ImportRequest) -> Result<Format, ImportError> {
         all_methods,
         ..
     } = request;
-    let (values, prefix) = (Vec::from_iter(request.values), non_empty(request.prefix));
+    let values = Vec::from_iter(request.values);
+    let prefix = non_empty(request.prefix);
 
     Ok(match request.format {
         ImportFormat::UptimeKuma => Format::UptimeKuma,

@@ -50,7 +50,8 @@ pub(super) async fn comment(
         BeginOutcome::Replayed(response) => return Ok(response),
     };
 
-    let (organisation, now) = (caller.organisation, create.now);
+    let organisation = caller.organisation;
+    let now = create.now;
     let inserted = comments::insert(&mut create.tx, organisation, id, caller.user, &text, now)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
@@ -73,7 +74,9 @@ pub(super) async fn comments(
     Id(id): Id<IncidentId>,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<CommentView>, Problem> {
-    let (organisation, after, rows) = (caller.organisation, query.cursor_number()?, query.fetch_limit()?);
+    let organisation = caller.organisation;
+    let after = query.cursor_number()?;
+    let rows = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     incidents::get(&mut tx, organisation, id)
         .await?

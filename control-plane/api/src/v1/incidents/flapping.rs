@@ -27,7 +27,8 @@ pub(super) async fn resolve(
     Editor(caller): Editor,
     Id(id): Id<IncidentId>,
 ) -> Result<Json<types::Incident>, Problem> {
-    let (organisation, not_found) = (caller.organisation, || Problem::not_found("incident"));
+    let organisation = caller.organisation;
+    let not_found = || Problem::not_found("incident");
     let mut tx = api.shared.store.begin().await?;
     let incident = incidents::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
     if incident.resolved_at.is_some() {

@@ -56,7 +56,8 @@ pub(super) async fn list(
 ) -> Result<Paged<types::Incident>, Problem> {
     let mut filter = parse_filter(&query)?;
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
-    let (before, rows) = (page.cursor_id()?, page.fetch_limit()?);
+    let before = page.cursor_id()?;
+    let rows = page.fetch_limit()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let monitor = named::resolve_monitor_id(&mut tx, organisation, query.monitor.as_deref()).await?;

@@ -67,10 +67,11 @@ async fn build_responses(
     let users = UserEmails::load(tx, organisation, acknowledger_ids).await?;
     let group_ids: BTreeSet<GroupId> =
         incidents.iter().filter_map(|incident| incident.group_id).collect();
-    let groups = match group_ids.is_empty() {
-        true => Vec::new(),
-        false => groups::get_many(tx, organisation, group_ids.into_iter().collect()).await?,
-    };
+    let groups = if group_ids.is_empty() {
+Vec::new()
+} else {
+groups::get_many(tx, organisation, group_ids.into_iter().collect()).await?
+};
     let delivery_states =
         alerts::load_delivery_statuses(tx, organisation, incidents.iter().map(|incident| incident.id).collect()).await?;
     let mut flapping = flapping::load_statuses(tx, organisation, &incidents).await?;

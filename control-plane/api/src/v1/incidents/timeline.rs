@@ -20,7 +20,9 @@ pub(super) async fn timeline(
     Id(id): Id<IncidentId>,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::IncidentEvent>, Problem> {
-    let (organisation, after, rows) = (caller.organisation, query.cursor_number()?, query.fetch_limit()?);
+    let organisation = caller.organisation;
+    let after = query.cursor_number()?;
+    let rows = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     incidents::get(&mut tx, organisation, id)
         .await?

@@ -41,7 +41,8 @@ impl ManagedResource for MaintenanceWindows {
         let new =
             body.parse_create(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
         let new: NewSuppression = new.into_result(Vec::new()).map_err(Problem::invalid)?;
-        let (name, now) = (new.text.trim().to_owned(), tx.now().await?);
+        let name = new.text.trim().to_owned();
+        let now = tx.now().await?;
 
         let existing = MAINTENANCE_WINDOWS.lock_optional(tx, caller.organisation, existing_id).await?;
         let (matching, superseded) = match existing {
@@ -53,8 +54,8 @@ impl ManagedResource for MaintenanceWindows {
             let Some(row) = matching else {
                 return Ok(UpsertOutcome { id: None, name, is_new: false, changes: Changes::new() });
             };
-            let (id, changes) =
-                (Some(row.id()), [("state".to_owned(), json!(["active", "expired"]))]);
+            let id = Some(row.id());
+            let changes = [("state".to_owned(), json!(["active", "expired"]))];
             suppressions::expire_locked::<types::MaintenanceWindow>(tx, caller, row).await?;
             return Ok(UpsertOutcome {
                 id: id.map(SuppressionId::as_uuid),
@@ -110,7 +111,8 @@ pub(super) fn has_expired(new: &NewSuppression, now: Timestamp) -> bool {
 /// schedule and labels.
 fn has_same_schedule(row: &StoredSuppression, new: &NewSuppression) -> bool {
     let without_end = |repeats: Recurrence| Recurrence { until: NEVER, ..repeats };
-    let (repeats, stored) = (new.repeats.clone().map(Recurrence::from).map(without_end), &row.suppression);
+    let repeats = new.repeats.clone().map(Recurrence::from).map(without_end);
+    let stored = &row.suppression;
     let first_occurrence = first_period(new, repeats.as_ref(), row.created_at);
     first_occurrence.start == stored.starts_at
         && (repeats.is_none() || first_occurrence.end == stored.ends_at)

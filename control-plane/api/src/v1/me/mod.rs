@@ -42,7 +42,8 @@ async fn me(
     let mut tx = api.shared.store.read().await?;
     let name = organisations::name(&mut tx, caller.organisation).await?.unwrap_or_default();
     let organisation = types::Organisation { id: caller.organisation.as_uuid(), name };
-    let (user_key, oidc) = ((caller.organisation, caller.user), &api.shared.settings().oidc);
+    let user_key = (caller.organisation, caller.user);
+    let oidc = &api.shared.settings().oidc;
     let account = accounts::get(&mut tx, user_key).await?;
     let token =
         api_tokens::get(&mut tx, caller.organisation, ApiTokenId::from_uuid(caller.user.as_uuid()))

@@ -31,10 +31,11 @@ pub(super) async fn collect_warnings(
         });
         // `None` sorts first, so a single capable agent suppresses the warning.
         let Some(Some(missing)) = missing.min() else { continue };
-        let remedy = match FEATURES.contains(&missing.as_str()) {
-            true => "upgrade them",
-            false => "`hyperverge-agent doctor` says why",
-        };
+        let remedy = if FEATURES.contains(&missing.as_str()) {
+"upgrade them"
+} else {
+"`hyperverge-agent doctor` says why"
+};
         let name = &region.name;
         warnings.push(format!(
             "no agent in {name} can run this monitor, because they lack the capability {missing}: {remedy}"

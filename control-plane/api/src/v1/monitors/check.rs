@@ -92,10 +92,11 @@ pub(super) async fn check(
     let missing: Vec<_> = region_names
         .filter(|name| !latest_by_region.contains_key(name))
         .map(|name| {
-            let reason = match responded_by_region.contains_key(&name) {
-                true => "its agent did not answer in time",
-                false => "no agent checks it there",
-            };
+            let reason = if responded_by_region.contains_key(&name) {
+"its agent did not answer in time"
+} else {
+"no agent checks it there"
+};
             missing_region(name, reason)
         })
         .collect();

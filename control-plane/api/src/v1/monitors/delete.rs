@@ -67,7 +67,8 @@ pub(super) async fn delete_many(tx: &mut Tx, caller: &Caller, to_delete: &[Monit
     evaluation::reset_monitors(tx, caller.organisation, &specs, ClosureReason::Deleted, now).await?;
     monitors::delete_all(tx, caller.organisation, to_delete, now).await?;
     let entries = to_delete.iter().map(|monitor| {
-        let (id, name) = (monitor.id.to_string(), &*monitor.spec.name);
+        let id = monitor.id.to_string();
+        let name = &*monitor.spec.name;
         AuditEvent { action: "deleted", kind: "monitor", id, name, changes: Diff::default() }
     });
     Ok(audit::record_all(tx, caller, entries.collect()).await?)

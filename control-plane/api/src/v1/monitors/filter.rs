@@ -45,7 +45,8 @@ impl MonitorsQuery {
         organisation: OrganisationId,
     ) -> Result<(PageQuery, Vec<Monitor>), Problem> {
         let page = PageQuery { limit: self.limit, cursor: self.cursor };
-        let (after, rows) = (page.decode_cursor()?.unwrap_or_default(), page.fetch_limit()?);
+        let after = page.decode_cursor()?.unwrap_or_default();
+        let rows = page.fetch_limit()?;
         let kinds = Kind::ALL.map(|kind| (kind.as_str(), kind));
         let filter = Filter {
             text: validate_search_text(self.text)?,
@@ -55,10 +56,11 @@ impl MonitorsQuery {
             region: named::resolve_region(tx, organisation, self.region.as_deref()).await?,
         };
 
-        let mut matches = match filter.is_empty() {
-            true => monitors::list_page(tx, organisation, &after, rows).await?,
-            false => monitor_search::list_page(tx, organisation, &filter, &after, rows).await?,
-        };
+        let mut matches = if filter.is_empty() {
+monitors::list_page(tx, organisation, &after, rows).await?
+} else {
+monitor_search::list_page(tx, organisation, &filter, &after, rows).await?
+};
         hyperverge_control_store::states::apply_display_verdicts(tx, organisation, &mut matches).await?;
         Ok((page, matches))
     }
@@ -80,13 +82,12 @@ pub(in crate::v1) fn parse_label_filters(text: &str) -> Result<Vec<(String, Opti
         })
         .collect();
     let all_have_names = labels.iter().all(|(name, _)| !name.is_empty());
-    match all_have_names && labels.len() <= MAX_LABEL_FILTERS {
-        true => Ok(labels),
-        false => {
-            let message = format!("must be 1 to {MAX_LABEL_FILTERS} labels such as team:payments");
+    if all_have_names && labels.len() <= MAX_LABEL_FILTERS {
+Ok(labels)
+} else {
+let message = format!("must be 1 to {MAX_LABEL_FILTERS} labels such as team:payments");
             Err(Problem::invalid_field("label", message))
-        }
-    }
+}
 }
 
 #[cfg(test)]

@@ -52,7 +52,8 @@ pub(super) async fn measurements(
     Id(id): Id<MonitorId>,
     Params(query): Params<SeriesQuery>,
 ) -> Result<Json<MeasurementsView>, Problem> {
-    let (organisation, region) = (caller.organisation, query.region.as_deref());
+    let organisation = caller.organisation;
+    let region = query.region.as_deref();
     let mut tx = api.shared.store.read().await?;
     if !monitors::ever_existed(&mut tx, organisation, id).await? {
         return Err(Problem::not_found("monitor"));
@@ -62,7 +63,9 @@ pub(super) async fn measurements(
     let TimeBuckets { from, step, points } = query.time_buckets(tx.now().await?)?;
     let range = from.to_micros()..=(from + step * points as i64).to_micros() - Micros::MICROSECOND;
     let regions = series::list_for_monitor(&mut tx, organisation, id, region).await?;
-    let (max_checks, mut series, mut truncated_at) = (MAX_MEASUREMENT_CHECKS / regions.len().max(1), Vec::new(), None);
+    let max_checks = MAX_MEASUREMENT_CHECKS / regions.len().max(1);
+    let mut series = Vec::new();
+    let mut truncated_at = None;
     for region_series in regions {
         let checks =
             results::load_range(&mut tx, &region_series, range.clone(), Direction::NewestFirst, max_checks).await?;

@@ -36,7 +36,8 @@ impl MonitorBatch {
         };
         let (id, spec) = create::prepare_monitor(tx, api, caller, validate_draft(draft, None), count).await?;
         self.total_count = Some(count + 1);
-        let (name, changes) = (spec.name.clone(), Diff::added(&spec));
+        let name = spec.name.clone();
+        let changes = Diff::added(&spec);
         self.pending.push((id, spec, changes.clone()));
         Ok(UpsertOutcome { id: Some(id.as_uuid()), name, is_new: true, changes: changes.into() })
     }
@@ -53,10 +54,12 @@ impl MonitorBatch {
             return Ok(Vec::new());
         }
 
-        let (mut specs, mut audit_entries) = (Vec::new(), Vec::new());
+        let mut specs = Vec::new();
+        let mut audit_entries = Vec::new();
         for (id, spec, changes) in &mut pending {
             specs.push((*id, &*spec));
-            let (id, changes) = (id.to_string(), std::mem::take(changes));
+            let id = id.to_string();
+            let changes = std::mem::take(changes);
             audit_entries.push(AuditEvent { action: "created", kind: "monitor", id, name: &spec.name, changes });
         }
 

@@ -142,9 +142,10 @@ impl MonitorSelector {
         // deadlock.
         ids.sort_unstable();
         ids.dedup();
-        match ids.len() <= max_monitors {
-            true => Ok(ids),
-            false => Err(Problem::invalid_field("select", format!("must be at most {max_monitors} monitors"))),
-        }
+        if ids.len() <= max_monitors {
+Ok(ids)
+} else {
+Err(Problem::invalid_field("select", format!("must be at most {max_monitors} monitors")))
+}
     }
 }

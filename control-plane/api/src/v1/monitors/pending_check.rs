@@ -120,7 +120,8 @@ pub(super) fn build_check_response(
     is_finished: bool,
 ) -> types::Check {
     let region_count = u32::try_from(responses.len() + missing.len()).unwrap_or(u32::MAX);
-    let (mut outcomes, mut items) = (Vec::new(), Vec::new());
+    let mut outcomes = Vec::new();
+    let mut items = Vec::new();
     for TrialRegionResult { region, agent_id, answer } in responses {
         match answer.as_deref().map(decode_result) {
             Some(Some((outcome, row))) => {

@@ -49,7 +49,8 @@ impl PreviewReader {
 
         let mut items: Vec<_> = check.items.iter().collect();
         items.sort_by_key(|item| (!item.outcome.is(Outcome::Fail), item.outcome.is(Outcome::Ok)));
-        let (mut tx, keys) = (self.api.shared.store.read().await?, &self.api.shared.keys);
+        let mut tx = self.api.shared.store.read().await?;
+        let keys = &self.api.shared.keys;
         for item in items {
             let lookup = previews::get(&mut tx, keys, self.organisation, self.id, &item.agent_id);
             if let Some(preview) = lookup.await? {
@@ -80,7 +81,9 @@ impl PreviewReader {
 
 impl Drop for PreviewReader {
     fn drop(&mut self) {
-        let (shared, organisation, id) = (self.api.shared.clone(), self.organisation, self.id);
+        let shared = self.api.shared.clone();
+        let organisation = self.organisation;
+        let id = self.id;
         tokio::spawn(async move {
             let cleanup = async {
                 let mut tx = shared.store.begin().await?;

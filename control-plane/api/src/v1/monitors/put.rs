@@ -100,7 +100,9 @@ pub(super) async fn update_locked(
     mut monitor: Monitor,
     change: impl FnOnce(&MonitorSpec) -> Result<Draft<MonitorSpec>, Problem>,
 ) -> Result<UpdateOutcome, Problem> {
-    let (id, organisation, keys) = (monitor.id, caller.organisation, &api.shared.keys);
+    let id = monitor.id;
+    let organisation = caller.organisation;
+    let keys = &api.shared.keys;
     let current = monitor.decrypt_spec(keys, organisation).inspect_err(|error| {
         let error = telemetry::error_chain(error);
         error!(monitor = %id, error, "the stored secrets cannot be decrypted; enter them again");
@@ -144,7 +146,8 @@ pub(super) async fn update_locked(
         changes.add_secret_change("secrets");
     }
 
-    let (id, name) = (id.to_string(), &monitor.spec.name);
+    let id = id.to_string();
+    let name = &monitor.spec.name;
     let entry = AuditEvent { action: "changed", kind: "monitor", id, name, changes: changes.clone() };
     audit::record(tx, &caller, entry).await?;
     let warnings = capabilities::collect_warnings(tx, organisation, &monitor.spec).await?;

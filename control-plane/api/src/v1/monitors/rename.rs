@@ -60,7 +60,8 @@ impl PendingRename {
     /// Updates all references to the monitor. `ctx.now` must be the timestamp of the monitor's new
     /// revision.
     pub(super) async fn update_references(self, ctx: &mut Context<'_>, keys: &Keys) -> Result<(), Problem> {
-        let (organisation, names) = (ctx.caller.organisation, (&*self.from, &*self.to));
+        let organisation = ctx.caller.organisation;
+        let names = (&*self.from, &*self.to);
         for dependent in &self.dependents {
             self.update_dependent(ctx, keys, dependent).await?;
         }
@@ -82,7 +83,9 @@ impl PendingRename {
         keys: &Keys,
         dependent: &Monitor,
     ) -> Result<(), Problem> {
-        let (organisation, id, name) = (ctx.caller.organisation, dependent.id, &dependent.spec.name);
+        let organisation = ctx.caller.organisation;
+        let id = dependent.id;
+        let name = &dependent.spec.name;
         let mut spec = dependent.decrypt_spec(keys, organisation).map_err(|_| {
             let message = format!(
                 "is in `depends_on` of {name}, whose secrets cannot be decrypted; enter them again"
@@ -112,16 +115,18 @@ impl PendingRename {
             return Ok(());
         };
 
-        let (mut row, mut names) = (before.clone(), before.suppression.matchers.monitors.clone());
+        let mut row = before.clone();
+        let mut names = before.suppression.matchers.monitors.clone();
         replace_name(&mut names, &self.from, &self.to);
         row.set_monitors(names, ctx.now);
         if row == before {
             return Ok(());
         }
-        match is_silence {
-            true => resource::save_revision::<types::Silence>(ctx, before, row).await.map(drop),
-            false => resource::save_revision::<types::MaintenanceWindow>(ctx, before, row).await.map(drop),
-        }
+        if is_silence {
+resource::save_revision::<types::Silence>(ctx, before, row).await.map(drop)
+} else {
+resource::save_revision::<types::MaintenanceWindow>(ctx, before, row).await.map(drop)
+}
     }
 
     async fn update_status_page(&self, ctx: &mut Context<'_>, id: StatusPageId) -> Result<(), Problem> {

@@ -87,7 +87,8 @@ pub(super) async fn results(
 ) -> Result<Paged<types::CheckResult>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor.clone() };
     let before = page.decode_cursor()?.map(|key| decode_cursor(&key)).transpose()?;
-    let (organisation, filter) = (caller.organisation, query.to_filter()?);
+    let organisation = caller.organisation;
+    let filter = query.to_filter()?;
     let limit = usize::try_from(page.limit()?).unwrap_or(0);
 
     let mut tx = api.shared.store.read().await?;

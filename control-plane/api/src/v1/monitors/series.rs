@@ -127,7 +127,8 @@ pub(super) async fn series(
     let TimeBuckets { from, step, points } = query.time_buckets(now)?;
     let mut regions = Vec::new();
     for series in series::list_for_monitor(&mut tx, organisation, id, region).await? {
-        let (from_us, step_us) = (from.to_micros(), step.to_micros());
+        let from_us = from.to_micros();
+        let step_us = step.to_micros();
         let chart = charts::load_chart(&mut tx, &series, from_us, step_us, points).await?;
         let (successes, total) = chart.success_and_total_counts();
         regions.push(RegionSeriesView {

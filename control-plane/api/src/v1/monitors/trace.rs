@@ -61,7 +61,8 @@ async fn request_traceroutes(
         return Err(Problem::conflict("the monitor is paused, so no agent checks it"));
     }
 
-    let (request_id, now) = (clock::new_id(), tx.now().await?);
+    let request_id = clock::new_id();
+    let now = tx.now().await?;
     if traces::count_requests(&mut tx, organisation, now - millis(MINUTE)).await? >= MAX_TRACEROUTES_PER_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }

@@ -50,7 +50,8 @@ pub(super) async fn check(
 ) -> Result<Response, Problem> {
     let (source_id, draft) = body.parse_create_with_id::<MonitorSpec>(&returned::MONITOR)?;
     let copied = source_id.map(MonitorId::from_uuid);
-    let (organisation, keys) = (caller.organisation, &api.shared.keys);
+    let organisation = caller.organisation;
+    let keys = &api.shared.keys;
     let mut tx = api.shared.store.begin().await?;
     let stored = match copied {
         Some(id) => monitors::get(&mut tx, organisation, id).await?,
@@ -70,7 +71,8 @@ pub(super) async fn check(
         return Err(Problem::invalid_field("kind", "must not be heartbeat: agents do not check jobs"));
     }
 
-    let (now, minute) = (tx.now().await?, millis(MINUTE));
+    let now = tx.now().await?;
+    let minute = millis(MINUTE);
     if trials::count_recent_by_user(&mut tx, organisation, caller.user, now - minute).await? >= MAX_TRIALS_PER_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
@@ -78,7 +80,8 @@ pub(super) async fn check(
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
     let (agents, missing_regions) = select_agents(&fleet, &spec);
     let timeout = spec.timeout().0 + TRIAL_GRACE_PERIOD;
-    let (id, spec_json) = (clock::new_id(), serialize_spec(&spec)?);
+    let id = clock::new_id();
+    let spec_json = serialize_spec(&spec)?;
     let trial = NewTrial {
         organisation_id: organisation,
         id,
@@ -94,7 +97,8 @@ pub(super) async fn check(
     tx.commit().await?;
     api.shared.wake.trials.notify_one();
 
-    let (quorum, started_at) = (spec.policy.quorum, clock::monotonic());
+    let quorum = spec.policy.quorum;
+    let started_at = clock::monotonic();
     let is_streaming = accepts_ndjson(&headers);
     let preview =
         query.preview.then(|| PreviewReader { api: api.clone(), organisation, id, include_bodies });
@@ -122,7 +126,8 @@ pub(super) fn select_agents(
     spec: &MonitorSpec,
 ) -> (Vec<(String, String)>, Vec<types::MissingRegion>) {
     let monitor = Monitor::from_spec(MonitorId::nil(), 0, spec);
-    let (mut agents, mut missing) = (Vec::new(), Vec::new());
+    let mut agents = Vec::new();
+    let mut missing = Vec::new();
     let matching_regions = fleet.regions.iter().filter(|region| monitor.runs_in(region));
     let explicit_regions = spec.regions.iter().filter(|_| !spec.runs_in_all_regions());
     let regions: BTreeSet<&String> = matching_regions.map(|region| &region.name).chain(explicit_regions).collect();

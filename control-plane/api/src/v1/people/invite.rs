@@ -57,10 +57,11 @@ pub(super) async fn invite(
     let organisation_name = organisations::name(&mut tx, organisation).await?.unwrap_or_default();
     let inviter = links::creator_email(&mut tx, &link).await?.unwrap_or_else(|| "An admin".to_owned());
     let settings = api.shared.settings();
-    let next_step = match methods::allows_passwords(&mut tx, &settings.oidc, organisation).await? {
-        true => "choose a password",
-        false => "sign in with the account of your company",
-    };
+    let next_step = if methods::allows_passwords(&mut tx, &settings.oidc, organisation).await? {
+"choose a password"
+} else {
+"sign in with the account of your company"
+};
     tx.commit().await?;
 
     let path = format!("/ui/join#{token}");

@@ -21,7 +21,8 @@ pub(super) async fn list(
     State(api): State<Api>,
     Admin(caller): Admin,
 ) -> Result<Json<types::People>, Problem> {
-    let (organisation, oidc) = (caller.organisation, &api.shared.settings().oidc);
+    let organisation = caller.organisation;
+    let oidc = &api.shared.settings().oidc;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let has_provider = methods::has_provider(&mut tx, oidc, organisation).await?;

@@ -68,7 +68,8 @@ impl VerifiedAdmin {
         if role <= self.role {
             return Ok(());
         }
-        let (target_role, caller_role) = (role.as_str(), self.role.as_str());
+        let target_role = role.as_str();
+        let caller_role = self.role.as_str();
         Err(Problem::forbidden(format!("their role is {target_role} and yours is {caller_role}")))
     }
 }
@@ -88,12 +89,11 @@ async fn load_managed_user(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<(
 /// password to change their own sign-in methods.
 async fn load_other_managed_user(tx: &mut Tx, caller: &Caller, id: UserId) -> Result<User, Problem> {
     let (admin, user) = load_managed_user(tx, caller, id).await?;
-    match admin.user_id == id {
-        true => {
-            Err(Problem::forbidden("change your own account under Settings, or ask another admin"))
-        }
-        false => Ok(user),
-    }
+    if admin.user_id == id {
+Err(Problem::forbidden("change your own account under Settings, or ask another admin"))
+} else {
+Ok(user)
+}
 }
 
 async fn ensure_not_last_owner(tx: &mut Tx, user: &User) -> Result<(), Problem> {

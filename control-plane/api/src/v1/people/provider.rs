@@ -65,8 +65,9 @@ pub(in crate::v1) async fn require_provider(
     settings: &OidcSettings,
     caller: &Caller,
 ) -> Result<(), Problem> {
-    match methods::has_provider(tx, settings, caller.organisation).await? {
-        true => Ok(()),
-        false => Err(Problem::conflict("this organisation has no sign-in provider")),
-    }
+    if methods::has_provider(tx, settings, caller.organisation).await? {
+Ok(())
+} else {
+Err(Problem::conflict("this organisation has no sign-in provider"))
+}
 }

@@ -59,7 +59,8 @@ async fn collect_metrics(
 ) -> Result<(Vec<ProbeSample>, Vec<Gauge>), Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
-    let (mut readings, mut cursor) = (Vec::new(), String::new());
+    let mut readings = Vec::new();
+    let mut cursor = String::new();
     let mut info = Gauge::new("probe_monitor_info", "An enabled monitor, with its labels.");
 
     loop {
@@ -78,8 +79,8 @@ async fn collect_metrics(
             let recent = recent.remove(&monitor.id).unwrap_or_default();
             let age_ms = u64::try_from((now - monitor.created_at).as_millis()).unwrap_or(0);
             let rounds = u128::from(age_ms) / monitor.spec.interval.0.as_millis().max(1);
-            let (rounds, policy) =
-                (u32::try_from(rounds).unwrap_or(u32::MAX), &monitor.spec.policy);
+            let rounds = u32::try_from(rounds).unwrap_or(u32::MAX);
+            let policy = &monitor.spec.policy;
             readings.extend(regions.filter_map(|((_, region_id), result)| {
                 let compute_ratio = |_| recent.success_ratio(*region_id, policy.fail_after, rounds);
                 let success_ratio = policy.failure_rate.0.map(compute_ratio);

@@ -46,7 +46,8 @@ pub(super) async fn create(
         BeginOutcome::Replayed(response) => return Ok(response),
     };
     let organisation = caller.organisation;
-    let (tx, now) = (&mut create.tx, create.now);
+    let tx = &mut create.tx;
+    let now = create.now;
     if regions::count(tx, organisation).await? >= limits::MAX_REGIONS_PER_ORGANISATION {
         return Err(Problem::conflict("an organisation may have at most 256 regions"));
     }

@@ -30,7 +30,8 @@ async fn report(
     Params(query): Params<ReportQuery>,
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let (format, request) = (query.output_format()?, query.to_request(tx.now().await?)?);
+    let format = query.output_format()?;
+    let request = query.to_request(tx.now().await?)?;
     if !validate_monitor_names(&mut tx, caller.organisation, &request.monitors).await?.is_empty() {
         let message = "must be the present names of monitors, or the last names of deleted ones";
         return Err(Problem::invalid_field("monitor", message));

@@ -75,7 +75,8 @@ impl ReportQuery {
             param.as_deref().map(str::trim).filter(|value| !value.is_empty()).map(str::to_owned)
         };
         let labels = self.label.as_deref().map(parse_label_filters).transpose()?.unwrap_or_default();
-        let (label_count, calendar) = (labels.len(), Calendar::new(self.time_zone.as_deref()));
+        let label_count = labels.len();
+        let calendar = Calendar::new(self.time_zone.as_deref());
         let names = self.monitor.iter().flat_map(|names| names.split(','));
         let request = ReportRequest {
             period: self.resolve_period(&calendar, now)?,

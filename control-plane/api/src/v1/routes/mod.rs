@@ -107,7 +107,8 @@ impl CrudResource for types::Route {
     async fn build_row(ctx: &mut Context<'_>, new: RouteBody) -> Result<StoredRoute, Problem> {
         let RouteBody { name, matches, channels, escalate, hours } = new;
         let route = Route { name, matcher: convert_match(matches), channels, escalate, hours };
-        let (id, now) = (hyperverge_control_base::clock::new_id(), ctx.now);
+        let id = hyperverge_control_base::clock::new_id();
+        let now = ctx.now;
         Ok(StoredRoute { id, route, revision: 1, created_at: now, updated_at: now })
     }
 

@@ -27,8 +27,8 @@ impl Secrets {
         body: JsonBody,
         (existing_id, values): (Option<SecretId>, &SourceValues),
     ) -> Result<UpsertOutcome, Problem> {
-        let (organisation, draft) =
-            (caller.organisation, body.parse_create::<types::NewNamedSecret>(&returned::SECRET)?);
+        let organisation = caller.organisation;
+        let draft = body.parse_create::<types::NewNamedSecret>(&returned::SECRET)?;
         if let Some(before) = SECRETS.lock_optional(tx, organisation, existing_id).await? {
             let change = (draft.map(SecretChange::from), values);
             let (secret, changes) = update_locked(tx, api, caller, before, change).await?;

@@ -103,13 +103,14 @@ async fn require_unused(
     const MAX_NAMES_IN_ERROR: i64 = 5;
     let owners = uses::list_owners(tx, organisation, id, MAX_NAMES_IN_ERROR).await?;
     let names: Vec<String> = owners.iter().map(|owner| format!("{} {}", owner.kind, owner.name)).collect();
-    match names.is_empty() {
-        true => Ok(()),
-        false => Err(Problem::conflict(format!(
+    if names.is_empty() {
+Ok(())
+} else {
+Err(Problem::conflict(format!(
             "this secret is in use, so it cannot be {action}: {}",
             names.join(", ")
-        ))),
-    }
+        )))
+}
 }
 
 fn map_name_conflict(error: StoreError) -> Problem {

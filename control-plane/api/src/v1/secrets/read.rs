@@ -19,7 +19,8 @@ pub(super) async fn list(
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
 ) -> Result<Paged<types::Secret>, Problem> {
-    let (after, limit) = (query.cursor_id()?, query.fetch_limit()?);
+    let after = query.cursor_id()?;
+    let limit = query.fetch_limit()?;
     let mut tx = api.shared.store.read().await?;
     let mut secrets = Vec::new();
     for row in SECRETS.list(&mut tx, caller.organisation, after, limit, Vec::new()).await? {

@@ -52,7 +52,8 @@ pub(super) async fn update_locked(
     before: StoredSecret,
     (change, values): (Draft<SecretChange>, &SourceValues),
 ) -> Result<(types::Secret, Changes), Problem> {
-    let (organisation, now) = (caller.organisation, tx.now().await?);
+    let organisation = caller.organisation;
+    let now = tx.now().await?;
     let forbidden =
         || Problem::forbidden("only admins change the name, hosts and source of a secret");
     let source = change.value.source.as_ref().map(|source| source.as_ref().and_then(|source| source.parse().ok()));
@@ -116,7 +117,8 @@ pub(super) fn apply_change(
     draft: Draft<SecretChange>,
     (values, now): (&SourceValues, Timestamp),
 ) -> Result<StoredSecret, Problem> {
-    let (change, mut problems) = (&draft.value, Vec::new());
+    let change = &draft.value;
+    let mut problems = Vec::new();
     row.name = change.name.as_deref().map_or(row.name, |name| name.trim().to_owned());
     problems.extend((!is_valid_name(&row.name)).then(|| FieldProblem::new("name", NAME_RULE)));
     match change.hosts.as_deref().map(normalise_hosts) {

@@ -26,7 +26,8 @@ impl CrudResource for types::StatusPage {
     const LIMIT: (i64, &'static str) = (limits::MAX_STATUS_PAGES, "status pages");
 
     async fn build_row(ctx: &mut Context<'_>, new: CreateStatusPage) -> Result<StoredPage, Problem> {
-        let (id, now) = (hyperverge_control_base::clock::new_id(), ctx.now);
+        let id = hyperverge_control_base::clock::new_id();
+        let now = ctx.now;
         Ok(StoredPage { id, page: new.into(), revision: 1, created_at: now, updated_at: now })
     }
 
@@ -130,7 +131,9 @@ async fn validate_references(
     page: &StatusPage,
     stored: &StatusPage,
 ) -> Result<Vec<FieldProblem>, StoreError> {
-    let (organisation, monitor_names, stored_names) = (ctx.caller.organisation, page.monitor_names(), stored.monitor_names());
+    let organisation = ctx.caller.organisation;
+    let monitor_names = page.monitor_names();
+    let stored_names = stored.monitor_names();
     references::lock_referenced_monitors(ctx.tx, organisation, monitor_names.difference(&stored_names).cloned().collect()).await?;
     let existing_monitors = monitors::ids_by_name(ctx.tx, organisation, monitor_names.into_iter().collect()).await?;
 
@@ -160,7 +163,8 @@ pub(in crate::v1) async fn propagate_region_rename(
     caller: Caller,
     (from, to): (&str, &str),
 ) -> Result<(), Problem> {
-    let (organisation, now) = (caller.organisation, tx.now().await?);
+    let organisation = caller.organisation;
+    let now = tx.now().await?;
     let mut pages =
         STATUS_PAGES.list(tx, organisation, None, limits::MAX_STATUS_PAGES, Vec::new()).await?;
     pages.retain(|row| row.page.response_times.iter().any(|entry| entry.region == from));

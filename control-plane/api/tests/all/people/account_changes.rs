@@ -62,7 +62,8 @@ async fn issue_credentials(fixture: &SsoFixture, id: UserId, email: &str) -> Cre
     let api_token = fixture.create_api_token(access_token, "admin").await;
     let derived_token = fixture.create_api_token(&api_token, "admin").await;
 
-    let (mut invitations, mut enrollment_tokens) = (Vec::new(), Vec::new());
+    let mut invitations = Vec::new();
+    let mut enrollment_tokens = Vec::new();
     for bearer in [access_token, &derived_token] {
         let body = json!({ "email": format!("{}@example.com", clock::new_id::<Uuid>()), "role": "viewer" });
         invitations.push(token_from_link(
@@ -73,7 +74,9 @@ async fn issue_credentials(fixture: &SsoFixture, id: UserId, email: &str) -> Cre
     }
 
     let (reset_token, hash) = opaque::LINK.generate(&mut clock::rng());
-    let (organisation_id, email, role) = (fixture.organisation, email.to_owned(), Role::Admin);
+    let organisation_id = fixture.organisation;
+    let email = email.to_owned();
+    let role = Role::Admin;
     let link = Link {
         organisation_id,
         email,
@@ -89,7 +92,8 @@ async fn issue_credentials(fixture: &SsoFixture, id: UserId, email: &str) -> Cre
 }
 
 async fn apply_change(fixture: &SsoFixture, change: AccountChange, email: &str) {
-    let (app, path) = (&fixture.app, fixture.user_path(email).await);
+    let app = &fixture.app;
+    let path = fixture.user_path(email).await;
     let name = email.trim_end_matches("@example.com");
     match change {
         AccountChange::None => return,
@@ -176,7 +180,8 @@ async fn account_changes_revoke_or_downgrade_credentials() {
 #[tokio::test]
 async fn transferred_token_survives_removal_of_creator() {
     let fixture = SsoFixture::new(TestApp::new().await).await;
-    let (app, owner) = (&fixture.app, &fixture.owner_token);
+    let app = &fixture.app;
+    let owner = &fixture.owner_token;
     let (id, email) = app.create_user(fixture.organisation, Role::Admin).await;
     let credentials = issue_credentials(&fixture, id, &email).await;
     let path = fixture.user_path(&email).await;

@@ -12,7 +12,8 @@ use serde_json::json;
 async fn user_or_admin_can_link_sso_identity() {
     on_both_databases(async |store| {
         let fixture = SsoFixture::new(TestApp::with_store(store)).await;
-        let (app, owner) = (&fixture.app, &fixture.owner_token);
+        let app = &fixture.app;
+        let owner = &fixture.owner_token;
         let link_response = app
             .post("/api/v1/me/provider", owner, json!({ "password": PASSWORD }))
             .await

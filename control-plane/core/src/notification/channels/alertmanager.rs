@@ -138,7 +138,8 @@ fn build_alert(outgoing: &OutgoingMessage) -> Value {
     }
 
     let Content::Notice(notice, _) = &outgoing.content else { return alert };
-    let (old, ended_at) = (outgoing.reference.as_ref(), alert_resolved_at(outgoing));
+    let old = outgoing.reference.as_ref();
+    let ended_at = alert_resolved_at(outgoing);
     // Reuse the existing labels on resolution even if the severity differs, so that the existing
     // alert is resolved.
     let existing =

@@ -130,7 +130,9 @@ pub(super) fn escape_and_truncate(
     limit: usize,
     escape: impl Fn(char) -> Option<&'static str>,
 ) -> String {
-    let (mut output, mut length, mut truncate_at) = (String::with_capacity(text.len()), 0, 0);
+    let mut output = String::with_capacity(text.len());
+    let mut length = 0;
+    let mut truncate_at = 0;
     let mut buffer = [0; 4];
     for c in text.chars() {
         let part = escape(c).unwrap_or_else(|| &*c.encode_utf8(&mut buffer));

@@ -44,7 +44,8 @@ impl Channel for GoogleChatConfig {
     }
 
     fn payload(&self, outgoing: &OutgoingMessage) -> Payload {
-        let (mut url, mut body) = (self.url.clone(), build_message(outgoing));
+        let mut url = self.url.clone();
+        let mut body = build_message(outgoing);
         if let (Content::Notice(notice, _), Ok(mut parsed)) = (&outgoing.content, parse_url(&url))
             && notice.digest.is_none()
         {

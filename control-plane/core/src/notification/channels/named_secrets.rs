@@ -43,7 +43,8 @@ pub fn resolve_channel_secrets(
     config: &ChannelConfig,
     secrets: &NamedSecrets,
 ) -> Result<ChannelConfig, Vec<FieldProblem>> {
-    let (mut resolved, mut size) = (config.clone(), SubstitutionSize::default());
+    let mut resolved = config.clone();
+    let mut size = SubstitutionSize::default();
     for secret in resolved.secrets() {
         size.add(&secret.field, secret.text, secrets);
     }

@@ -59,7 +59,8 @@ pub fn restore_channel_secrets(
         return reject(not_stored);
     };
 
-    let (mut restored, mut stored_copy) = (new.clone(), stored.clone());
+    let mut restored = new.clone();
+    let mut stored_copy = stored.clone();
     let stored_secrets = stored_copy.secrets();
     for secret in restored.secrets() {
         if let Some(original) = stored_secrets.iter().find(|original| original.field == secret.field) {

@@ -130,7 +130,8 @@ impl Channel for SlackConfig {
             return None;
         }
         let response: Value = serde_json::from_str(response_body).ok()?;
-        let (channel, ts) = (response["channel"].as_str()?, response["ts"].as_str()?);
+        let channel = response["channel"].as_str()?;
+        let ts = response["ts"].as_str()?;
         Some(json!({ "channel": channel, "ts": ts }))
     }
 

@@ -84,7 +84,8 @@ impl Channel for SlackWebhookConfig {
 /// compatible servers may use any path.
 fn looks_like_webhook_url(url: &str) -> bool {
     let Ok(url) = parse_url(url) else { return false };
-    let (host, path) = (url.host_str().unwrap_or_default(), url.path().trim_matches('/'));
+    let host = url.host_str().unwrap_or_default();
+    let path = url.path().trim_matches('/');
     if path == MARKER {
         return true;
     }
@@ -97,7 +98,8 @@ fn looks_like_webhook_url(url: &str) -> bool {
 
 pub(super) fn build_message(outgoing: &OutgoingMessage) -> Value {
     let content = &outgoing.message;
-    let (summary, lists) = (format_summary(content), format_lists(content));
+    let summary = format_summary(content);
+    let lists = format_lists(content);
     let page = page_url(content).unwrap_or_default();
     let mut blocks = vec![json!({
         "type": "header", "text": plain_text(&content.headline, MAX_SLACK_HEADER_CHARS)
@@ -252,7 +254,8 @@ mod tests {
     #[test]
     fn classifies_slack_responses() {
         let classify = |status, body: &str| {
-            let (body, error) = (body.to_owned(), format!("answered {status}"));
+            let body = body.to_owned();
+            let error = format!("answered {status}");
             config().classify_response(HttpResponse { status, retry_after: None, body, description: error })
         };
         let gone = |error: &str| AttemptResult::Gone { error: error.into() };

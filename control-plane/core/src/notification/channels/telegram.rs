@@ -119,7 +119,8 @@ impl Channel for TelegramConfig {
 
     fn classify_response(&self, response: HttpResponse) -> AttemptResult {
         let body: Value = serde_json::from_str(&response.body).unwrap_or_default();
-        let (description, parameters) = (body["description"].as_str().unwrap_or_default(), &body["parameters"]);
+        let description = body["description"].as_str().unwrap_or_default();
+        let parameters = &body["parameters"];
         let gone = |reason: &str| AttemptResult::Gone { error: format!("{reason} ({})", response.description) };
         if let Some(id) = parameters["migrate_to_chat_id"].as_i64() {
             return gone(&format!("the group has a new id: change chat_id to {id}"));

@@ -83,10 +83,11 @@ impl Channel for TwilioConfig {
         }
         problems.extend(self.api_key.as_ref().and_then(|key| validate_key("config.api_key", key)));
         problems.extend(validate_key("config.token", &self.token));
-        problems.extend(match self.call && !is_phone_number(&self.from) {
-            true => Some(FieldProblem::new("config.from", INVALID_NUMBER_MESSAGE)),
-            false => super::validate_password("config.from", &self.from),
-        });
+        problems.extend(if self.call && !is_phone_number(&self.from) {
+Some(FieldProblem::new("config.from", INVALID_NUMBER_MESSAGE))
+} else {
+super::validate_password("config.from", &self.from)
+});
 
         if !(1..=MAX_PHONE_RECIPIENTS).contains(&self.to.len()) {
             problems.push(FieldProblem::new(
@@ -127,7 +128,8 @@ impl Channel for TwilioConfig {
             "Messages"
         };
 
-        let (base, account) = (self.url.trim_end_matches('/'), &self.account_sid);
+        let base = self.url.trim_end_matches('/');
+        let account = &self.account_sid;
         let request = HttpRequest::form(
             format!("{base}/2010-04-01/Accounts/{account}/{resource}.json"),
             &fields,
@@ -150,7 +152,8 @@ impl Channel for TwilioConfig {
     fn receipt_request(&self, response_body: &str) -> Option<HttpRequest> {
         let sid = serde_json::from_str::<Receipt>(response_body).ok()?.sid;
         let is_sms = sid.starts_with("SM") && sid.bytes().all(|b| b.is_ascii_alphanumeric());
-        let (base, account) = (self.url.trim_end_matches('/'), &self.account_sid);
+        let base = self.url.trim_end_matches('/');
+        let account = &self.account_sid;
         let url = format!("{base}/2010-04-01/Accounts/{account}/Messages/{sid}.json");
         let request = HttpRequest { method: "GET", ..HttpRequest::form(url, &[]) };
         is_sms.then(|| request.with_basic_auth(self.api_key.as_ref().unwrap_or(account), &self.token))

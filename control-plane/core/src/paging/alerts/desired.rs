@@ -33,7 +33,8 @@ impl AlertSnapshot {
         incident: &Incident,
         now: Timestamp,
     ) -> Option<ActiveSuppression> {
-        let (paging, ids) = (&self.paging, [incident.id, self.lead_id(incident)]);
+        let paging = &self.paging;
+        let ids = [incident.id, self.lead_id(incident)];
         incident_suppression(&paging.suppressions, &paging.routing_facts(incident), &ids, now)
     }
 
@@ -97,7 +98,8 @@ pub(super) fn update_severities(snapshot: &mut AlertSnapshot, sent: &SentAlerts,
 
 impl Reconciler<'_> {
     pub(super) fn add_desired_alerts(&mut self, sent: &mut SentAlerts) {
-        let (snapshot, routes) = (self.snapshot, &self.recipients.routes);
+        let snapshot = self.snapshot;
+        let routes = &self.recipients.routes;
         let next_route_change = routes.iter().filter_map(|route| route.next_change(self.now)).min();
 
         for incident in snapshot.paging.incidents.values() {

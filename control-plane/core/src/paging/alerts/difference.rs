@@ -59,10 +59,11 @@ impl<'a> Reconciler<'a> {
     ) {
         let Some(alert) = self.build_alert(key, rows) else { return };
         let incidents: Vec<&Incident> = alert.members.iter().map(|member| member.incident).collect();
-        let message = match alert.members.iter().any(Member::is_failing) {
-            true => self.next_message(&alert, &incidents, step),
-            false => self.should_resolve(&alert).then_some((NoticeKind::Resolved, None)),
-        };
+        let message = if alert.members.iter().any(Member::is_failing) {
+self.next_message(&alert, &incidents, step)
+} else {
+self.should_resolve(&alert).then_some((NoticeKind::Resolved, None))
+};
         let queued = message.map(|(kind, follow_up)| {
             self.due_reminder(key.channel_id, &incidents, (self.now, true));
             (kind, self.queue_message(&alert, kind, follow_up))

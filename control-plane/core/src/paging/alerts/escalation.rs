@@ -26,7 +26,8 @@ type DueSteps = BTreeMap<AlertKey, NoticeFollowUp>;
 impl<'a> Reconciler<'a> {
     /// Adds incidents to the alerts of every channel whose escalation step is due.
     pub(super) fn apply_escalations(&mut self, sent: &mut SentAlerts) -> DueSteps {
-        let (snapshot, mut steps) = (self.snapshot, DueSteps::new());
+        let snapshot = self.snapshot;
+        let mut steps = DueSteps::new();
         for route in self.recipients.routes.iter().filter(|route| !route.escalate.is_empty()) {
             let Some(since) = route.active_since(self.now) else { continue };
             let mut by_lead: BTreeMap<IncidentId, Vec<&Incident>> = BTreeMap::new();
@@ -49,12 +50,14 @@ impl<'a> Reconciler<'a> {
         sent: &mut SentAlerts,
         steps: &mut DueSteps,
     ) {
-        let (snapshot, recipients) = (self.snapshot, self.recipients);
+        let snapshot = self.snapshot;
+        let recipients = self.recipients;
         let Some(first) = matched.iter().min_by_key(|incident| announced_at(incident)) else { return };
         let incident_ids = [first.id, snapshot.lead_id(first)].map(IncidentId::as_uuid);
         let ids = first.monitor_id().map(MonitorId::as_uuid).into_iter().chain(incident_ids);
         let paused = ids.filter_map(|id| snapshot.suppressed_periods.get(&id)).flatten();
-        let (from, paused) = (announced_at(first).max(since), merge_ranges(paused.cloned().collect()));
+        let from = announced_at(first).max(since);
+        let paused = merge_ranges(paused.cloned().collect());
 
         // If several steps became due during downtime, each channel only gets the last of them.
         for (index, step) in route.escalate.iter().enumerate() {
@@ -131,7 +134,8 @@ impl<'a> Reconciler<'a> {
     /// Returns `true` if the channel is responsible for the incident, either now or in a later
     /// escalation step.
     fn is_responsible(&self, incident: &Incident, channel_id: ChannelId) -> bool {
-        let (recipients, paging) = (self.recipients, &self.snapshot.paging);
+        let recipients = self.recipients;
+        let paging = &self.snapshot.paging;
         let routes = matching_routes(recipients.active_routes(), &paging.routing_facts(incident));
         let steps = routes.into_iter().flat_map(|route| &route.escalate);
         recipients.channels_for_incident(paging, incident).contains(&channel_id)
@@ -146,7 +150,8 @@ fn announced_at(incident: &Incident) -> Timestamp {
 
 /// Returns the time at which `delay` will have elapsed since `from`, not counting time in `pauses`.
 fn deadline_excluding_pauses(from: Timestamp, delay: TimeDelta, pauses: &[Range<Timestamp>]) -> Timestamp {
-    let (mut cursor, mut remaining) = (from, delay);
+    let mut cursor = from;
+    let mut remaining = delay;
     for pause in pauses {
         if pause.start >= cursor + remaining {
             break;

@@ -227,7 +227,8 @@ impl<'a> Reconciler<'a> {
             matching.map(|channel| channel.name.as_str()).collect::<Vec<_>>()
         };
 
-        let (enabled, disabled) = (names(false), names(true));
+        let enabled = names(false);
+        let disabled = names(true);
         let verb = if disabled.len() == 1 { "is" } else { "are" };
         let disabled =
             (!disabled.is_empty()).then(|| format!("{} {verb} disabled", disabled.join(", ")));

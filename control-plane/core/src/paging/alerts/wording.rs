@@ -122,11 +122,13 @@ fn title_and_summary(
     incidents: &[&Incident],
     is_failing: impl Fn(&Incident) -> bool,
 ) -> (String, String) {
-    let (cause, still_failing) = (&group.cause, |incident: &&&Incident| is_failing(incident));
+    let cause = &group.cause;
+    let still_failing = |incident: &&&Incident| is_failing(incident);
     let is_parent =
         |incident: &&&Incident| cause.kind == CauseKind::Parent && incident.subject_name == cause.value;
     if let Some(parent) = incidents.iter().find(is_parent) {
-        let (name, failing_count) = (&parent.subject_name, incidents.iter().filter(still_failing).count());
+        let name = &parent.subject_name;
+        let failing_count = incidents.iter().filter(still_failing).count();
         return match (is_failing(parent), failing_count) {
             (true, 1) => (name.clone(), format!("{name} is down")),
             (true, _) => (
@@ -141,7 +143,8 @@ fn title_and_summary(
     }
 
     let members: Vec<&Incident> = incidents.iter().copied().filter(|incident| !is_suppressed_dependant(group, incident)).collect();
-    let (count, failing_count) = (members.len(), members.iter().filter(still_failing).count());
+    let count = members.len();
+    let failing_count = members.iter().filter(still_failing).count();
     let is_outage = members.iter().any(|incident| incident.paged);
     let verdict =
         group_verdict(!is_outage, members.iter().all(|incident| incident.verdict == Verdict::Degraded));

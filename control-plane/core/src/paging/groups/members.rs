@@ -127,7 +127,8 @@ impl Planner<'_> {
             }
         }
 
-        let (mut stack, mut descendants) = (members.to_vec(), BTreeSet::new());
+        let mut stack = members.to_vec();
+        let mut descendants = BTreeSet::new();
         while let Some(position) = stack.pop() {
             let name = self.input.candidates[position].name.as_str();
             let direct_children = children.remove(name).unwrap_or_default();

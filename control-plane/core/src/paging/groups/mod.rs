@@ -33,7 +33,8 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn run(mut self) -> Plan {
-        let (mut outages, mut warnings) = (Vec::new(), Vec::new());
+        let mut outages = Vec::new();
+        let mut warnings = Vec::new();
         for (position, candidate) in self.input.candidates.iter().enumerate() {
             match self.stages[position].clone() {
                 NotificationStep::Idle | NotificationStep::OutagePending | NotificationStep::WarningPending => {}

@@ -17,7 +17,8 @@ impl<'a> Planner<'a> {
             return ready;
         }
 
-        let (input, warnings) = (self.input, WarningIndex::new(self.input));
+        let input = self.input;
+        let warnings = WarningIndex::new(self.input);
         ready.retain(|position| {
             let candidate = &input.candidates[*position];
             let group = self.find_matching_group(candidate, true);
@@ -131,10 +132,11 @@ impl<'a> Planner<'a> {
             let is_notified = candidate.paged && !candidate.resolved && candidate.pending.is_empty();
             let opens_soon = self.stages[*position] == NotificationStep::OutagePending;
             let can_join = self.current_group(candidate).is_none_or(|group| group.is_low_priority);
-            match low_priority {
-                true => self.stages[*position] == NotificationStep::WarningPending,
-                false => (is_notified || opens_soon) && can_join,
-            }
+            if low_priority {
+self.stages[*position] == NotificationStep::WarningPending
+} else {
+(is_notified || opens_soon) && can_join
+}
         });
         groupable.map(|(position, _)| position)
     }

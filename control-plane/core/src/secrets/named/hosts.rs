@@ -66,7 +66,8 @@ pub fn normalise_hosts(entries: &[String]) -> Result<Vec<String>, Vec<FieldProbl
         return Err(vec![FieldProblem::new("hosts", rule)]);
     }
 
-    let (mut hosts, mut problems) = (Vec::new(), Vec::new());
+    let mut hosts = Vec::new();
+    let mut problems = Vec::new();
     for (index, text) in entries.iter().enumerate() {
         match parse_entry(text).map(|(host, is_wildcard)| host.to_canonical_string(if is_wildcard { "*." } else { "" })) {
             Some(host) if hosts.contains(&host) => {}

@@ -51,7 +51,8 @@ impl NamedSecret {
     /// Returns an error for `field` if this secret may not be sent to `destination`, which is a URL
     /// or `host:port`.
     pub(crate) fn check_destination(&self, field: &str, destination: &str) -> Option<FieldProblem> {
-        let (name, hosts) = (&self.name, self.hosts.join(", "));
+        let name = &self.name;
+        let hosts = self.hosts.join(", ");
         let rule = format!("sends the secret {name} to another host than its own: {hosts}");
         (!hosts::is_allowed(&self.hosts, destination)).then(|| FieldProblem::new(field, rule))
     }

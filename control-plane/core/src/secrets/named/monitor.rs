@@ -63,7 +63,8 @@ pub fn substitute_monitor_secrets(
     spec: &MonitorSpec,
     secrets: &NamedSecrets,
 ) -> Result<MonitorSpec, Vec<FieldProblem>> {
-    let (mut substituted, mut problems) = (spec.clone(), Vec::new());
+    let mut substituted = spec.clone();
+    let mut problems = Vec::new();
     let mut size = SubstitutionSize::default();
     visit_reference_sites(&mut substituted, |site| size.add(&site.field, site.text, secrets));
     size.check()?;

@@ -53,7 +53,8 @@ pub(super) fn primary_destination(spec: &MonitorSpec) -> String {
 
 /// Calls `visitor` for every field that may contain secret references.
 pub(super) fn visit_reference_sites(spec: &mut MonitorSpec, mut visitor: impl FnMut(ReferenceSite<'_>)) {
-    let (target, http) = (primary_destination(spec), spec.http.clone());
+    let target = primary_destination(spec);
+    let http = spec.http.clone();
     // Visit each step separately, because a step's name could mimic any field path.
     let mut steps = std::mem::take(&mut spec.flow.steps);
     places::visit_sensitive_fields(spec, |field, format, text| {
@@ -62,8 +63,11 @@ pub(super) fn visit_reference_sites(spec: &mut MonitorSpec, mut visitor: impl Fn
     });
 
     for (index, step) in steps.iter_mut().enumerate() {
-        let (address, prefix) = (step.address(&target), format!("flow.steps[{}].", step.name));
-        let (headers, body, auth) = (step.headers.clone(), step.body.clone(), step.auth.clone());
+        let address = step.address(&target);
+        let prefix = format!("flow.steps[{}].", step.name);
+        let headers = step.headers.clone();
+        let body = step.body.clone();
+        let auth = step.auth.clone();
         let request = HttpOptions { headers, body, auth, ..HttpOptions::default() };
         places::visit_steps(std::slice::from_mut(step), |field, format, text| {
             let name = &field[prefix.len()..];

@@ -23,8 +23,8 @@ fn flow_fields(steps: Value) -> Value {
 /// Returns test cases of monitor fields, the JSON pointer to the reference, and the expected value
 /// after substitution.
 fn substitution_cases() -> Vec<(Value, &'static str, &'static str)> {
-    let (reference, form_headers) =
-        ("{{secret.KEY}}", json!({ "Content-Type": "application/x-www-form-urlencoded" }));
+    let reference = "{{secret.KEY}}";
+    let form_headers = json!({ "Content-Type": "application/x-www-form-urlencoded" });
     let post = |headers: &Value, body: &str| json!({ "http": { "method": "POST", "headers": headers, "body": body } });
     vec![
         (
@@ -155,7 +155,8 @@ fn crafted_step_name_cannot_bypass_host_check() {
 
 #[test]
 fn options_that_could_leak_secret_require_admin() {
-    let (auth, secrets) = (json!({ "bearer": "{{secret.KEY}}" }), single_secret("a", &["api.test"]));
+    let auth = json!({ "bearer": "{{secret.KEY}}" });
+    let secrets = single_secret("a", &["api.test"]);
     let client = json!({ "oauth2": { "token_url": "https://api.test/token", "client_id": "a", "client_secret": "{{secret.KEY}}" } });
     let plain = monitor_with(json!({ "http": { "auth": auth } }));
     assert_eq!(admin_required_error(&plain, None, &secrets), None);

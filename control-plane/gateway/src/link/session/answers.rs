@@ -13,7 +13,8 @@ use prost::Message;
 
 impl Session<'_> {
     pub(super) async fn handle_trial_result(&mut self, response: TrialAnswer) {
-        let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
+        let agent = &self.admitted.agent;
+        let shared = &self.gateway.shared;
         let Ok(id) = TrialId::from_slice(&response.trial_id) else { return };
         let row = redact_encoded_row(&response.row);
 
@@ -21,7 +22,8 @@ impl Session<'_> {
             let mut tx = shared.store.begin().await?;
             trials::record_result(&mut tx, agent.organisation_id, &agent.id, id, &row).await?;
             if let Some(preview) = response.preview.as_ref().filter(|preview| !preview.answers.is_empty()) {
-                let (keys, organisation) = (&shared.keys, agent.organisation_id);
+                let keys = &shared.keys;
+                let organisation = agent.organisation_id;
                 trials::previews::save(&mut tx, keys, organisation, id, &agent.id, preview).await?;
             }
             tx.commit().await
@@ -33,7 +35,8 @@ impl Session<'_> {
     }
 
     pub(super) async fn handle_trace_result(&mut self, response: TraceAnswer) {
-        let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
+        let agent = &self.admitted.agent;
+        let shared = &self.gateway.shared;
         let Ok(id) = TraceId::from_slice(&response.trace_id) else { return };
         let path = NetworkPath::from_wire(&response);
         let store_result = async {

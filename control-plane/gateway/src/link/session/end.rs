@@ -50,6 +50,7 @@ pub(in crate::link) fn close_details(close_reason: &CloseReason) -> (Option<Refu
         CloseReason::Evicted(EvictionReason::Blocked(state)) => refusal::for_agent_state(*state, None),
         CloseReason::Rejected(rejection) => rejection.clone(),
     };
-    let (code, reason) = (rejection.code as u32, rejection.message.clone());
+    let code = rejection.code as u32;
+    let reason = rejection.message.clone();
     (Some(rejection), code, reason)
 }

@@ -11,7 +11,8 @@ use hyperverge_protocol::wire::TrustedKeys;
 impl Session<'_> {
     pub(super) async fn send_addresses(&mut self) -> Result<(), CloseReason> {
         if self.supports_address_updates {
-            let (keys, settings) = (&self.gateway.shared.keys, self.settings.borrow().clone());
+            let keys = &self.gateway.shared.keys;
+            let settings = self.settings.borrow().clone();
             self.send.write(addresses::signed_frame(&settings, keys, &self.admitted.agent.id)).await?;
         }
         Ok(())

@@ -13,7 +13,8 @@ use prost::Message;
 
 impl Session<'_> {
     pub(super) async fn send_latest_set(&mut self) -> Result<(), CloseReason> {
-        let (agent, accepted_version) = (&self.admitted.agent, self.set_delivery.accepted_version);
+        let agent = &self.admitted.agent;
+        let accepted_version = self.set_delivery.accepted_version;
         let keys = &self.gateway.shared.keys;
         let mut tx = self.gateway.shared.store.read().await?;
         let set =
@@ -24,7 +25,8 @@ impl Session<'_> {
             return Ok(());
         };
 
-        let (version, bytes) = (set.version, set.parts.iter().map(Vec::len).sum());
+        let version = set.version;
+        let bytes = set.parts.iter().map(Vec::len).sum();
         for body in frames_for_set(set)? {
             self.send.write(body).await?;
         }

@@ -71,7 +71,8 @@ async fn backtest_request(fleet: &Fleet, monitor: MonitorId) -> BacktestParams {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let current = monitors::get(&mut tx, fleet.organisation, monitor).await.unwrap().unwrap().spec;
     let until = tx.now().await.unwrap();
-    let (proposed, from) = (current.clone(), until - TimeDelta::from_mins(10));
+    let proposed = current.clone();
+    let from = until - TimeDelta::from_mins(10);
     BacktestParams { proposed, current, from, until, group_wait: TimeDelta::ZERO }
 }
 

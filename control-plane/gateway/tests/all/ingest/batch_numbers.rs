@@ -140,7 +140,8 @@ async fn unassigned_rows_are_rejected_individually() {
 async fn superseded_session_does_not_consume_batch_number() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let (monitor, slot) = (fleet.add_monitor("shop").await, fleet.slot);
+        let monitor = fleet.add_monitor("shop").await;
+        let slot = fleet.slot;
         let old_batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
         fleet.execute("UPDATE agents SET session_id = organisation_id").await;
         assert_eq!(rejection_code(&fleet.send(0, &fleet.sign(0, &old_batch)).await), RefusalCode::Busy);

@@ -182,7 +182,8 @@ async fn transient_failure_stores_state_only_for_failing_region() {
 async fn unrequested_confirmations_are_rejected_and_duplicates_count_once() {
     on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 3).await;
-        let (monitor, other) = (fleet.add_monitor("shop").await, fleet.add_monitor("other").await);
+        let monitor = fleet.add_monitor("shop").await;
+        let other = fleet.add_monitor("other").await;
         let mut confirmation = trigger_confirmation(&mut fleet, monitor).await;
         let valid = confirmation_row(&confirmation, monitor, 1, 5, Outcome::Fail);
         let too_early = confirmation_row(&confirmation, monitor, 1, -1, Outcome::Fail);
@@ -280,7 +281,8 @@ async fn confirmation_skips_ineligible_agents_and_inconclusive_results() {
 async fn confirmation_ends_on_expiry_or_monitor_disable() {
     on_both_databases(async |store| {
         let mut fleet = fleet_with_confirmations(store, 2).await;
-        let (shop, other) = (fleet.add_monitor("shop").await, fleet.add_monitor("other").await);
+        let shop = fleet.add_monitor("shop").await;
+        let other = fleet.add_monitor("other").await;
         trigger_confirmation(&mut fleet, shop).await;
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
@@ -327,8 +329,8 @@ async fn concurrent_results_complete_confirmation_round() {
                     confirmation_row(&confirmation, monitor, index, i64::from(index) * 10, outcome)
                 });
                 let batch = fleet.next_batch(agent, rows.collect());
-                let (envelope, source) =
-                    (fleet.sign(agent, &batch), fleet.agents[agent].source.clone());
+                let envelope = fleet.sign(agent, &batch);
+                let source = fleet.agents[agent].source.clone();
                 submissions.spawn(async move { replica.submit(&source, &envelope).await.unwrap() });
             }
 
@@ -366,8 +368,8 @@ async fn concurrent_replicas_share_confirmation_caps() {
                 let slot = fleet.slot + round;
                 let rows = replica_monitors.iter().map(|id| row(*id, slot, Outcome::Fail)).collect();
                 let batch = fleet.next_batch(agent, rows);
-                let (envelope, source) =
-                    (fleet.sign(agent, &batch), fleet.agents[agent].source.clone());
+                let envelope = fleet.sign(agent, &batch);
+                let source = fleet.agents[agent].source.clone();
                 submissions.spawn(async move { replica.submit(&source, &envelope).await.unwrap() });
             }
 

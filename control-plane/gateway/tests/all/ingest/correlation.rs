@@ -77,7 +77,8 @@ async fn local_incident_escalates_notifies_once_and_resolves() {
         let pending = intents::list_pending(&mut tx, fleet.organisation, 10).await.unwrap();
         drop(tx);
         let requested: Vec<_> = pending.iter().map(|entry| (entry.intent.kind, entry.intent.quiet)).collect();
-        let (low_priority, high_priority) = ((NoticeKind::Opened, true), (NoticeKind::Opened, false));
+        let low_priority = (NoticeKind::Opened, true);
+        let high_priority = (NoticeKind::Opened, false);
         assert_eq!(requested, [low_priority, high_priority], "first for routes that name it, then for people");
 
         report_from_all(&mut fleet, monitor, &[Outcome::Ok]).await;

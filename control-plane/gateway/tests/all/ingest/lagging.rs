@@ -15,7 +15,8 @@ use std::time::Duration;
 async fn unknown_monitor_becomes_up_once_backlog_drains_or_stalls() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let (stalled, drained) = (fleet.add_monitor("stalled").await, fleet.add_monitor("ended").await);
+        let stalled = fleet.add_monitor("stalled").await;
+        let drained = fleet.add_monitor("ended").await;
         let verdict_after = async |fleet: &mut Fleet, lane: Lane, number, monitor, slot| {
             let batch = fleet.next_batch(0, vec![row(monitor, slot, Outcome::Ok)]);
             let batch = ResultBatch { lane: lane.into(), number, ..batch };
@@ -50,8 +51,8 @@ async fn healthy_monitor_is_reevaluated_when_agent_lags_two_intervals() {
         {
             let sql = "UPDATE assignments SET interval_ms = $1, assigned_at = $2";
             tx.execute(sql, params![interval_ms, assigned_at]).await.unwrap();
-            let (fresh_range, id_range) =
-                (now - TimeDelta::from_secs(15)..=now, (MonitorId::nil(), MonitorId::max()));
+            let fresh_range = now - TimeDelta::from_secs(15)..=now;
+            let id_range = (MonitorId::nil(), MonitorId::max());
             let due_monitors = states::due_for_evaluation(&mut tx, fleet.organisation, fresh_range, id_range, 9);
             assert_eq!(due_monitors.await.unwrap().len(), expected_count, "{interval_ms} {assigned_at}");
         }
@@ -64,7 +65,8 @@ async fn correlator_keeps_lease_while_paused() {
     on_both_databases(async |store| {
         let fleet = Fleet::new(store, 1).await;
         let mut tx = fleet.shared.store.begin().await.unwrap();
-        let (organisation, holder) = (fleet.organisation, clock::new_id());
+        let organisation = fleet.organisation;
+        let holder = clock::new_id();
         for (lag_ms, seconds) in [(0, 2), (60_000, 8)] {
             let now = tx.now().await.unwrap();
             let sql = "UPDATE agents SET last_heartbeat_at = $1, complete_through = $2";

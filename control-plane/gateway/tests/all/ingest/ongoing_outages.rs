@@ -42,7 +42,8 @@ async fn sweep(fleet: &Fleet, lag: TimeDelta) -> Vec<MonitorId> {
 #[tokio::test]
 async fn ongoing_outage_is_evaluated_only_when_change_is_possible() {
     on_both_databases(async |store| {
-        let (mut fleet, mut monitor_ids) = (Fleet::new(store, 1).await, Vec::new());
+        let mut fleet = Fleet::new(store, 1).await;
+        let mut monitor_ids = Vec::new();
         for number in 0..60 {
             monitor_ids.push(fleet.add_monitor(&format!("shop-{number}")).await);
         }
@@ -61,7 +62,8 @@ async fn ongoing_outage_is_evaluated_only_when_change_is_possible() {
 
         report_next_slot(&mut fleet, &monitor_ids[..1], Outcome::Ok).await;
         assert_eq!(fleet.state(monitor_ids[0]).await.verdict, Verdict::Down);
-        let (mut tx, keys) = (fleet.shared.store.begin().await.unwrap(), &fleet.shared.keys);
+        let mut tx = fleet.shared.store.begin().await.unwrap();
+        let keys = &fleet.shared.keys;
         let spec = monitors::get(&mut tx, fleet.organisation, monitor_ids[1]).await.unwrap().unwrap().spec;
         monitors::replace(&mut tx, keys, fleet.organisation, monitor_ids[1], 2, &spec, Timestamp::from_millis(2)).await.unwrap();
         tx.commit().await.unwrap();
@@ -85,7 +87,8 @@ async fn warning_and_history_wait_only_for_failing_regions() {
     const COUNT_DELAYED_RECALCULATIONS: &str =
         "SELECT COUNT(*) AS n FROM outdated_records WHERE due_at >= marked_at + 60000";
     on_both_databases(async |store| {
-        let (mut fleet, mut monitor_ids) = (Fleet::new(store, 3).await, Vec::new());
+        let mut fleet = Fleet::new(store, 3).await;
+        let mut monitor_ids = Vec::new();
         for number in 0..60 {
             monitor_ids.push(fleet.add_monitor(&format!("shop-{number}")).await);
         }
@@ -119,7 +122,8 @@ async fn fast_path_matches_full_evaluation() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor_ids = vec![fleet.add_monitor("marked").await, fleet.add_monitor("evaluated").await];
-        let (regional, global) = ([Fail, Fail, Ok], [Fail; 3]);
+        let regional = [Fail, Fail, Ok];
+        let global = [Fail; 3];
         let rounds = [
             (regional, 7),
             (global, 6),
@@ -153,7 +157,8 @@ async fn fast_path_matches_full_evaluation() {
                 let mut tx = fleet.shared.store.read().await.unwrap();
                 let loaded = states::load_monitors(&mut tx, fleet.organisation, &monitor_ids).await.unwrap();
                 assert_eq!((&loaded[0].regions, &loaded[0].recent_checks), (&loaded[1].regions, &loaded[1].recent_checks));
-                let (fast_path, evaluated) = (fleet.state(monitor_ids[0]).await, fleet.state(monitor_ids[1]).await);
+                let fast_path = fleet.state(monitor_ids[0]).await;
+                let evaluated = fleet.state(monitor_ids[1]).await;
                 assert_eq!((fast_path.verdict, fast_path.scope), (evaluated.verdict, evaluated.scope));
             }
         }

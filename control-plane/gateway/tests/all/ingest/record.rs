@@ -74,7 +74,8 @@ async fn pending_notifications(fleet: &Fleet) -> Vec<(NoticeKind, bool)> {
 async fn backlogged_outage_adds_downtime_and_one_incident() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let (monitor, outage) = (fleet.add_monitor("shop").await, 20..50);
+        let monitor = fleet.add_monitor("shop").await;
+        let outage = 20..50;
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
         report_from_all(&mut fleet, monitor, 90..99, &outage).await;
         report_from_all(&mut fleet, monitor, 10..90, &outage).await;
@@ -109,7 +110,8 @@ async fn backlogged_outage_adds_downtime_and_one_incident() {
 async fn resolution_waits_for_backlog_and_uses_actual_time() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
-        let (monitor, outage) = (fleet.add_monitor("shop").await, 5..40);
+        let monitor = fleet.add_monitor("shop").await;
+        let outage = 5..40;
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
         fleet.execute("UPDATE page_intents SET settled_at = 1").await;
         fleet.execute("UPDATE incidents SET paged = TRUE").await;
@@ -131,7 +133,8 @@ async fn resolution_waits_for_backlog_and_uses_actual_time() {
 async fn resolution_is_suppressed_until_history_covers_recovery() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
-        let (monitor, outage) = (fleet.add_monitor("shop").await, 5..85);
+        let monitor = fleet.add_monitor("shop").await;
+        let outage = 5..85;
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
         fleet.execute("UPDATE page_intents SET settled_at = 1").await;
         fleet.execute("UPDATE incidents SET paged = TRUE").await;
@@ -176,10 +179,11 @@ async fn disabled_monitor_resolution_waits_for_late_results() {
 async fn late_results_correct_incident_of_deleted_monitor() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
-        let (monitor, outage) = (fleet.add_monitor("shop").await, 5..40);
+        let monitor = fleet.add_monitor("shop").await;
+        let outage = 5..40;
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
-        let (organisation, mut tx) =
-            (fleet.organisation, fleet.shared.store.begin().await.unwrap());
+        let organisation = fleet.organisation;
+        let mut tx = fleet.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let stored = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
         evaluation::reset_monitor(&mut tx, organisation, monitor, &stored.spec, ClosureReason::Deleted, now)
@@ -201,7 +205,9 @@ async fn late_results_correct_incident_of_deleted_monitor() {
 async fn backlogged_recovery_splits_open_incident() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
-        let (monitor, first, second) = (fleet.add_monitor("shop").await, 5..40, 70..200);
+        let monitor = fleet.add_monitor("shop").await;
+        let first = 5..40;
+        let second = 70..200;
         report_from_all(&mut fleet, monitor, 0..10, &first).await;
         fleet.execute("UPDATE page_intents SET settled_at = 1").await;
         fleet.execute("UPDATE incidents SET paged = TRUE").await;
@@ -227,7 +233,8 @@ async fn backlogged_recovery_splits_open_incident() {
 async fn waiting_for_backlog_preserves_group_wait() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 2).await;
-        let (monitor, outage) = (fleet.add_monitor("shop").await, 5..40);
+        let monitor = fleet.add_monitor("shop").await;
+        let outage = 5..40;
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
         fleet.execute("UPDATE page_intents SET due_at = created_at + 300000").await;
         report_from_all(&mut fleet, monitor, 90..99, &outage).await;
@@ -244,7 +251,8 @@ async fn waiting_for_backlog_preserves_group_wait() {
 async fn regions_catching_up_sequentially_do_not_flap() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let (monitor, outage) = (fleet.add_monitor("shop").await, 20..50);
+        let monitor = fleet.add_monitor("shop").await;
+        let outage = 20..50;
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
         for agent in 0..3 {
             report(&mut fleet, (agent, monitor), 10..30, &outage).await;
@@ -269,7 +277,8 @@ async fn regions_catching_up_sequentially_do_not_flap() {
 async fn backlog_corrects_recovery_time_of_regional_failure() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let (monitor, failure) = (fleet.add_monitor("shop").await, 15..55);
+        let monitor = fleet.add_monitor("shop").await;
+        let failure = 15..55;
         for agent in 1..3 {
             report(&mut fleet, (agent, monitor), 0..99, &(0..0)).await;
         }
@@ -329,7 +338,8 @@ async fn successes_dropped_from_full_spool_count_as_uptime() {
 async fn upgrade_corrects_history_without_notifying() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
-        let (monitor, outage) = (fleet.add_monitor("shop").await, 20..50);
+        let monitor = fleet.add_monitor("shop").await;
+        let outage = 20..50;
         for seconds in [0..10, 90..99, 10..90] {
             report_from_all(&mut fleet, monitor, seconds, &outage).await;
         }
@@ -410,7 +420,8 @@ async fn history_is_independent_of_arrival_order_and_compaction() {
 async fn next_session_timestamps_outage_recorded_after_reboot() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let (monitor, outage) = (fleet.add_monitor("shop").await, 20..50);
+        let monitor = fleet.add_monitor("shop").await;
+        let outage = 20..50;
         report_from_all(&mut fleet, monitor, 0..10, &outage).await;
 
         let boot = HostBoot {

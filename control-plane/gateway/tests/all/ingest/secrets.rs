@@ -10,7 +10,8 @@ async fn truncated_value_is_stored_only_from_redacting_agents() {
     const COUNT_STATES_WITH_VALUE: &str = "SELECT COUNT(*) AS n FROM region_states WHERE message LIKE '%7f3a%'";
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let (monitor, slot) = (fleet.add_monitor("shop").await, fleet.slot);
+        let monitor = fleet.add_monitor("shop").await;
+        let slot = fleet.slot;
         let message = "step 2, out: `a == b` is false: a is \"7f3a9c1e\u{2026}\"";
         let failed_row =
             |slot| ResultRow { message: message.into(), ..row(monitor, slot, Outcome::Fail) };
@@ -28,9 +29,11 @@ async fn truncated_value_is_stored_only_from_redacting_agents() {
 async fn target_cookies_and_tokens_are_redacted() {
     on_both_databases(async |store| {
         let mut fleet = Fleet::new(store, 1).await;
-        let (monitor, slot) = (fleet.add_monitor("shop").await, fleet.slot);
+        let monitor = fleet.add_monitor("shop").await;
+        let slot = fleet.slot;
         let message = r#"`a` is false: response.headers["set-cookie"] is "sid=7f3a; Path=/""#;
-        let (message, sample) = (message.into(), r#"{"access_token":"7f3a"}"#.into());
+        let message = message.into();
+        let sample = r#"{"access_token":"7f3a"}"#.into();
         fleet
             .report(0, vec![ResultRow { message, sample, ..row(monitor, slot, Outcome::Fail) }])
             .await;

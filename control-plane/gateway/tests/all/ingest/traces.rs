@@ -21,7 +21,8 @@ async fn traces_are_shared_per_address_and_skip_old_agents() {
             WHERE region_id IN (SELECT id FROM regions WHERE name <> 'region-2')"#;
         fleet.execute(upgrade).await;
 
-        let (monitors, slot) = ([fleet.add_monitor("a").await, fleet.add_monitor("b").await], fleet.slot);
+        let monitors = [fleet.add_monitor("a").await, fleet.add_monitor("b").await];
+        let slot = fleet.slot;
         for (agent, outcome) in [(2, Outcome::Ok), (1, Outcome::Ok), (0, Outcome::Fail)] {
             let rows =
                 monitors.iter().flat_map(|id| [slot, slot + 1].map(|check_slot| row(*id, check_slot, outcome)));

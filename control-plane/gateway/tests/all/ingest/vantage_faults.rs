@@ -190,8 +190,10 @@ impl FaultyRegionFixture {
         let organisation = self.fleet.organisation;
         let stored = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
         let now = tx.now().await.unwrap();
-        let (proposed, current) = (stored.spec.clone(), stored.spec);
-        let (from, until) = (now - TimeDelta::from_mins(10), now + TimeDelta::from_mins(1));
+        let proposed = stored.spec.clone();
+        let current = stored.spec;
+        let from = now - TimeDelta::from_mins(10);
+        let until = now + TimeDelta::from_mins(1);
         BacktestParams { proposed, current, from, until, group_wait: TimeDelta::from_secs(10) }
     }
 }

@@ -120,7 +120,8 @@ async fn unknown_set_version_triggers_new_set() {
             parts: vec![],
             issued_at: Timestamp::from_millis(70),
         };
-        let (organisation, id) = (gateway.organisation, agent.id());
+        let organisation = gateway.organisation;
+        let id = agent.id();
         assignments::replace_set(&mut tx, &gateway.shared.keys, organisation, &id, &set).await.unwrap();
         tx.commit().await.unwrap();
 

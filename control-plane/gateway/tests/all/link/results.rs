@@ -15,7 +15,8 @@ use tokio::sync::{Semaphore, mpsc};
 /// acknowledging each batch.
 fn gated_ingest(gate: Arc<Semaphore>, submitted: mpsc::UnboundedSender<u64>) -> SubmitFn {
     Arc::new(move |source, envelope| {
-        let (gate, submitted) = (gate.clone(), submitted.clone());
+        let gate = gate.clone();
+        let submitted = submitted.clone();
         Box::pin(async move {
             let payload = envelope::open(Purpose::ResultBatch, &envelope, &source.public_key);
             let Ok(payload) = payload else {

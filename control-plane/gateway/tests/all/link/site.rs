@@ -65,7 +65,8 @@ impl TestGateway {
     /// Starts another gateway on the same database.
     pub(crate) async fn start_replica(&self) -> Self {
         let shared = &self.shared;
-        let (store, keys) = (shared.store.clone(), shared.keys.clone());
+        let store = shared.store.clone();
+        let keys = shared.keys.clone();
         Self::spawn(store, keys, self.organisation, acknowledge_all()).await
     }
 

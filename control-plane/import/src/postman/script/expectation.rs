@@ -73,7 +73,8 @@ impl ScriptAnalyzer<'_, '_> {
     pub(super) fn translate_condition(&mut self, condition: &Expression<'_>) -> Option<ResponseTest> {
         let test = match condition {
             Expression::Comparison(operator, operands) => {
-                let (subject, expected) = (self.translate_term(&operands[0])?.to_cel(), self.translate_term(&operands[1])?);
+                let subject = self.translate_term(&operands[0])?.to_cel();
+                let expected = self.translate_term(&operands[1])?;
                 match expected {
                     // Emulate JavaScript's loose equality, under which `42 == "42"`.
                     Term::Literal(value)
@@ -131,7 +132,8 @@ impl ScriptAnalyzer<'_, '_> {
             _ => return None,
         };
 
-        let (mut tests, mut is_negated) = (Vec::new(), false);
+        let mut tests = Vec::new();
+        let mut is_negated = false;
         while let Some(part) = remaining.split_off_first() {
             let Name(word) = part else { return None };
             let call = match remaining.first() {

@@ -137,9 +137,10 @@ fn type_check_expression(subject: &str, type_name: &str) -> Option<String> {
 ///
 /// Both forms are joined with `||`, which ignores the error from the form that doesn't apply.
 fn containment_test(subject: &str, needle: &Term, is_negated: bool) -> Option<ResponseTest> {
-    let (negation, needle_source) = (if is_negated { "!" } else { "" }, needle.to_cel());
-    let (string_test, list_test) =
-        (format!("{negation}{subject}.contains({needle_source})"), format!("{negation}({needle_source} in {subject})"));
+    let negation = if is_negated { "!" } else { "" };
+    let needle_source = needle.to_cel();
+    let string_test = format!("{negation}{subject}.contains({needle_source})");
+    let list_test = format!("{negation}({needle_source} in {subject})");
     Some(ResponseTest::Assertion(match needle {
         Term::Literal(Value::Object(_) | Value::Array(_)) => return None,
         _ if subject == BODY_EXPR || subject.starts_with("response.headers") => string_test,

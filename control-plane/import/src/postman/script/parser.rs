@@ -70,7 +70,8 @@ impl<'a> Parser<'a> {
 
     /// Parses a comma-separated list up to the matching closing bracket.
     fn parse_list<T>(&mut self, parse_item: fn(&mut Self) -> Option<T>) -> Option<Vec<T>> {
-        let (mut inner, mut items) = (self.take_bracketed()?, Vec::new());
+        let mut inner = self.take_bracketed()?;
+        let mut items = Vec::new();
         while !inner.tokens.is_empty() {
             items.push(parse_item(&mut inner)?);
             if !inner.consume(",") && !inner.tokens.is_empty() {

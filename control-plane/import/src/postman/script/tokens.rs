@@ -26,7 +26,9 @@ pub(super) struct SpannedToken<'a> {
 }
 
 pub(super) fn tokenize(source: &str) -> Vec<SpannedToken<'_>> {
-    let (mut tokens, mut rest, mut line) = (Vec::<SpannedToken<'_>>::new(), source, 1);
+    let mut tokens = Vec::<SpannedToken<'_>>::new();
+    let mut rest = source;
+    let mut line = 1;
     while let Some(first) = rest.chars().next() {
         let len_while = |predicate: fn(char) -> bool| rest.find(|c| !predicate(c)).unwrap_or(rest.len());
         let after_value =
@@ -94,7 +96,8 @@ fn parse_string(contents: &str, quote: char) -> Token<'static> {
         return Token::Unsupported;
     }
 
-    let (mut json, mut chars) = (String::from('"'), contents.chars());
+    let mut json = String::from('"');
+    let mut chars = contents.chars();
     while let Some(c) = chars.next() {
         match (c, if c == '\\' { chars.next() } else { None }) {
             (_, Some(quote_char @ ('\'' | '`'))) => json.push(quote_char),

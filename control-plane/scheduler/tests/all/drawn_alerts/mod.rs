@@ -22,8 +22,8 @@ async fn receivers_converge_on_desired_alerts_without_redundant_messages() {
         .map_or(DEFAULT_CASES, |cases| cases.parse::<u64>().unwrap().min(200));
     for seed in 0..case_count {
         on_both_databases(async |store| {
-            let (mut world, mut rng) =
-                (World::new(store, seed).await, StdRng::seed_from_u64(seed));
+            let mut world = World::new(store, seed).await;
+            let mut rng = StdRng::seed_from_u64(seed);
             for _ in 0..CHECKPOINTS {
                 for _ in 0..CHANGES_PER_CHECKPOINT {
                     world.apply_random_change(&mut rng).await;

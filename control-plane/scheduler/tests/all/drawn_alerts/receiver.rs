@@ -23,7 +23,8 @@ impl Alerts {
             return self.0.remove(&key).is_some() != notice.opening_included;
         }
 
-        let (alert, is_critical) = (self.0.entry(key).or_default(), notice.severity == "critical");
+        let alert = self.0.entry(key).or_default();
+        let is_critical = notice.severity == "critical";
         let has_new_members = notice.group.as_ref().map_or(0, |group| group.new_member_count) > 0;
         let became_critical = is_critical && !alert.is_critical;
         alert.monitor_names.extend(

@@ -48,7 +48,8 @@ pub(super) struct World {
 
 impl World {
     pub(super) async fn new(store: Store, seed: u64) -> Self {
-        let (api, mut monitors) = (ApiFixture::new(store, 2).await, Vec::new());
+        let api = ApiFixture::new(store, 2).await;
+        let mut monitors = Vec::new();
         for name in ["red", "blue"] {
             api.env.create_channel(name, false).await;
         }
@@ -56,8 +57,8 @@ impl World {
         api.post("channels", json!({ "name": "manager", "kind": "alertmanager", "config": config, "default": false })).await;
 
         for (index, host) in HOSTS.iter().enumerate() {
-            let (name, policy) =
-                (format!("m{index}"), json!({ "policy": { "flap": { "changes": 0 } } }));
+            let name = format!("m{index}");
+            let policy = json!({ "policy": { "flap": { "changes": 0 } } });
             let id = api.env.create_monitor(&name, &format!("{host}.example"), policy).await;
             monitors.push(Monitor { id, name, ..Monitor::default() });
         }
@@ -76,9 +77,10 @@ impl World {
     }
 
     pub(super) async fn apply_random_change(&mut self, rng: &mut StdRng) {
-        let (index, channel) =
-            (rng.random_range(0..HOSTS.len()), CHANNELS[rng.random_range(0..CHANNELS.len())]);
-        let (monitor, api) = (&mut self.monitors[index], &self.api);
+        let index = rng.random_range(0..HOSTS.len());
+        let channel = CHANNELS[rng.random_range(0..CHANNELS.len())];
+        let monitor = &mut self.monitors[index];
+        let api = &self.api;
         let actions = [
             "down",
             "down",
@@ -144,8 +146,8 @@ impl World {
     /// Marks a channel as healthy again, as a successful test notification would.
     async fn restore_channel(&mut self, channel: &str) {
         self.failing_channels.remove(channel);
-        let (mut tx, organisation) =
-            (self.api.env.begin().await, self.api.env.organisation());
+        let mut tx = self.api.env.begin().await;
+        let organisation = self.api.env.organisation();
         let id = channels::find_by_name(&mut tx, organisation, channel).await.unwrap().unwrap().id;
         channels::update_health(&mut tx, organisation, id, None).await.unwrap();
         tx.commit().await.unwrap();
@@ -190,10 +192,11 @@ impl World {
         let down: BTreeSet<String> =
             self.monitors.iter().filter(|monitor| monitor.is_down).map(|monitor| monitor.name.clone()).collect();
         let mut tx = self.api.env.begin().await;
-        let (now, organisation) = (tx.now().await.unwrap(), self.api.env.organisation());
+        let now = tx.now().await.unwrap();
+        let organisation = self.api.env.organisation();
         for row in tx.fetch_all(SELECT_PENDING, params![]).await.unwrap() {
-            let (id, channel): (DeliveryId, String) =
-                (row.get("id").unwrap(), row.get("name").unwrap());
+            let id: DeliveryId = row.get("id").unwrap();
+            let channel: String = row.get("name").unwrap();
             let notice: Notice = row.json("notice").unwrap();
             self.log.push(format!(
                 "  to {channel}: {} {} {:?}",
@@ -253,10 +256,11 @@ impl World {
                 })
             };
             // Once an outage is acknowledged, an alert on any one channel is enough.
-            let is_alerted = match is_open {
-                true => self.channels_for(monitor).into_iter().all(has_alert),
-                false => CHANNELS.into_iter().any(has_alert),
-            };
+            let is_alerted = if is_open {
+self.channels_for(monitor).into_iter().all(has_alert)
+} else {
+CHANNELS.into_iter().any(has_alert)
+};
             assert!(
                 is_alerted || is_suppressed,
                 "{monitor:?} is not held: {:#?} after {:#?}",

@@ -48,11 +48,13 @@ impl DataLoss {
         subject: Subject,
         monitor: MonitorId,
     ) {
-        let (patch, now) = (format!("PATCH monitors/{monitor}"), env.now().await);
+        let patch = format!("PATCH monitors/{monitor}");
+        let now = env.now().await;
         let edit = async |change| drop(env.request(&patch, change, 200).await);
-        let (fixture, harness) = (&env.regions.base, &env.regions);
-        let (matchers, ends_at) =
-            (json!({ "monitors": [subject.monitor_name()] }), timestamp_json(now + 24 * HOUR));
+        let fixture = &env.regions.base;
+        let harness = &env.regions;
+        let matchers = json!({ "monitors": [subject.monitor_name()] });
+        let ends_at = timestamp_json(now + 24 * HOUR);
 
         match self {
             Self::Edit => edit(json!({ "interval": "1h" })).await,

@@ -69,7 +69,8 @@ async fn monitor_is_shown_healthy_only_while_results_arrive() {
     for (has_downtime, expected_count) in [(false, 5), (true, 0)] {
         on_both_databases(async |store| {
             let mut env = LatencyFixture::new(store).await;
-            let (monitor, loss) = (env.monitors[0], DataLoss::ControlPlaneDowntime);
+            let monitor = env.monitors[0];
+            let loss = DataLoss::ControlPlaneDowntime;
             for index in 0..2 {
                 env.set_verdicts(index, &[(env.now().await - 8 * HOUR, "up")]).await;
             }

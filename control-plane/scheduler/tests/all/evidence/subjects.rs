@@ -32,7 +32,8 @@ impl Subject {
     /// Triggers the failure and its notification, leaving `login` healthy. Returns the failing
     /// monitor's ID.
     pub(super) async fn trigger_failure(self, env: &mut LatencyFixture) -> MonitorId {
-        let (now, mut monitor) = (env.now().await, env.monitors[0]);
+        let now = env.now().await;
+        let mut monitor = env.monitors[0];
         for index in 0..2 {
             env.set_verdicts(index, &[(now - 8 * HOUR, "up")]).await;
         }
@@ -62,12 +63,13 @@ impl Subject {
 }
 
 async fn fail_every_third_check(env: &LatencyFixture, now: Timestamp) {
-    let (monitor, organisation) = (env.monitors[0], env.regions.organisation());
+    let monitor = env.monitors[0];
+    let organisation = env.regions.organisation();
     let mut tx = env.regions.begin().await;
     let (.., spec) = states::load_specs(&mut tx, organisation, &[monitor]).await.unwrap().remove(0);
     let regions = [0, 1, 2].map(|index| env.regions.region_agent(index).0);
-    let (rule, mut recent) =
-        (FailureRateRule::new(&spec, &regions.map(Some)).unwrap(), RecentChecks::default());
+    let rule = FailureRateRule::new(&spec, &regions.map(Some)).unwrap();
+    let mut recent = RecentChecks::default();
 
     for slot in 0..60 {
         for (region, index) in regions.into_iter().zip(slot..) {
@@ -97,8 +99,8 @@ async fn miss_heartbeat(env: &LatencyFixture) -> MonitorId {
     let job =
         json!({ "name": "backup", "kind": "heartbeat", "target": "a backup", "interval": "10m" });
     let created: Value = serde_json::from_str(&env.request("POST monitors", job, 201).await).unwrap();
-    let (id, organisation) =
-        (created["id"].as_str().unwrap().parse().unwrap(), env.regions.organisation());
+    let id = created["id"].as_str().unwrap().parse().unwrap();
+    let organisation = env.regions.organisation();
 
     let mut tx = env.regions.begin().await;
     let now = tx.now().await.unwrap();

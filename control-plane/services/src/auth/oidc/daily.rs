@@ -43,7 +43,8 @@ pub async fn run_once(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<
 }
 
 async fn revalidate_user(provider: &Provider, mut identity: Identity) -> Result<(), StoreError> {
-    let (shared, person) = (&provider.shared, identity.user_id);
+    let shared = &provider.shared;
+    let person = identity.user_id;
     let log_failure = |error: String| {
         warn!(%person, error, "the sign-in provider did not confirm a person; their access stays");
         Ok(())

@@ -48,7 +48,8 @@ pub async fn link_subject(
     user: &User,
     subject: &str,
 ) -> Result<Result<Option<AccountEmail>, FieldProblem>, StoreError> {
-    let (issuer, subject) = (&settings.issuer, subject.trim());
+    let issuer = &settings.issuer;
+    let subject = subject.trim();
     let invalid_subject = |message: &str| Ok(Err(FieldProblem::new("subject", message)));
     if !is_valid_subject(subject) {
         return invalid_subject("must be 1 to 255 characters of one line");

@@ -40,7 +40,8 @@ type SignInResult = Result<Result<User, DenialReason>, StoreError>;
 /// revoke the user's access. Send `emails` after the commit.
 pub async fn sign_in(tx: &mut Tx, request: &SsoSignIn<'_>, emails: &mut Vec<AccountEmail>) -> SignInResult {
     let IdentityAssertion { subject, claims, .. } = request.assertion;
-    let (issuer, policy) = (&request.settings.issuer, request.settings.policy());
+    let issuer = &request.settings.issuer;
+    let policy = request.settings.policy();
 
     if let Some(identity) = identities::find_by_subject(tx, issuer, subject).await? {
         if request.linking_user.as_ref().is_some_and(|user| user.id != identity.user_id) {
@@ -83,7 +84,8 @@ pub async fn sign_in(tx: &mut Tx, request: &SsoSignIn<'_>, emails: &mut Vec<Acco
 }
 
 async fn create_account(tx: &mut Tx, request: &SsoSignIn<'_>, email: String) -> SignInResult {
-    let (organisation, now) = (request.organisation, tx.now().await?);
+    let organisation = request.organisation;
+    let now = tx.now().await?;
     let invitations = links::list_invitations(tx, organisation, now).await?;
     let invitation = invitations.iter().find(|link| link.email == email && request.is_email_verified());
     let invited_as = invitation.map(|link| Membership { role: link.role, source: RoleSource::Admin });
@@ -95,7 +97,8 @@ async fn create_account(tx: &mut Tx, request: &SsoSignIn<'_>, email: String) -> 
         return Ok(Err(DenialReason::TooManyUsers));
     }
 
-    let (id, role) = (hyperverge_control_base::clock::new_id(), membership.role);
+    let id = hyperverge_control_base::clock::new_id();
+    let role = membership.role;
     let user = User { organisation, id, email, role, generation: 1, created_at: now };
     users::insert(tx, &user, users::NO_PASSWORD).await?;
     links::delete(tx, organisation, INVITATION, &user.email).await?;

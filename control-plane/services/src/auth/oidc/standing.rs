@@ -83,10 +83,11 @@ pub(super) async fn suspend_user(
     // Owners are never suspended. Keep rechecking them, so that they lose access if they are later
     // demoted.
     let is_owner = user.role == Role::Owner;
-    match is_owner {
-        true => identity.check_at = Some(tx.now().await? + SSO_REVALIDATION_INTERVAL),
-        false => identity.clear_refresh_token(),
-    }
+    if is_owner {
+identity.check_at = Some(tx.now().await? + SSO_REVALIDATION_INTERVAL);
+} else {
+identity.clear_refresh_token()
+}
     identities::upsert(tx, &identity).await?;
     if is_owner || !access::suspend(tx, user).await? {
         return Ok(None);

@@ -107,10 +107,11 @@ impl Provider {
 
         let info: Value =
             serde_json::from_slice(response.body()).map_err(|_| OidcError::UserInfoNotJson)?;
-        match info["sub"] == subject {
-            true => Ok(info),
-            false => Err(OidcError::UserInfoSubjectMismatch),
-        }
+        if info["sub"] == subject {
+Ok(info)
+} else {
+Err(OidcError::UserInfoSubjectMismatch)
+}
     }
 
     /// Redeems a refresh token. Returns `None` if the provider rejects the user.

@@ -108,7 +108,8 @@ impl Throttle {
     /// Refunds an attempt whose password couldn't be verified.
     pub fn cancel_attempt(&self, origin: &AttemptOrigin) {
         let mut state = self.lock();
-        let (key, delays) = (origin.key(), state.delays_for(origin));
+        let key = origin.key();
+        let delays = state.delays_for(origin);
         if delays.get_mut(&key).is_some_and(Backoff::undo_failure) {
             delays.remove(&key);
         }

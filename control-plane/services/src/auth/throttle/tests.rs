@@ -38,7 +38,8 @@ fn backoff_doubles_on_failure_and_resets_on_success() {
 
 #[test]
 fn backoff_starts_when_verification_finishes() {
-    let (throttle, origin) = (Throttle::default(), unknown_origin("ann", USER_IP));
+    let throttle = Throttle::default();
+    let origin = unknown_origin("ann", USER_IP);
     let start = clock::monotonic();
     assert_eq!(throttle.try_attempt(&origin, start), Ok(()));
     throttle.record_failure(&origin, start + secs(3));
@@ -82,7 +83,8 @@ fn known_address_attempts_do_not_consume_shared_limits() {
 #[test]
 fn successful_attempts_do_not_consume_shared_limits() {
     let throttle = Throttle::default();
-    let (origin, now) = (unknown_origin("ann", USER_IP), clock::monotonic());
+    let origin = unknown_origin("ann", USER_IP);
+    let now = clock::monotonic();
     for _ in 0..100 {
         assert_eq!(throttle.try_attempt(&origin, now), Ok(()));
         throttle.record_success(&origin);
@@ -108,7 +110,8 @@ fn memory_is_bounded() {
     let throttle = Throttle::default();
     let now = clock::monotonic();
     for n in 0..u32::try_from(limits::MAX_THROTTLE_ENTRIES).expect("small") + 500 {
-        let (ip, account) = (Ipv4Addr::from_bits(n + (1 << 24)), n.to_string());
+        let ip = Ipv4Addr::from_bits(n + (1 << 24));
+        let account = n.to_string();
         let now = now + Duration::from_millis(n.into());
         assert!(throttle.try_attempt(&unknown_origin(&account, ip), now).is_ok());
         assert!(throttle.try_attempt(&known_origin(&account, ip), now).is_ok());

@@ -33,7 +33,8 @@ enum DispatchError {
 /// Delivers updates to subscribers until `stop` is cancelled.
 pub(in crate::notify) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     let queues = Queue::ALL.into_iter().zip(&shared.wake.subscriber_queues).map(|(queue, wakeup)| {
-        let (attempts, running) = (JoinSet::new(), Vec::new());
+        let attempts = JoinSet::new();
+        let running = Vec::new();
         Dispatcher { shared: &shared, queue, senders: None, attempts, running }.run(wakeup)
     });
     stop.run_until_cancelled(futures_util::future::join_all(queues)).await;
@@ -83,11 +84,13 @@ impl Dispatcher<'_> {
 
     /// Claims up to `capacity` messages for a page and spawns their attempts.
     async fn dispatch_page(&mut self, page: PageKey, capacity: usize) -> Result<(), DispatchError> {
-        let (shared, senders) = (self.shared, self.senders()?);
+        let shared = self.shared;
+        let senders = self.senders()?;
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;
         let lease = (now, now + TimeDelta::from_std(SUBSCRIBER_SEND_TIMEOUT * 2));
-        let (queue_key, limit) = ((self.queue, page), i64::try_from(capacity).unwrap_or(i64::MAX));
+        let queue_key = (self.queue, page);
+        let limit = i64::try_from(capacity).unwrap_or(i64::MAX);
         let budget = shared
             .settings()
             .mail

@@ -39,7 +39,8 @@ impl SubscriberMessage {
         queued: &QueuedUpdate,
     ) -> Self {
         let page = &shared.settings().server.effective_page(page);
-        let (public_url, subscriber) = (&shared.settings().server.public_url, &queued.subscriber);
+        let public_url = &shared.settings().server.public_url;
+        let subscriber = &queued.subscriber;
         let ticket =
             UnsubscribeTicket { organisation: subscriber.organisation_id, subscriber: subscriber.id };
         let url = page.url(public_url);

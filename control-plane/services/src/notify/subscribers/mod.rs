@@ -51,7 +51,8 @@ pub async fn send_confirmation_request(
 
 /// Takes one email from the bulk email budget. Returns `false` if the budget is exhausted.
 async fn try_spend_email_budget(shared: &Shared) -> Result<bool, StoreError> {
-    let (budget, mut tx) = (shared.settings().mail.bulk_budget(), shared.store.begin().await?);
+    let budget = shared.settings().mail.bulk_budget();
+    let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
     let has_budget = bulk_mails::remaining_budget(&mut tx, budget, now).await? > 0;
     bulk_mails::consume_budget(&mut tx, budget, usize::from(has_budget), now).await?;
@@ -99,7 +100,8 @@ async fn compose_message(
 async fn record_result(shared: &Shared, queued: &QueuedUpdate, result: AttemptResult) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
-    let (subscriber, is_gone) = (&queued.subscriber, matches!(result, AttemptResult::Gone { .. }));
+    let subscriber = &queued.subscriber;
+    let is_gone = matches!(result, AttemptResult::Gone { .. });
     let reason = result.error().unwrap_or_default().to_owned();
     let is_failing = result != AttemptResult::Accepted;
     let changed_queue = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;

@@ -74,7 +74,8 @@ mod tests {
         };
         let unsubscribe =
             UnsubscribeTicket { organisation: OrganisationId::nil(), subscriber: SubscriberId::max() };
-        let (confirm_token, unsubscribe_token) = (pending.encrypt(&keys), unsubscribe.encrypt(&keys));
+        let confirm_token = pending.encrypt(&keys);
+        let unsubscribe_token = unsubscribe.encrypt(&keys);
         assert_eq!(PendingSubscription::decrypt(&keys, &confirm_token), Some(pending));
         assert_eq!(UnsubscribeTicket::decrypt(&keys, &unsubscribe_token), Some(unsubscribe));
         assert_eq!(

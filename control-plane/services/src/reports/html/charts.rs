@@ -23,7 +23,8 @@ pub(super) fn daily_uptime(days: &[ReportDay]) -> Markup {
     let step = WIDTH / days.len().max(7) as f64;
     let height = |ratio: f64| (HEIGHT * ratio / (1.0 - floor)).clamp(1.5, HEIGHT);
     let column = |class: &str, index: usize, height: f64| {
-        let (x, width) = (step * (index as f64 + 0.1), step * 0.8);
+        let x = step * (index as f64 + 0.1);
+        let width = step * 0.8;
         html! { path class=(class) d=(format!("M{x:.1} 0h{width:.1}v{height:.1}H{x:.1}z")) {} }
     };
 

@@ -19,7 +19,8 @@ fn parse_form(body: &str) -> BTreeMap<String, String> {
 
 #[tokio::test]
 async fn requests_use_proxy_unless_excluded_by_no_proxy() {
-    let (proxy, receiver) = (MockReceiver::start([]).await, MockReceiver::start([]).await);
+    let proxy = MockReceiver::start([]).await;
+    let receiver = MockReceiver::start([]).await;
     let fixture = Fixture::new().await;
     let url = format!("http://ann:p%40ss@127.0.0.1:{}", proxy.port);
     fixture.configure(|settings| settings.egress.proxy = Secret::new(url));
@@ -59,10 +60,12 @@ async fn proxy_rejection_is_reported_and_egress_rules_still_apply() {
 
 #[tokio::test]
 async fn twilio_calls_on_outage_and_sends_sms_on_recovery() {
-    let (twilio, fixture) = (MockReceiver::start([]).await, Fixture::new().await);
+    let twilio = MockReceiver::start([]).await;
+    let fixture = Fixture::new().await;
     let config = json!({ "account_sid": "AC1", "token": "t", "from": "+1 (555) 010-0000",
         "to": "0049 151 1234567", "call": true, "url": format!("http://127.0.0.1:{}", twilio.port) });
-    let (phone, incident) = (create_channel(&fixture, ChannelKind::Twilio, config).await, clock::new_id());
+    let phone = create_channel(&fixture, ChannelKind::Twilio, config).await;
+    let incident = clock::new_id();
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     deliver(&fixture, phone, &Notice { summary: "a <Dial>1</Dial> & b".into(), ..opened_notice(incident) })
         .await;
@@ -81,11 +84,12 @@ async fn twilio_calls_on_outage_and_sends_sms_on_recovery() {
 
 #[tokio::test]
 async fn discord_forum_uses_one_thread_per_incident() {
-    let (discord, fixture) =
-        (MockReceiver::start([MockResponse::Text(200, r#"{"id":"77"}"#)]).await, Fixture::new().await);
+    let discord = MockReceiver::start([MockResponse::Text(200, r#"{"id":"77"}"#)]).await;
+    let fixture = Fixture::new().await;
     let url = format!("http://127.0.0.1:{}/api/webhooks/1/a", discord.port);
     let forum = create_channel(&fixture, ChannelKind::Discord, json!({ "url": url, "forum": true })).await;
-    let (_notifier, incident) = (fixture.spawn_notifier(TEST_TIMINGS), clock::new_id());
+    let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
+    let incident = clock::new_id();
     deliver(&fixture, forum, &opened_notice(incident)).await;
     deliver(&fixture, forum, &resolved_notice(incident)).await;
 
@@ -98,7 +102,8 @@ async fn discord_forum_uses_one_thread_per_incident() {
 
 #[tokio::test]
 async fn alertmanager_supports_basic_auth() {
-    let (receiver, fixture) = (MockReceiver::start([]).await, Fixture::new().await);
+    let receiver = MockReceiver::start([]).await;
+    let fixture = Fixture::new().await;
     let config = json!({ "url": format!("http://127.0.0.1:{}", receiver.port), "username": "ann", "password": "a b" });
     let channel_id = create_channel(&fixture, ChannelKind::Alertmanager, config).await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);

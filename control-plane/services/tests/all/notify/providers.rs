@@ -183,7 +183,8 @@ fn assert_follow_up_messages(
     received: &[ReceivedRequest],
     edits: &[ReceivedRequest],
 ) {
-    let (message, last) = (received[0].json(), received[2].json());
+    let message = received[0].json();
+    let last = received[2].json();
     match provider.kind {
         ChannelKind::Slack => {
             assert_eq!(message["thread_ts"], Value::Null);

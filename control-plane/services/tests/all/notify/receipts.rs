@@ -25,8 +25,8 @@ async fn undeliverable_message_is_dead_lettered_immediately() {
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
     let pushover = (ChannelKind::Pushover, json!({ "token": "a1", "user": "u1" }));
     let twilio = json!({ "account_sid": "AC1", "token": "t", "from": "+15550100000", "to": ["+15550100001"] });
-    let (twilio, queued) =
-        ((ChannelKind::Twilio, twilio), (201, r#"{"sid":"SM1","status":"queued"}"#));
+    let twilio = (ChannelKind::Twilio, twilio);
+    let queued = (201, r#"{"sid":"SM1","status":"queued"}"#);
     for ((kind, config), responses, expected_error) in [
         (
             &pushover,
@@ -66,8 +66,9 @@ async fn undeliverable_message_is_dead_lettered_immediately() {
 
 #[tokio::test]
 async fn legacy_opsgenie_alert_keeps_its_alias() {
-    let (fixture, receiver, incident) =
-        (Fixture::new().await, MockReceiver::start([]).await, clock::new_id());
+    let fixture = Fixture::new().await;
+    let receiver = MockReceiver::start([]).await;
+    let incident = clock::new_id();
     let channel =
         create_channel(&fixture, ChannelKind::Opsgenie, json!({ "api_key": "k" }), &receiver).await;
     fixture.enqueue_one(channel, &opened_notice(incident)).await;
@@ -103,8 +104,8 @@ async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
         let now = tx.now().await.unwrap();
         pipeline_health::load(&mut tx, now + offset).await.unwrap().all_deliveries_failing
     };
-    let (broken, working) =
-        (MockReceiver::start(vec![MockResponse::status(500); 99]).await, MockReceiver::start([]).await);
+    let broken = MockReceiver::start(vec![MockResponse::status(500); 99]).await;
+    let working = MockReceiver::start([]).await;
 
     let id = fixture.enqueue_one(fixture.add_webhook(&broken.url()).await.0, &opened_notice(clock::new_id())).await;
     fixture.wait_until(id, |delivery| delivery.last_error.is_some()).await;
@@ -120,7 +121,8 @@ async fn watchdog_detects_failing_deliveries_until_one_succeeds() {
 
 #[tokio::test]
 async fn late_opening_does_not_reopen_resolved_alert() {
-    let (fixture, incident) = (Fixture::new().await, clock::new_id());
+    let fixture = Fixture::new().await;
+    let incident = clock::new_id();
     const INSERT_INCIDENT: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
             subject_name, state, verdict, scope, severity, summary, regions, started_at, opened_at,
             resolved_at, last_event, paged)

@@ -76,7 +76,8 @@ async fn all_channels_receive_events_once_and_in_order() {
     let incident_count = size_from_env("HYPERVERGE_TEST_INCIDENTS", 20);
     let fixture = Fixture::new().await;
     let _notifier = fixture.spawn_notifier(TEST_TIMINGS);
-    let (mut receivers, mut channels) = (Vec::new(), Vec::new());
+    let mut receivers = Vec::new();
+    let mut channels = Vec::new();
     for provider in providers() {
         let Provider { response: (status, body), kind, .. } = provider;
         // Allow two requests per event, because a provider may also edit the original message.

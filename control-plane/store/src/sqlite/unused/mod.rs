@@ -90,10 +90,12 @@ impl Database {
             return Ok(OverwriteProgress { is_done: true, ..progress });
         };
 
-        let (deadline, mut position) = (Deadline::after(budget), start_position);
+        let deadline = Deadline::after(budget);
+        let mut position = start_position;
         let worker = self.open_background_writer().await?;
         while !deadline.is_expired() {
-            let (pass_index, cursor) = ((position >> 32) as usize, position as u32);
+            let pass_index = (position >> 32) as usize;
+            let cursor = position as u32;
             let Some(pass) = PASSES.get(pass_index) else {
                 progress.is_done = worker.truncate_wal().await?;
                 break;
@@ -133,7 +135,8 @@ impl Database {
     }
 
     async fn scan_pages(&self, pass: Pass, cursor: u32) -> Result<ScanResult, StoreError> {
-        let (mut tx, deadline) = (self.begin_read_only().await?, Deadline::after(MAX_SCRUB_SCAN_TIME));
+        let mut tx = self.begin_read_only().await?;
+        let deadline = Deadline::after(MAX_SCRUB_SCAN_TIME);
         match pass {
             Pass::Freelist => freelist::scan(&mut tx, cursor, deadline).await,
             Pass::BTree => btree::scan(&mut tx, cursor, deadline).await,

@@ -78,7 +78,8 @@ async fn check_corrections(testbed: &Testbed) -> Result<()> {
     let corrections = list_items(testbed, "corrections").await?;
     for (kind, reason, _) in CORRECTIONS {
         let correction = corrections.iter().find(|item| item["kind"] == kind).context(reason)?;
-        let (from, to) = (parse_timestamp(&correction["starts_at"])?, parse_timestamp(&correction["ends_at"])?);
+        let from = parse_timestamp(&correction["starts_at"])?;
+        let to = parse_timestamp(&correction["ends_at"])?;
         let path = format!("reports?monitor={RECOVERED_MONITOR}&from={from:.3}&to={to:.3}");
         let report: Value = testbed.client.get(&path).await?;
         let uptime = if kind == "outage" { json!(0.0) } else { Value::Null };

@@ -101,7 +101,9 @@ async fn complete_sign_in(
         return Ok(Err("the session that asked for this link has ended".to_owned()));
     }
 
-    let (shared, claims, settings) = (&api.shared, &claims, &settings);
+    let shared = &api.shared;
+    let claims = &claims;
+    let settings = &settings;
     let attempt = SsoSignIn { shared, settings, organisation, assertion: claims, network, linking_user: user_to_link };
     let mut emails = Vec::new();
     let outcome = match oidc::sign_in(&mut tx, &attempt, &mut emails).await? {

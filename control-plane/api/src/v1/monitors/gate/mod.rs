@@ -52,12 +52,14 @@ pub(super) async fn test(
     let mut request: NewTest = body.parse()?;
     let base_url = request.base_url.as_deref().map(str::parse::<UrlPrefix>).transpose();
     let base_url = base_url.map_err(|error| Problem::invalid_field("base_url", error))?;
-    let (organisation, test_id) = (caller.organisation, clock::new_id());
+    let organisation = caller.organisation;
+    let test_id = clock::new_id();
     let inline_secrets = resolve_ephemeral_secrets(&api, caller, std::mem::take(&mut request.secrets)).await?;
 
     let (_bulk_permit, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let selected = select_monitors(&mut tx, &api, organisation, request).await?;
-    let (now, total) = (tx.now().await?, selected.len());
+    let now = tx.now().await?;
+    let total = selected.len();
     let recent_count = trials::count_recent_automated(&mut tx, organisation, now - millis(MINUTE)).await?;
     if recent_count + i64::try_from(total).unwrap_or(MAX_TESTED_MONITORS_PER_MINUTE) > MAX_TESTED_MONITORS_PER_MINUTE {
         return Err(Problem::too_many_requests(MINUTE / 4));
@@ -65,7 +67,8 @@ pub(super) async fn test(
     trials::delete_expired(&mut tx, organisation, now - millis(MINUTE)).await?;
 
     let fleet = assignments::load_fleet(&mut tx, organisation).await?;
-    let (mut finished, mut pending) = (Vec::new(), Vec::new());
+    let mut finished = Vec::new();
+    let mut pending = Vec::new();
     for monitor in selected {
         let (item, spec) = prepare_for_test(&mut tx, &api, caller, monitor, (base_url.as_ref(), &inline_secrets)).await?;
         let Some(spec) = spec else {
@@ -97,10 +100,11 @@ pub(super) async fn test(
     api.shared.wake.trials.notify_one();
 
     let progress = TestProgress { api: api.clone(), organisation, test_id, total, finished, pending };
-    Ok(match accepts_ndjson(&headers) {
-        true => ([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], progress.into_ndjson_stream()).into_response(),
-        false => Json(progress.wait_for_all().await?).into_response(),
-    })
+    Ok(if accepts_ndjson(&headers) {
+([(CONTENT_TYPE, NDJSON_CONTENT_TYPE)], progress.into_ndjson_stream()).into_response()
+} else {
+Json(progress.wait_for_all().await?).into_response()
+})
 }
 
 /// Prepares a monitor for testing. Returns its result entry and, if the monitor can be checked, its

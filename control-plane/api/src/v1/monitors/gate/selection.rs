@@ -62,8 +62,8 @@ pub(super) async fn select_monitors(
     };
     let mut selected = Vec::new();
     for (name, monitor) in by_name {
-        let (stored, draft) =
-            (decrypt_spec(&monitor), Draft { value: monitor.spec, problems: Vec::new() });
+        let stored = decrypt_spec(&monitor);
+        let draft = Draft { value: monitor.spec, problems: Vec::new() };
         selected.push(SelectedMonitor { name, draft: Ok(draft), stored });
     }
 
